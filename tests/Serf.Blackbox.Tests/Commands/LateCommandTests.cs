@@ -96,6 +96,50 @@ public sealed class LateCommandTests : CommandCluster
         servers.On(1, $"serf wait -alive=2; serf run -sign={PathOf("anna")} -node=web2 true");
     }
 
+    [IsolatedFact("ip")]
+    public void Nodes_that_were_cut_off_together_do_not_run_the_command_of_a_new_sender()
+    {
+        Servers servers = Keep(new Servers(Folder, 4));
+        void Start(int number, int count) => servers.On(
+            number,
+            $"serf agent -node=web{number} -bind=10.0.0.{number} -profile=local -event-store=store {AllowsAnna} "
+                + $"{(number > 1 ? "-join=10.0.0.1" : "")} > log 2>&1 & serf wait -alive={count}");
+        Array.ForEach([1, 2, 3], number => Start(number, number));
+        servers.On(1, "serf wait -alive=3");
+        Array.ForEach([1, 4], number => servers.On(number, "ip route add blackhole 10.0.0.2/31"));
+        AwaitText(() => servers.On(1, "serf members -status=failed | wc -l"), "2");
+        servers.On(1, "serf force-leave -prune web2; serf force-leave web3");
+        Start(4, count: 2);
+
+        servers.On(4, $"serf run -sign={PathOf("anna")} -expires=1h '{Mark}'; sleep 4");
+        Array.ForEach([1, 4], number => servers.On(number, "ip route delete blackhole 10.0.0.2/31"));
+        servers.On(2, "serf join 10.0.0.1");
+
+        Array.ForEach([2, 3], number => AwaitText(() => servers.On(number, "serf history"), "refused: this node was"));
+        Assert.Equal(["web1", "web4"], Recorded("runs").Order());
+        servers.On(4, $"serf wait -alive=4; serf run -sign={PathOf("anna")} true");
+    }
+
+    [Theory]
+    [InlineData("-expect=3")]
+    [InlineData("-batch=1")]
+    public void A_node_that_returns_during_the_transfer_runs_the_command(string flag)
+    {
+        Agent[] webs = Webs(3, "-profile=wan");
+        webs[2].Run("leave");
+        webs[2].Process.WaitForExit(Patience);
+        AwaitStatus(webs[0], webs[2], "left");
+        webs[1].Process.Send(Signal.Stop);
+        SerfProcess run = BeginAsAnna(webs[0], flag, "-node=web1", "-node=web2", "-node=web3", Archive(), Mark);
+        AwaitOutput(webs[0], "fetched", "history");
+
+        Return("web3", webs[0]);
+        webs[1].Process.Send(Signal.Continue);
+
+        AssertEnds(0, "3 of 3 nodes succeeded", ResultOf(run));
+        Assert.Equal(["web1", "web2", "web3"], Recorded("runs").Order());
+    }
+
     [Fact]
     public void A_silent_node_is_named_and_its_empty_replacement_fails_at_once()
     {

@@ -8,7 +8,7 @@ namespace Serf.Cluster.Delivery;
 
 /// <summary>
 /// Tells whether this node was down for the sender of a command, at the signing or later
-/// (<c>docs/protocol/run.md#start</c>). A sender cannot exclude a node that it does not know, or that fails afterwards.
+/// (<c>docs/protocol/run.md#cut-off</c>). A sender cannot exclude a node that it does not know, or that fails later.
 /// </summary>
 internal sealed class CutOffDetector(NodeContext node, IMemberView members)
 {
@@ -29,10 +29,17 @@ internal sealed class CutOffDetector(NodeContext node, IMemberView members)
 
     public bool WasCutOff(UserEvent command, Instant now)
     {
-        Instant signedAt = now + TimeSpan.FromMilliseconds(command.Signature!.SignedAt - node.WallTime);
-        Instant failedUntil = Instant.Min(members.Find(command.Sender.Span)?.FailedUntil ?? Instant.LongAgo, now);
-        return command.Sender != node.Name
-            && Instant.Max(failedUntil, SilentUntil(now)) > signedAt + _returnTolerance;
+        long lateFrom = command.Signature!.SignedAt + (long)_returnTolerance.TotalMilliseconds;
+        Instant lateAt = now + TimeSpan.FromMilliseconds(lateFrom - node.WallTime);
+
+        // Nodes that were cut off together answer each other's probes, and never saw a new sender fail.
+        bool WasAway(ClusterMember? sender) => sender is null || sender.FailedUntil > lateAt || sender.Since > lateFrom;
+
+        // An exchange of state does not name the sender, so it may be any member.
+        return command.Sender != node.Name && now > lateAt && (SilentUntil(now) > lateAt
+            || (command.Sender.IsEmpty
+                ? members.FindOthers(WasAway).Count > 0
+                : WasAway(members.Find(command.Sender.Span))));
     }
 
     // The end of the last time without answers that was long enough for the members to declare this node failed.

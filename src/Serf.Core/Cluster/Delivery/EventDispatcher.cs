@@ -75,7 +75,8 @@ internal sealed class EventDispatcher : NodePart
             Admission? admission = gate.Admit(userEvent, Node.Effects.WallTime);
             refusal ??= userEvent.Command is not null && admission is { Rejection: null }
                 && CutOff.WasCutOff(userEvent, now)
-                ? $"this node was cut off from {userEvent.Sender} after the command was signed"
+                ? $"this node was cut off from {(userEvent.Sender.IsEmpty ? "a member" : userEvent.Sender.ToString())} "
+                    + "after the command was signed"
                 : null;
             userEvent.Admission = refusal is null ? admission : admission! with { Rejection = refusal };
         }
