@@ -275,7 +275,10 @@ internal sealed class StoreWriter : NodePart
             }
             while (error is not null && makesRoom && store.MakeRoom(dropsNeeded));
             bool isTidyDue = store.IsTidyDue;
-            return now => EndWrite(batch, error, isTidyDue, now);
+
+            // The batch may hold a second copy of a stored command, which runs and must not be reported as refused.
+            UserEvent[] missing = error is null ? [] : makesRoom ? found : store.SelectNew(events);
+            return now => EndWrite(batch, error, missing, isTidyDue, now);
         });
     }
 
@@ -297,7 +300,7 @@ internal sealed class StoreWriter : NodePart
         return batch;
     }
 
-    private void EndWrite(List<Kept> batch, string? error, bool isTidyDue, Instant now)
+    private void EndWrite(List<Kept> batch, string? error, UserEvent[] missing, bool isTidyDue, Instant now)
     {
         _tidyAt = Instant.Min(_tidyAt, now + (isTidyDue ? _busyTidyInterval : _tidyInterval));
         _errorSince = error is null ? Instant.Never : Instant.Min(_errorSince, now);
@@ -317,7 +320,14 @@ internal sealed class StoreWriter : NodePart
             else if (error is not null && kept.Written is null)
             {
                 unwritten.Add(kept);
-                _dispatcher.RefuseIfCommand(kept.Event, error);
+            }
+        }
+
+        foreach (UserEvent userEvent in missing)
+        {
+            if (!userEvent.IsOwn)
+            {
+                _dispatcher.RefuseIfCommand(userEvent, error!);
             }
         }
 
