@@ -29,11 +29,12 @@ internal sealed class CutOffDetector(NodeContext node, IMemberView members)
 
     public bool WasCutOff(UserEvent command, Instant now)
     {
-        long lateFrom = command.Signature!.SignedAt + (long)_returnTolerance.TotalMilliseconds;
-        Instant lateAt = now + TimeSpan.FromMilliseconds(lateFrom - node.WallTime);
+        long lateAtWallTime = command.Signature!.SignedAt + (long)_returnTolerance.TotalMilliseconds;
+        Instant lateAt = now + TimeSpan.FromMilliseconds(lateAtWallTime - node.WallTime);
 
         // Nodes that were cut off together answer each other's probes, and never saw a new sender fail.
-        bool WasAway(ClusterMember? sender) => sender is null || sender.FailedUntil > lateAt || sender.Since > lateFrom;
+        bool WasAway(ClusterMember? sender) =>
+            sender is null || sender.FailedUntil > lateAt || sender.Since > lateAtWallTime;
 
         // An exchange of state does not name the sender, so it may be any member.
         return command.Sender != node.Name && now > lateAt && (SilentUntil(now) > lateAt
