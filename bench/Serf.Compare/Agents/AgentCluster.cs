@@ -111,8 +111,8 @@ internal sealed class AgentCluster : IDisposable
         _nodes.ForEach(node => node.Dispose());
     }
 
-    // Each new agent makes work for all others. If that piles up, they suspect each other, which makes more work.
-    private static void AwaitFreeCores()
+    /// <summary>If work piles up, the agents suspect each other, which makes more work.</summary>
+    public static void AwaitFreeCores()
     {
         long start = Stopwatch.GetTimestamp();
         while (RunnableCount() > RunnableCountMax && Stopwatch.GetElapsedTime(start) < TimeSpan.FromMinutes(1))

@@ -87,8 +87,17 @@ internal sealed class CommandCluster : IDisposable
     public string[] Client(string command, params string[] words) =>
         [_binary.Path, command, $"-rpc-addr={Asking.Rpc}", $"-sign={PathOf("key")}", .. words];
 
-    /// <summary>Waits until the gossip about the last event has ended.</summary>
-    public void Rest() => Thread.Sleep(TimeSpan.FromMilliseconds(300 + (2 * Nodes.Count)));
+    /// <summary>Waits until the gossip about the last event has ended, and the cores are free.</summary>
+    public void Rest()
+    {
+        Thread.Sleep(TimeSpan.FromMilliseconds(300 + (2 * Nodes.Count)));
+        AgentCluster.AwaitFreeCores();
+    }
+
+    /// <summary>The log lines about refused commands, each after the name of its node.</summary>
+    public IEnumerable<string> Refusals() => Nodes.SelectMany(static node => File.ReadLines(node.OutputPath)
+        .Where(static line => line.Contains("refused: ", StringComparison.Ordinal))
+        .Select(line => $"{node.Name}: {line.Trim()}"));
 
     /// <summary>Throws unless a client has reported success on that many nodes.</summary>
     public static void Require(int count, int exitCode, string output)

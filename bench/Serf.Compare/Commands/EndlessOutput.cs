@@ -45,6 +45,8 @@ internal sealed class EndlessOutput(int nodeCount) : ICommandPart
 
     private void Run(CommandCluster cluster, Round round, Reader reader)
     {
+        // Gigabytes of earlier output on the shared disk would delay the sync that precedes each start.
+        _ = Command.Run(CommandCluster.Limit, "/bin/sync", "--file-system", cluster.PathOf(""));
         cluster.Rest();
         int alarms = Alarms.CountIn(cluster.Agents);
         long[] disks = [.. cluster.Nodes.Select(node => DiskOf(cluster, node))];
@@ -55,7 +57,7 @@ internal sealed class EndlessOutput(int nodeCount) : ICommandPart
         byte[] buffer = new byte[1 << 16];
         if (!Await(_limit, reader.IsStalled, nodeCount))
         {
-            round.Fail($"`yes` runs on {RunningCount()} nodes only");
+            round.Fail(string.Join("; ", [$"`yes` runs on {RunningCount()} nodes only", .. cluster.Refusals().Take(5)]));
         }
 
         _ = Await(_duration, reader.IsStalled, wanted: null);
