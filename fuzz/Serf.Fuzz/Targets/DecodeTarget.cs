@@ -24,6 +24,7 @@ internal sealed class DecodeTarget : FuzzTarget
     public override IEnumerable<byte[]> Seeds() => Serf.Fuzz.Seeds.Hex("memberlist-packets.json", "hex")
         .Concat(Serf.Fuzz.Seeds.Hex("serf-messages.json", "hex").Select(message => (byte[])[8, .. message]))
         .Append([8, 217, 5, 3, 4, 9, 1, 2, .. "n1"u8, 0]).Append([8, 218, 5, 2, .. "n1"u8, 2, 9, 7, 1, .. "ok"u8])
+        .Append([8, 219, 1, 2, .. "n2"u8, 217, 5, 3, 4, 9, 1, 2, .. "n1"u8, 0])
         .Append([8, 3, 0x81, 0xA4, .. "Name"u8, 0xB4, .. "run\0"u8, 0xC1, 0, 4, .. "\0run"u8, 8, .. "t5,xabcd"u8])
         .Select(packet => (byte[])[0, .. packet])
         .Concat(Serf.Fuzz.Seeds.Hex("memberlist-streams.json", "hex").Select(stream => (byte[])[1, .. stream]));

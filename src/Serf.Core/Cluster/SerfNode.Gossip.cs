@@ -184,19 +184,9 @@ internal sealed partial class SerfNode : ISwimObserver
             case SerfMessageType.StoreResponse when StoreResponse.TryRead(body, out StoreResponse piece):
                 _events.Stored?.CatchUp.HandleResponse(piece, now);
                 return true;
-            case SerfMessageType.ResultRequest when ResultRequest.TryRead(body, out ResultRequest asked):
-                _results.HandleRequest(asked);
-                return true;
-            case SerfMessageType.ResultResponse
-                when ResultResponse.Read(body, out ulong token, out ReadOnlySpan<byte> from) is { } report:
-                _results.HandleReport(report, token, from, now);
-                return true;
-            case SerfMessageType.OutputRequest when OutputRequest.Read(body) is { } output:
-                _outputs.Responder.HandleRequest(output);
-                return true;
-            case SerfMessageType.OutputResponse when OutputResponse.Read(body.ToArray()) is { } output:
-                _outputs.HandleResponse(output, now);
-                return true;
+            case SerfMessageType.ResultRequest or SerfMessageType.ResultResponse or SerfMessageType.OutputRequest
+                or SerfMessageType.OutputResponse or SerfMessageType.Indirect:
+                return TryHandleResults(message, relay: null, now);
             case SerfMessageType type when JobMessage.HasType(type):
                 return _workQueue.HandleMessage(type, body, now);
             case SerfMessageType.VoteRequest or SerfMessageType.VoteResponse or SerfMessageType.Once:
@@ -205,13 +195,46 @@ internal sealed partial class SerfNode : ISwimObserver
                 return _queries.Responder.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query
                 or SerfMessageType.QueryResponse or SerfMessageType.StoreRequest or SerfMessageType.StoreResponse
-                or SerfMessageType.ResultRequest or SerfMessageType.ResultResponse or SerfMessageType.PieceRequest
-                or SerfMessageType.OutputRequest or SerfMessageType.OutputResponse:
+                or SerfMessageType.PieceRequest:
                 return false;
             default:
                 _node.ThrottledLog.Write(
                     now, LogLevel.Warn, $"serf: Received message of unknown type: {message[0]}");
                 return true;
+        }
+    }
+
+    /// <param name="relay">The member that has forwarded the message; null if it has come directly.</param>
+    private bool TryHandleResults(ReadOnlySpan<byte> message, ClusterMember? relay, Instant now)
+    {
+        ReadOnlySpan<byte> body = message[1..];
+        switch ((SerfMessageType)message[0])
+        {
+            case SerfMessageType.ResultRequest when ResultRequest.TryRead(body, out ResultRequest asked):
+                _results.HandleRequest(asked, relay);
+                return true;
+            case SerfMessageType.ResultResponse
+                when ResultResponse.Read(body, out ulong token, out ReadOnlySpan<byte> from) is { } report:
+                _router.OnResponse(from, relay);
+                _results.HandleReport(report, token, from, now);
+                return true;
+            case SerfMessageType.OutputRequest when OutputRequest.Read(body) is { } output:
+                _outputs.Responder.HandleRequest(output with { Relay = relay });
+                return true;
+            case SerfMessageType.OutputResponse when OutputResponse.Read(body.ToArray()) is { } output:
+                _router.OnResponse(output.Node.Span, relay);
+                _outputs.HandleResponse(output, now);
+                return true;
+            case SerfMessageType.Indirect when IndirectMessage.TryRead(body, out IndirectMessage indirect):
+                if (indirect.IsForwarded)
+                {
+                    return _members.Find(indirect.Node) is not { } via || TryHandleResults(indirect.Inner, via, now);
+                }
+
+                _router.Forward(indirect);
+                return true;
+            default:
+                return false;
         }
     }
 }

@@ -51,6 +51,7 @@ internal sealed partial class SerfNode
     private readonly ReconnectParts _reconnect;
     private readonly OperationParts _operations;
     private readonly WorkQueueCoordinator _workQueue;
+    private readonly ResultRouter _router;
     private readonly OutputExchange _outputs;
     private readonly ResultCollector _results;
     private readonly OnceCoordinator _once;
@@ -92,8 +93,9 @@ internal sealed partial class SerfNode
         _workQueue = new WorkQueueCoordinator(_node, _eventState, _members, gossip.Peers, store?.Store, _events.Stored);
         Files = new FileExchange(_node, _members, gossip.Peers, _workQueue.FilesOfJobs);
         _storeEnd = store?.Store.End ?? 0;
-        _outputs = new OutputExchange(_node, _members, gossip.Peers);
-        _results = new(_node, _members, _membership, _eventState, gossip.Peers, _workQueue, Files, _outputs);
+        _router = new ResultRouter(_node, _members, new MemberSender(_node, gossip.Peers));
+        _outputs = new OutputExchange(_node, _members, gossip.Peers, _router);
+        _results = new(_node, _members, _membership, _eventState, gossip.Peers, _router, _workQueue, Files, _outputs);
         _once = new OnceCoordinator(_node, _members, _membership.EarlyIntents, gossip.Peers);
         _coordinates = options.DisableCoordinates ? null : new CoordinateTracker(_node, _members);
 

@@ -20,6 +20,7 @@ public sealed class CommandWorldTests
                 "long piece", "refused by an earlier release", "refused: expired", "refused: it was signed before this agent started",
                 "refused: stopped before its start", "refused: the signature was used before",
                 "refused: this node was down when the command was signed", "stopped by anna", "the agent ended during the run",
+                "stopped through a relay",
             ],
             sight => Assert.True(sights.GetValueOrDefault(sight) > 0, $"{sight} was not seen"));
     }

@@ -159,7 +159,7 @@ internal sealed class CommandAgent : ISimAgent, IStoreRunner, IHandlerResultStor
         found(new EventReport(state, [.. record.Results], KeepsEvents: true) { Target = record.Event?.Target, Command = record.Event?.Command });
     }
 
-    SerfOptions ISimAgent.Adjust(SerfOptions options) => options with { Release = new ProgramRelease(1, (byte)(Machine.IsOld ? 16 : 17), 0) };
+    SerfOptions ISimAgent.Adjust(SerfOptions options) => options with { Release = new ProgramRelease(1, (byte)(Machine.IsOld ? 16 : 18), 0) };
 
     (EventStore Store, IStoreRunner Runner)? ISimAgent.OpenStore(SimHost host) =>
         (_store = StoreLoader.Open(Machine.Store, new StoreOptions { Node = host.Name }, host), this);
@@ -177,6 +177,7 @@ internal sealed class CommandAgent : ISimAgent, IStoreRunner, IHandlerResultStor
     void ISimAgent.NoteRefusal(UserEvent command)
     {
         _cluster.See("event store full");
+        Host.Require(Machine.RecordOf(command.Id).Receiver == this ? $"it refuses {command.Id}, which it has stored before" : null);
         Refused.Add(command.Id);
     }
 

@@ -50,9 +50,9 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
 
     private SentCommand Plan(int size, double seconds) => new(_cluster.Sends.Count, size, seconds) { SignedAt = SimStore.TimeOf(_cluster.World.Now) };
 
-    private Follow SendAndFollow(SentCommand send, double bytesPerSecond = 1e9)
+    private Follow SendAndFollow(SentCommand send, double bytesPerSecond = 1e9, CommandAgent? sender = null)
     {
-        CommandAgent sender = _random.Shuffled([.. _cluster.Agents.Where(static agent => !agent.Machine.IsFaulty)])[0];
+        sender ??= _random.Shuffled([.. _cluster.Agents.Where(static agent => !agent.Machine.IsFaulty)])[0];
         Follow? follow = null;
         _cluster.Send(sender, send, id => follow = _cluster.Follow(sender, id, bytesPerSecond));
         _cluster.RunUntil(() => follow is null ? $"{send} is not sent" : null, step: 0.002);
@@ -61,9 +61,9 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
     }
 
     // Without faults, each node runs the command, and nothing is missing.
-    private void RequireWhole(SentCommand send, double bytesPerSecond = 1e9)
+    private void RequireWhole(SentCommand send, double bytesPerSecond = 1e9, CommandAgent? sender = null)
     {
-        Follow follow = SendAndFollow(send, bytesPerSecond);
+        Follow follow = SendAndFollow(send, bytesPerSecond, sender);
         Require(follow.IsEnded ? null : $"{follow} is refused");
         Require(_cluster.Machines.Find(machine => follow.Reports.GetValueOrDefault(machine.Slot) is not { State: RunState.Ended } report
             || report.IsSuccess != (machine is { AllowsCommands: true, IsOld: false })) is { } failed ? $"{follow} has the wrong report of {failed}" : null);
@@ -227,6 +227,7 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         Repeat(_random.Swarm(0.1, 0.6), agent => _cluster.Restart(agent, _random.Below(3) == 0, _random.Below(2) * _random.Between(0, 10)));
         Repeat(_random.Swarm(0.05, 0.2), _ => _cluster.Isolate(AnySlots(), _random.Between(0, 25)));
         Repeat(_random.Swarm(0.05, 0.2), _ => BlockConnections(_random.Between(0, 15)));
+        Repeat(_random.Swarm(0.1, 0.6), agent => BreakLink(agent.Machine.Slot, _random.Below(machines.Count), _random.Between(0, 25)));
         Repeat(_random.Swarm(0.1, 0.4), agent => FillDisk(agent.Machine));
         _cluster.Run(30);
         _cluster.World.Chaos.Skip();
@@ -236,6 +237,35 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         machines.ForEach(static machine => (machine.Skew, machine.RingSize) = (0, 16 << 20));
         _cluster.Run(30);
         RequireWhole(Plan(machines.Exists(static machine => machine.IsOld) ? 1000 : 400_000, 1));
+        if (machines.TrueForAll(static machine => machine is { IsOld: false, AllowsCommands: true }))
+        {
+            RunOverBrokenLink();
+        }
+    }
+
+    // Indirect pings keep both ends alive.
+    private void RunOverBrokenLink()
+    {
+        CommandAgent sender = _cluster.Machines[0].Agent!;
+        BreakLink(0, 1, seconds: 1000);
+        RequireWhole(Plan(100_000, 1), sender: sender);
+
+        SentCommand send = Plan(100, 1000) with { IsStopSigned = true };
+        _cluster.Send(sender, send);
+        _cluster.Run(3);
+        Follow stop = _cluster.Follow(sender, send.Ids[0], stop: send.Sign(SignatureGate.StopOf(send.Ids[0]), SentCommand.Key));
+        _cluster.Run(5);
+        Require(stop.Reports.GetValueOrDefault(1) is { State: RunState.Ended } ? null : $"{send} is not stopped behind a broken link");
+        _cluster.See("stopped through a relay");
+    }
+
+    // In either direction, or in both.
+    private void BreakLink(int one, int other, double seconds)
+    {
+        foreach ((int from, int to) in _random.Shuffled([(one, other), (other, one)]).Take(1 + _random.Below(2)))
+        {
+            _cluster.World.Network.Cut(from, to, _cluster.World.Now + TimeSpan.FromSeconds(seconds));
+        }
     }
 
     private void FillDisk(CommandMachine machine)

@@ -28,8 +28,8 @@ internal interface IMemberMessage
 internal sealed class MemberSender(
     NodeContext node, PeerClient peers, Action<IMemberMessage, ClusterMember, Instant>? loopback = null)
 {
-    // Leaves room for the checksum, the label and encryption in a packet of 1,400 bytes.
-    private const int PacketSizeMax = 1300;
+    /// <summary>Leaves room for the checksum, the label and encryption in a packet of 1,400 bytes.</summary>
+    public const int PacketSizeMax = 1300;
 
     /// <summary>The delays between the repetitions of a message that a member has to confirm.</summary>
     public static readonly Backoff Repetition = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(3200));

@@ -85,6 +85,12 @@ internal sealed class ClusterMember(ByteString name)
     /// <summary>A ping to the lost peer is under way.</summary>
     public bool IsPinged { get; set; }
 
+    /// <summary>The member through which it responds about results; null if it responds directly.</summary>
+    public ClusterMember? Relay { get; set; }
+
+    /// <summary>When such a response is overdue; <see cref="Instant.Never"/> if none is expected.</summary>
+    public Instant ResponseDueAt { get; set; } = Instant.Never;
+
     /// <summary>When a requested prune is due.</summary>
     public Instant PruneAt { get; set; } = Instant.Never;
 

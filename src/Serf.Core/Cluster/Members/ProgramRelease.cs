@@ -22,6 +22,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>False for the original, and for a node whose tags leave no room.</summary>
     public bool IsKnown => this != default;
 
+    /// <summary>The node reads and forwards indirect messages about results and output.</summary>
+    public bool RelaysResults => (Major, Minor) is ( > 1, _) or (1, >= 18);
+
     /// <summary>The node knows the commands of <c>serf run</c>, and serves the output of handlers.</summary>
     public bool RunsCommands => (Major, Minor) is ( > 1, _) or (1, >= 17);
 

@@ -17,7 +17,7 @@ namespace Serf.Cluster.Results;
 /// </summary>
 internal sealed class ResultCollector(
     NodeContext node, IMemberView members, MembershipParts membership, UserEventState eventState, PeerClient peers,
-    WorkQueueCoordinator workQueue, FileExchange files, OutputExchange outputs)
+    ResultRouter router, WorkQueueCoordinator workQueue, FileExchange files, OutputExchange outputs)
     : NodePart(node)
 {
     /// <summary>
@@ -44,7 +44,6 @@ internal sealed class ResultCollector(
     // A first answer that takes longer is late. The wait then lasts this much longer.
     private static readonly TimeSpan _settleTime = TimeSpan.FromMilliseconds(500);
 
-    private readonly MemberSender _sender = new(node, peers);
     private readonly List<PendingResults> _watches = [];
     private readonly List<PendingStop> _stops = [];
     private readonly List<PendingResults> _unwatched = [];
@@ -58,8 +57,8 @@ internal sealed class ResultCollector(
     public ResultSelection Selection { get; } =
         new(node, members, membership.EarlyIntents, membership.Lost, eventState);
 
-    public ResultResponder Responder =>
-        field ??= new ResultResponder(Node, members, membership.Persisted, eventState, _sender, files, HandleOwnReport);
+    public ResultResponder Responder => field ??= new ResultResponder(
+        Node, members, membership.Persisted, eventState, new MemberSender(Node, peers), router, files, HandleOwnReport);
 
     public override Instant Deadline => _unwatched.Count > 0 ? default : Instant.Min(
         Instant.Min(Responder.Deadline, Earliest(_stops, static stop => stop.SendAt)),
@@ -138,12 +137,12 @@ internal sealed class ResultCollector(
     }
 
     /// <summary>A member asks about this node.</summary>
-    public void HandleRequest(in ResultRequest request)
+    public void HandleRequest(in ResultRequest request, ClusterMember? relay)
     {
         // Only members get answers. Otherwise a forged request could direct them at a victim.
         if (members.Find(request.Node.Span) is { } member)
         {
-            Responder.HandleRequest(member, request.Token, request.Id, request.Retry, request.OutputSizeMax);
+            Responder.HandleRequest(member, request.Token, request.Id, request.Retry, request.OutputSizeMax, relay);
         }
     }
 
@@ -225,7 +224,7 @@ internal sealed class ResultCollector(
                 {
                     if (members.Find(name.Span) is { Status: not MemberStatus.Left, Release.RunsCommands: true } member)
                     {
-                        Ask(stop.Watch, member);
+                        Ask(stop.Watch, member, now);
                     }
                 }
             }
@@ -262,7 +261,7 @@ internal sealed class ResultCollector(
             }
             else
             {
-                Ask(pending, member);
+                Ask(pending, member, now);
             }
         }
 
@@ -270,7 +269,7 @@ internal sealed class ResultCollector(
         EndIfComplete(pending, now);
     }
 
-    private void Ask(PendingResults pending, ClusterMember member)
+    private void Ask(PendingResults pending, ClusterMember member, Instant now)
     {
         if (member.Name == Node.Name)
         {
@@ -278,7 +277,7 @@ internal sealed class ResultCollector(
             return;
         }
 
-        _sender.SendPacket(member, new ResultRequest
+        ResultRequest request = new()
         {
             Token = pending.Token,
             Id = pending.Id,
@@ -288,7 +287,8 @@ internal sealed class ResultCollector(
                 : member.Release.KnowsSignatures ? pending.Retry
                 : new(pending.Retry.Number),
             OutputSizeMax = pending.OutputSizeMax,
-        });
+        };
+        router.Request(member, request, now);
     }
 
     private void HandleOwnReport(EventReport report, ulong token, Instant now)

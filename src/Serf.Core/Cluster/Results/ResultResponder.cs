@@ -18,7 +18,7 @@ namespace Serf.Cluster.Results;
 /// <param name="loopback">Receives the answers for this node itself, with their tokens.</param>
 internal sealed class ResultResponder(
     NodeContext node, IMemberView members, PersistedMembers persisted, UserEventState eventState, MemberSender sender,
-    FileExchange files, Action<EventReport, ulong, Instant> loopback)
+    ResultRouter router, FileExchange files, Action<EventReport, ulong, Instant> loopback)
     : NodePart(node)
 {
     /// <summary>Answers about runs that are looked up at the same time, and answers that are sent over TCP.</summary>
@@ -44,14 +44,16 @@ internal sealed class ResultResponder(
     /// <summary>A member waits for the results of some event.</summary>
     public bool IsAwaited => _requesters.Count > 0;
 
-    public void HandleRequest(ClusterMember member, ulong token, EventId id, RetryRequest retry, int outputSizeMax)
+    public void HandleRequest(
+        ClusterMember member, ulong token, EventId id, RetryRequest retry, int outputSizeMax,
+        ClusterMember? relay = null)
     {
         if (_requesters.Count >= Limits.RunWatchCountMax)
         {
             _requesters.Clear();
         }
 
-        Requester requester = new(member, token, id, outputSizeMax);
+        Requester requester = new(member, token, id, outputSizeMax) { Relay = relay };
         _requesters[id] = requester;
         FindAndSend(requester, retry, isAsked: true);
     }
@@ -131,7 +133,7 @@ internal sealed class ResultResponder(
                 static result => result with { RetrySigner = "" }),
         };
         ResultResponse response = new(requester.Token, report, requester.OutputSizeMax);
-        if (sender.TrySendPacket(requester.Member, response, Node.Options.QueryResponseSizeMax))
+        if (router.TryRespond(requester.Member, requester.Relay, response, Node.Options.QueryResponseSizeMax))
         {
             return;
         }
@@ -189,7 +191,7 @@ internal sealed class ResultResponder(
 
             int outputSizeMax = Math.Min(size, requester.OutputSizeMax);
             ResultResponse response = new(requester.Token, report with { Results = results }, outputSizeMax);
-            return sender.TrySendPacket(requester.Member, response);
+            return router.TryRespond(requester.Member, requester.Relay, response, MemberSender.PacketSizeMax);
         }
     }
 
@@ -203,6 +205,8 @@ internal sealed class ResultResponder(
     private sealed class Requester(ClusterMember member, ulong token, EventId id, int outputSizeMax)
     {
         public ClusterMember Member { get; } = member;
+
+        public ClusterMember? Relay { get; init; }
 
         public ulong Token { get; } = token;
 

@@ -333,6 +333,7 @@ internal enum SerfMessageType : byte
     Once = 216,
     OutputRequest = 217,
     OutputResponse = 218,
+    Indirect = 219,
     PieceRequest = 220,
     PieceResponse = 221,
 }

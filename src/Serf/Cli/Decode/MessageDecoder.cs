@@ -220,6 +220,7 @@ internal static class MessageDecoder
             SerfMessageType.ResultResponse => ("runsAnswer", ReadOwn(type, body, decoded)),
             SerfMessageType.OutputRequest => ("outputRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.OutputResponse => ("outputPiece", ReadOwn(type, body, decoded)),
+            SerfMessageType.Indirect => ("indirect", ReadOwn(type, body, decoded)),
             SerfMessageType.PieceRequest => ("fileRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.PieceResponse => ("filePiece", ReadFilePiece(message, decoded)),
             _ when JobMessage.HasType(type) =>
@@ -398,6 +399,11 @@ internal static class MessageDecoder
             SerfMessageType.Once => VoteMessageDecoder.Message(body),
             SerfMessageType.OutputRequest => ReadOutputRequest(body),
             SerfMessageType.OutputResponse => ReadOutputPiece(body),
+            SerfMessageType.Indirect when IndirectMessage.TryRead(body, out IndirectMessage indirect) =>
+            [
+                new(indirect.IsForwarded ? "Relay" : "To", ByteString.Copy(indirect.Node)),
+                ReadInner("inner", indirect.Inner, depth: 0),
+            ],
             SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>
             [
                 new("ID", request.Id.Span.ToArray()),

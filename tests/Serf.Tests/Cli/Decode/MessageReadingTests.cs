@@ -174,6 +174,12 @@ public sealed class MessageReadingTests
     [InlineData(
         "da05026e31020907016f6b",
         """{"message":"outputPiece","fields":{"Token":5,"Node":"n1","Offset":2,"Size":9,"Series":7,"SeriesStart":1,"Output":"6f6b"}}""")]
+    [InlineData(
+        "db01026e32" + "ca05030400406e31",
+        """
+        {"message":"indirect","fields":{"Relay":"n2","inner":
+        {"message":"runsRequest","fields":{"Token":5,"Event":"3-0000000000000004","Retry":0,"OutputSize":64,"Node":"n1"}}}}
+        """)]
     [InlineData("dd000bffff", """{"message":"filePiece","fields":{"Status":"piece","Number":11,"Size":2}}""")]
     [InlineData(
         "ca0503040040" + "6e31",

@@ -13,13 +13,14 @@ internal sealed class OutputExchange : NodePart
 
     private readonly IMemberView _members;
     private readonly PeerClient _peers;
+    private readonly ResultRouter _router;
     private readonly List<OutputFollower> _followers = [];
 
-    public OutputExchange(NodeContext node, IMemberView members, PeerClient peers)
+    public OutputExchange(NodeContext node, IMemberView members, PeerClient peers, ResultRouter router)
         : base(node)
     {
-        (_members, _peers) = (members, peers);
-        Responder = new OutputResponder(node, members, new MemberSender(node, peers), HandleResponse);
+        (_members, _peers, _router) = (members, peers, router);
+        Responder = new OutputResponder(node, members, router, HandleResponse);
     }
 
     public OutputResponder Responder { get; }
@@ -36,7 +37,7 @@ internal sealed class OutputExchange : NodePart
             return null;
         }
 
-        _followers.Add(new OutputFollower(Node, _members, _peers, Responder, sink));
+        _followers.Add(new OutputFollower(Node, _members, _peers, _router, Responder, sink));
         return _followers[^1];
     }
 

@@ -15,7 +15,7 @@ namespace Serf.Cluster.Results.Output;
 /// memory here and no time on the nodes.
 /// </summary>
 internal sealed class OutputFollower(
-    NodeContext node, IMemberView members, PeerClient peers, OutputResponder own, IOutputSink sink)
+    NodeContext node, IMemberView members, PeerClient peers, ResultRouter router, OutputResponder own, IOutputSink sink)
     : NodePart(node), IResultSink
 {
     // Calls over TCP that are open. Each may bring OutputResponder.StreamSize bytes that the sink has no room for.
@@ -47,7 +47,6 @@ internal sealed class OutputFollower(
     // overflow the receive buffer.
     private static readonly TimeSpan _spread = TimeSpan.FromMicroseconds(50);
 
-    private readonly MemberSender _sender = new(node, peers);
     private readonly Dictionary<ByteString, OutputSource> _sources = new(ByteString.Comparer);
     private readonly Queue<OutputSource> _uncalled = new();
 
@@ -241,7 +240,7 @@ internal sealed class OutputFollower(
         {
             own.HandleRequest(request);
         }
-        else if (member is not null && source.Size - request.Offset > 2 * OutputResponder.PacketSize
+        else if (member is { Relay: null } && source.Size - request.Offset > 2 * OutputResponder.PacketSize
             && now >= source.CallsFrom)
         {
             (source.IsCalled, source.AskAt) = (true, Instant.Never);
@@ -249,7 +248,8 @@ internal sealed class OutputFollower(
         }
         else if (member is not null)
         {
-            _sender.SendPacket(member, IsLarge ? request with { Spread = _spread * Watch.NodeCount } : request);
+            request = IsLarge ? request with { Spread = _spread * Watch.NodeCount } : request;
+            router.Request(member, request, now, mayBeHeld: !isImmediate);
         }
     }
 

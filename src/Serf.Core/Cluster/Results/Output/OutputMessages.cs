@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -16,6 +17,9 @@ internal sealed record OutputRequest(ulong Token, EventId Id, long Offset, bool 
 
     /// <summary>If the node holds the request, it delays the response by a random part of this time.</summary>
     public TimeSpan Spread { get; init; }
+
+    /// <summary>The member that has forwarded a request that was read; null if it has come directly.</summary>
+    public ClusterMember? Relay { get; init; }
 
     /// <returns>Null if the message is damaged.</returns>
     public static OutputRequest? Read(ReadOnlySpan<byte> body)

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Swim.PushPull;
@@ -13,10 +12,10 @@ namespace Serf.Cluster.Results.Output;
 /// </summary>
 /// <param name="loopback">Receives the responses for this node itself.</param>
 internal sealed class OutputResponder(
-    NodeContext node, IMemberView members, MemberSender sender, Action<OutputResponse, Instant> loopback)
+    NodeContext node, IMemberView members, ResultRouter router, Action<OutputResponse, Instant> loopback)
     : NodePart(node)
 {
-    /// <summary>Bytes of output in a packet, less the length of the node's name.</summary>
+    /// <summary>Bytes of output in a packet, less the names that it carries.</summary>
     public const int PacketSize = 1100;
 
     /// <summary>Bytes of output in a response over TCP.</summary>
@@ -34,14 +33,20 @@ internal sealed class OutputResponder(
     public void HandleRequest(OutputRequest request)
     {
         // Only members get responses. Otherwise a forged request could direct them at a victim.
-        bool isSelf = request.Node == Node.Name;
-        int size = isSelf ? StreamSize : Math.Max(PacketSize - Node.Name.Length, PacketSizeMin);
-        if (members.Find(request.Node.Span) is not { } member || _openSize + size > OpenSizeMax)
+        if (members.Find(request.Node.Span) is not { } member)
         {
             return;
         }
 
-        _held.RemoveAll(old => old.Token == request.Token);
+        bool isSelf = request.Node == Node.Name;
+        int overhead = Node.Name.Length + IndirectMessage.OverheadOf(member, request.Relay);
+        int size = isSelf ? StreamSize : Math.Max(PacketSize - overhead, PacketSizeMin);
+        if (_openSize + size > OpenSizeMax)
+        {
+            return;
+        }
+
+        _held.RemoveAll(old => old.Token == request.Token && old.Relay == request.Relay);
         _openSize += size;
         Read(request, size, (piece, at) =>
         {
@@ -57,7 +62,7 @@ internal sealed class OutputResponder(
             }
             else
             {
-                sender.SendPacket(member, new OutputResponse(request.Token, piece));
+                _ = router.TryRespond(member, request.Relay, new OutputResponse(request.Token, piece), int.MaxValue);
             }
         });
     }
