@@ -88,6 +88,14 @@ internal abstract class ScriptedCluster
         }
     }
 
+    /// <summary>Cuts one direction of one link.</summary>
+    public void Cut(int from, int to, double seconds)
+    {
+        Instant until = World.Now + TimeSpan.FromSeconds(seconds);
+        CutUntil = Instant.Max(CutUntil, until);
+        World.Network.Cut(from, to, until);
+    }
+
     public void After(double seconds, Action action) => World.Schedule(TimeSpan.FromSeconds(seconds), action);
 
     /// <summary>Does something to one of the agents that run at the time.</summary>

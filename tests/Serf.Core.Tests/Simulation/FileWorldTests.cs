@@ -56,6 +56,23 @@ public sealed class FileWorldTests
     }
 
     [Fact]
+    public void A_failed_fetch_names_a_sender_that_is_alive_but_out_of_reach()
+    {
+        FileCluster cluster = new(seed: 1, machineCountMax: 3);
+        cluster.World.Chaos.Skip();
+        FileMachine sender = cluster.Add(static machine => machine.HandlerCount = 0);
+        cluster.Add(static machine => machine.HandlerCount = 0);
+        FileMachine receiver = cluster.Add();
+        cluster.Run(5);
+        cluster.Cut(receiver.Slot, sender.Slot, seconds: 200);
+
+        Assert.Null(cluster.SendAndWait(sender.Agent!, cluster.Plan(new SentFiles(cluster.World.Random, 100))));
+        cluster.Run(130);
+
+        Assert.Equal(1, cluster.Sights["silent source named"]);
+    }
+
+    [Fact]
     public void The_only_copy_is_not_dropped_for_the_next_upload()
     {
         FileCluster cluster = new(seed: 1, machineCountMax: 2);

@@ -264,7 +264,7 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
     {
         foreach ((int from, int to) in _random.Shuffled([(one, other), (other, one)]).Take(1 + _random.Below(2)))
         {
-            _cluster.World.Network.Cut(from, to, _cluster.World.Now + TimeSpan.FromSeconds(seconds));
+            _cluster.Cut(from, to, seconds);
         }
     }
 

@@ -84,6 +84,7 @@ internal sealed class FileChecker(FileCluster cluster)
             _ => ("disk full", begunAt <= machine.DiskFullUntil),
         };
         cluster.See(sight);
+        cluster.See("silent source named", outcome.Failure?.EndsWith("does not answer over TCP", StringComparison.Ordinal) == true);
         int claimCount = machine.ClaimCounts.GetValueOrDefault((send.Number, command));
         return !isRight ? $"{send} ends with '{outcome.Failure}'"
             : send is { Name: FileSend.Deploy, IsForged: false } && invocation.Attempt > claimCount

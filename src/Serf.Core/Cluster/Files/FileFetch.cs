@@ -69,7 +69,9 @@ internal sealed class FileFetch : TimedPart
     {
         if (now >= _progressAt + _stallMax)
         {
-            End(Set.IsComplete ? null : $"no live node has {Set}", now);
+            string doubt =
+                _sources.Silent is { } one ? $", except maybe {one.Name}, which does not answer over TCP" : "";
+            End(Set.IsComplete ? null : $"no live node has {Set}{doubt}", now);
         }
 
         foreach (Lane lane in _lanes.FindAll(one => one.DueAt <= now && !_isOver))

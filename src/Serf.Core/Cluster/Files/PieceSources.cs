@@ -29,6 +29,9 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
     // When all members were last asked again.
     private Instant _doubtedAt = Instant.LongAgo;
 
+    /// <summary>A live member that is likely to have pieces, and has not answered; null for none.</summary>
+    public ClusterMember? Silent => _selected.Find(static one => one.Delay != default && !one.Lacks)?.Member;
+
     // Every member is alive, and has said that it cannot help.
     private bool DoAllLack => members.Failed.Count == 0 && _selected.Count + _others.Count > 0
         && _selected.TrueForAll(static one => one.Lacks) && _others.TrueForAll(static one => one.Lacks);
