@@ -1,4 +1,5 @@
 using System.Linq;
+using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -34,6 +35,19 @@ public sealed class BrokenLinkTests : CommandCluster
 
         Assert.Matches("Stopped on 3 nodes", output);
         Assert.Matches("stopped by anna", servers.On(3, "serf history"));
+    }
+
+    [IsolatedFact("ip", "nft")]
+    public void The_history_has_the_end_of_a_long_output_and_says_that_it_is_cut()
+    {
+        Servers servers = Start();
+        string id = Regex.Match(servers.On(1, "serf event -wait -coalesce=false deploy"), @"(?<=Event )\S+").Value;
+        Drop(servers, from: 1, to: 3);
+
+        string output = servers.On(1, $"serf history -id={id}");
+
+        Assert.Matches("web3: ok .*: 2000\n", output);
+        Assert.Matches("the output of web3 may be cut", output);
     }
 
     private static void Drop(Servers servers, int from, int to) =>

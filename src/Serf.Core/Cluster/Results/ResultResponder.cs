@@ -140,7 +140,7 @@ internal sealed class ResultResponder(
 
         OpenStream stream = new(requester.Token, now);
         bool isStuck = _streams.Exists(open => open.Token == requester.Token && open.BegunAt + _streamPatience <= now);
-        if (!isStuck && _streams.Count < ResponseCountMax
+        if (requester.Relay is null && !isStuck && _streams.Count < ResponseCountMax
             && sender.TryStream(requester.Member, response, now, OnCompleted))
         {
             _streams.Add(stream);

@@ -467,6 +467,7 @@ internal record struct ResultRecord(HandlerResult Result) : IRecord
             RetrySigner = fields.Includes(result.RetrySigner.Length > 0)
                 ? fields.Text(7, "RetrySigner"u8, result.RetrySigner)
                 : "",
+            IsShortened = fields.Includes(result.IsShortened) && fields.Flag(9, "Shortened"u8, result.IsShortened),
         };
     }
 }

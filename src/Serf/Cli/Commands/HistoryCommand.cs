@@ -180,6 +180,11 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             }
         }
 
+        if (report.LastResults.Exists(static one => one.IsShortened || one.Output.Length >= Limits.RunOutputSizeMax))
+        {
+            Hint.Write(context, VisibleText.Of($"the output of {node} may be cut; -follow shows all that it has kept"));
+        }
+
         return true;
     }
 
