@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Linq;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Serf.Compare.Agents;
 using Serf.Compare.Measures;
@@ -131,7 +132,7 @@ internal static class Program
         {
             measure.Run(binary, round);
         }
-        catch (Exception exception) when (exception is InvalidOperationException or TimeoutException or IOException)
+        catch (Exception exception) when (exception is InvalidOperationException or TimeoutException or IOException or SocketException)
         {
             round.Fail(exception.Message);
         }

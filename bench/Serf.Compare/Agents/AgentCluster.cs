@@ -115,9 +115,10 @@ internal sealed class AgentCluster : IDisposable
     public static void AwaitFreeCores()
     {
         long start = Stopwatch.GetTimestamp();
-        while (RunnableCount() > RunnableCountMax && Stopwatch.GetElapsedTime(start) < TimeSpan.FromMinutes(1))
+        for (int quietCount = 0; quietCount < 5 && Stopwatch.GetElapsedTime(start) < TimeSpan.FromMinutes(5);)
         {
             Thread.Sleep(100);
+            quietCount = RunnableCount() > RunnableCountMax ? 0 : quietCount + 1;
         }
 
         static int RunnableCount() =>

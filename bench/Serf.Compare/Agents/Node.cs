@@ -82,7 +82,7 @@ internal sealed class Node : IDisposable
         }
     }
 
-    public RpcClient Open(int limitSeconds = 20) => new(Connect(2000, limitSeconds));
+    public RpcClient Open(int limitSeconds = 30) => new(Connect(2000, limitSeconds), limitSeconds);
 
     /// <summary>Deletes the output of all agents.</summary>
     public static void ForgetOutput() => _outputFolder.Delete(recursive: true);

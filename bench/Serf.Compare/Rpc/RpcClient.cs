@@ -18,10 +18,10 @@ internal sealed class RpcClient : IDisposable
     private readonly RpcClientProtocol _calls = new();
     private readonly byte[] _buffer = new byte[16384];
 
-    public RpcClient(Socket socket)
+    public RpcClient(Socket socket, int timeoutSeconds = 30)
     {
         _socket = socket;
-        _socket.ReceiveTimeout = 30_000;
+        _socket.ReceiveTimeout = 1000 * timeoutSeconds;
         Finish(_calls.Send(RpcCommands.Handshake, new(RpcNames.Version)));
     }
 
