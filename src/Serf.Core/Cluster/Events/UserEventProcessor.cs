@@ -34,6 +34,10 @@ internal sealed class UserEventProcessor(
     private readonly List<Arrival> _arrivals = [];
     private readonly ByteBuffer _arrivalBytes = new();
 
+    // Events that have come in a state exchange and not yet by gossip, and the time after the latest of them.
+    private readonly RecentSet<ulong> _replayed = new(Limits.PeerEventTimeCount);
+    private ulong _replayedUntil;
+
     // Many events have the same sender as the previous event.
     private ByteString _lastSender;
 
@@ -200,7 +204,7 @@ internal sealed class UserEventProcessor(
             ReadOnlySpan<byte> message = _arrivalBytes.Written.Slice(arrival.Start, arrival.Size);
             ReadStatus status = WireCodec.Read(message[1..], out UserEventMessage serfEvent);
             Invariant.Holds(status == ReadStatus.Ok);
-            bool isNew = Accept(serfEvent, now);
+            bool isNew = Accept(serfEvent, now) || RemoveReplayed(serfEvent);
 
             // A job that has reached a worker is in no hurry to reach the last node.
             broadcasts.PassOn(message, isNew, endsAtEcho: isNew && node.Observer.IsOwnJob(serfEvent.Name));
@@ -210,9 +214,30 @@ internal sealed class UserEventProcessor(
         _arrivalBytes.Clear();
     }
 
+    /// <summary>
+    /// Delivers an event from a state exchange if it is new. The event is forwarded only if its gossip still
+    /// arrives: it may be old, and a state omits the sender and the coalesce flag.
+    /// </summary>
+    /// <returns>Whether the event is new.</returns>
+    public bool AcceptReplayed(in UserEventMessage message, Instant now)
+    {
+        if (!Accept(message, now))
+        {
+            return false;
+        }
+
+        _replayed.Add(EventId.Of(message.LamportTime, message.Name, message.Payload).Mixed);
+        _replayedUntil = Math.Max(_replayedUntil, message.LamportTime + 1);
+        return true;
+    }
+
+    // The time is compared first, so that most duplicates are not hashed again.
+    private bool RemoveReplayed(in UserEventMessage message) => message.LamportTime < _replayedUntil
+        && _replayed.Remove(EventId.Of(message.LamportTime, message.Name, message.Payload).Mixed);
+
     /// <summary>Delivers the event if it is new.</summary>
     /// <returns>Whether to gossip the message on: it is new, or equals an event of another sender.</returns>
-    public bool Accept(in UserEventMessage message, Instant now)
+    private bool Accept(in UserEventMessage message, Instant now)
     {
         if (!node.IsPlausible(message.LamportTime, eventState.Clock.Time, now))
         {

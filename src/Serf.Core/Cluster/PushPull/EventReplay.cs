@@ -325,14 +325,13 @@ internal sealed class EventReplay(
             ListReader<EventEntryElement> entries = new(events.Slice(bucket.Start, bucket.Size));
             while (entries.TryNext(out EventEntryElement entry))
             {
-                // The event is not gossiped again: the peer's cluster has done that already.
                 UserEventMessage serfEvent = new()
                 {
                     LamportTime = bucket.Time,
                     Name = entry.Name,
                     Payload = entry.Payload,
                 };
-                earliest = processor.Accept(serfEvent, now) ? Math.Min(earliest, bucket.Time) : earliest;
+                earliest = processor.AcceptReplayed(serfEvent, now) ? Math.Min(earliest, bucket.Time) : earliest;
             }
         }
 

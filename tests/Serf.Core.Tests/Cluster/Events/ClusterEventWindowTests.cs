@@ -283,6 +283,25 @@ public sealed class ClusterEventWindowTests
     }
 
     [Fact]
+    public void Gossip_that_a_state_exchange_has_overtaken_is_forwarded_once()
+    {
+        SerfHost host = ClusterWorld.Joined(2, 5, swim: ClusterWorld.ByTicks).Hosts[0];
+        EventBucket bucket = new(1);
+        bucket.Entries.Add(new EventEntry(ByteString.FromText("deploy"), [1]));
+        bucket.Entries.Add(new EventEntry(ByteString.FromText("deploy"), [2]));
+        Merge(host, [bucket], clock: 2);
+        Assert.Equal("0", host.Stat("event_queue"));
+
+        host.HearEvent("deploy", 1, [2]);
+        Assert.Equal("1", host.Stat("event_queue"));
+
+        Merge(host, [bucket], clock: 2);
+        host.HearEvent("deploy", 1, [2]);
+        Assert.Equal("1", host.Stat("event_queue"));
+        Assert.Equal(2, host.CountOf("user deploy"));
+    }
+
+    [Fact]
     public void A_replay_that_does_not_reach_back_is_told_once_what_is_missing_is_known()
     {
         ClusterWorld world = ClusterWorld.Joined(2, 5);
