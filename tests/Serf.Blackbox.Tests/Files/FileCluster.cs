@@ -9,7 +9,7 @@ namespace Serf.Blackbox.Files;
 
 /// <summary>
 /// Agents whose handler appends a line to the file <c>runs</c>: node, payload, attempt, and the names of the files that
-/// equal their originals. The node named ci has no handler.
+/// equal their originals. The node named ci has no handler. Agents and clients run as a <see cref="TestUser"/>.
 /// </summary>
 public abstract class FileCluster : BlackboxTest
 {
@@ -17,17 +17,21 @@ public abstract class FileCluster : BlackboxTest
 
     private readonly Dictionary<string, (string Address, string[] Flags)> _nodes = [];
 
-    protected FileCluster() => Write("deploy.sh", $$"""
-        cd '{{Folder}}'
-        payload=$(cat)
-        same=
-        [ -z "$SERF_FILE" ] || for file in "${SERF_FILE%/*}"/*; do
-            ! cmp -s "$file" "${file##*/}" || same="$same ${file##*/}"
-        done
-        echo "$SERF_SELF_NAME $payload $SERF_EVENT_ATTEMPT$same" >> runs
-        while [ -e "hold-$payload" ]; do sleep 0.05; done
-        [ ! -e after.sh ] || . ./after.sh
-        """);
+    protected FileCluster()
+    {
+        TestUser.Begin(Folder);
+        Write("deploy.sh", $$"""
+            cd '{{Folder}}'
+            payload=$(cat)
+            same=
+            [ -z "$SERF_FILE" ] || for file in "${SERF_FILE%/*}"/*; do
+                ! cmp -s "$file" "${file##*/}" || same="$same ${file##*/}"
+            done
+            echo "$SERF_SELF_NAME $payload $SERF_EVENT_ATTEMPT$same" >> runs
+            while [ -e "hold-$payload" ]; do sleep 0.05; done
+            [ ! -e after.sh ] || . ./after.sh
+            """);
+    }
 
     protected string Handler(string filters = "user:deploy") => $"-event-handler={filters}=sh {PathOf("deploy.sh")}";
 

@@ -6,10 +6,12 @@ namespace Serf.Blackbox.Harness;
 /// <summary>The paths of the program under test, of the original and of a browser.</summary>
 public static class Binaries
 {
-    /// <summary>SERF_BINARY, or out/serf of this repository.</summary>
-    public static string Ours { get; } = Present(
+    private static readonly string _ours = Present(
         Environment.GetEnvironmentVariable("SERF_BINARY") ?? Path.Combine(RepositoryRoot(), "out", "serf"),
         "The program under test is missing: run `make`, or name it in SERF_BINARY.");
+
+    /// <summary>SERF_BINARY, or out/serf of this repository.</summary>
+    public static string Ours => TestUser.Reachable(_ours);
 
     /// <summary>SERF_PEER, or the path of Debian's package.</summary>
     public static string Peer => Present(

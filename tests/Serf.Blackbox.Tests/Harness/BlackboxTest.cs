@@ -149,6 +149,7 @@ public abstract class BlackboxTest : IDisposable
             running.Dispose();
         }
 
+        TestUser.End();
         HandlerFolder.Delete(Folder);
         GC.SuppressFinalize(this);
     }

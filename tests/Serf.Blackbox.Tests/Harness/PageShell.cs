@@ -29,7 +29,19 @@ public sealed class PageShell : IDisposable
     public PageShell(string folder)
     {
         string program = Path.Combine(_scripts, "serf");
-        File.CreateSymbolicLink(program, Binaries.Ours);
+        if (TestUser.IsActive)
+        {
+            // The shell needs root for its namespaces. Handlers and commands, which find this script too, are not root.
+            string prefix = string.Join(' ', Array.ConvertAll(TestUser.Prefix, static word => $"'{word}'"));
+            string script = $"#!/bin/sh\n[ \"$(id -u)\" = 0 ] || exec '{Binaries.Ours}' \"$@\"\nexec {prefix} '{Binaries.Ours}' \"$@\"\n";
+            File.WriteAllText(program + ".text", script);
+            NetworkHost.RunOutside("sh", "-c", "install -m 755 \"$0.text\" \"$0\" && chmod 755 \"$1\"", program, _scripts);
+        }
+        else
+        {
+            File.CreateSymbolicLink(program, Binaries.Ours);
+        }
+
         Dictionary<string, string> environment = new()
         {
             ["PATH"] = $"{_scripts}:{Environment.GetEnvironmentVariable("PATH")}",

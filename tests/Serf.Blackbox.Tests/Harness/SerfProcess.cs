@@ -54,7 +54,7 @@ public sealed partial class SerfProcess : IDisposable
         IReadOnlyDictionary<string, string>? environment = null,
         string? folder = null)
     {
-        string[] words = [.. _defaultSignals, file, .. arguments];
+        string[] words = [.. _defaultSignals, .. TestUser.Apply([file, .. arguments])];
         ProcessStartInfo start = new(words[0], words[1..])
         {
             RedirectStandardOutput = true,
@@ -67,6 +67,11 @@ public sealed partial class SerfProcess : IDisposable
         foreach (string name in start.Environment.Keys.Where(IsSetting).ToArray())
         {
             start.Environment.Remove(name);
+        }
+
+        if (TestUser.Home is { } home)
+        {
+            start.Environment["HOME"] = home;
         }
 
         foreach ((string name, string value) in environment ?? new Dictionary<string, string>())
