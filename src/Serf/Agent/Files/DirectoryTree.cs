@@ -18,20 +18,22 @@ internal static class DirectoryTree
         }
     }
 
-    // What is mounted inside stays.
+    // What is mounted inside stays. A bind mount has the same device, but rmdir calls any mount point busy, also on
+    // kernels that tell no mount IDs.
     private static void Remove(string path, ulong device, int depth)
     {
         if (!Libc.TryStat(path, followsLinks: false, out FileStat stat) || !stat.IsDirectory)
         {
             Libc.RemoveFile(path);
         }
-        else if (stat.Device == device && depth < DepthMax)
+        else if (stat.Device == device && depth < DepthMax
+            && Libc.RemoveDirectory(path) is Libc.ErrorNotEmpty or Libc.ErrorExists)
         {
             List<string> names = [];
             _ = Libc.SetMode(path, OwnerOnly);
             _ = Libc.ListDirectory(path, names);
             names.ForEach(name => Remove($"{path}/{name}", device, depth + 1));
-            Libc.RemoveDirectory(path);
+            _ = Libc.RemoveDirectory(path);
         }
     }
 }

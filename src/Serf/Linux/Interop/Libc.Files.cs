@@ -45,6 +45,7 @@ internal static unsafe partial class Libc
     public const int ErrorExists = 17;
     public const int ErrorNoSpace = 28;
     public const int ErrorReadOnly = 30;
+    public const int ErrorNotEmpty = 39;
     public const int ErrorQuota = 122;
 
     public const int OpenReadOnly = 0;
@@ -255,11 +256,12 @@ internal static unsafe partial class Libc
     }
 
     /// <summary>Removes a directory if it is empty.</summary>
-    public static void RemoveDirectory(string path)
+    /// <returns>0, or the error number.</returns>
+    public static int RemoveDirectory(string path)
     {
         fixed (byte* name = PathBytes(path))
         {
-            _ = name is null ? 0 : RemoveDirectory(name);
+            return name is null ? ErrorInvalid : Outcome(RemoveDirectory(name));
         }
     }
 
@@ -418,7 +420,7 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "rename", SetLastError = true)]
     private static partial int Rename(byte* from, byte* to);
 
-    [LibraryImport("libc", EntryPoint = "rmdir")]
+    [LibraryImport("libc", EntryPoint = "rmdir", SetLastError = true)]
     private static partial int RemoveDirectory(byte* path);
 
     [LibraryImport("libc", EntryPoint = "statvfs")]
