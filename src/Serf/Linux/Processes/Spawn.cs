@@ -36,15 +36,26 @@ internal static unsafe class Spawn
     /// <param name="input">Becomes stdin.</param>
     /// <param name="output">Becomes stdout and stderr.</param>
     /// <param name="ownGroup">Makes the process the leader of a process group.</param>
-    /// <param name="directory">That of a command, which also leads a session; null for a handler.</param>
+    /// <param name="directory">
+    /// That of a command, which also leads a session and has the umask 022; null for a handler.
+    /// </param>
     public static int Shell(
         byte* command, byte** environment, int input, int output, bool ownGroup, out int process,
         string? directory = null)
     {
         ReadOnlySpan<byte> path = directory is null ? default : ByteText.ToBytes(directory + "\0");
-        fixed (byte* shell = "/bin/sh\0"u8, option = "-c\0"u8, place = path)
+
+        // posix_spawn cannot set a umask, and this process's own applies to all of its threads.
+        ReadOnlySpan<byte> setsMask = "umask 022; exec /bin/sh -c \"$0\"\0"u8;
+        fixed (byte* shell = "/bin/sh\0"u8, option = "-c\0"u8, place = path, first = setsMask)
         {
-            byte** arguments = stackalloc byte*[] { shell, option, command, null };
+            byte** arguments = stackalloc byte*[] { shell, option, command, null, null };
+            if (directory is not null)
+            {
+                arguments[2] = first;
+                arguments[3] = command;
+            }
+
             return Start(shell, arguments, environment, input, output, output, ownGroup, out process, directory: place);
         }
     }
