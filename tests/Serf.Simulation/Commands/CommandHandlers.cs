@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
@@ -80,7 +81,7 @@ internal sealed class CommandHandlers : HandlerThread, IHandlerHost, IHandlerObs
     IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) => null;
 
     // The copying of files takes time, in which the command may expire or be stopped.
-    void IHandlerHost.MakeDirectory(EventId id, List<string> files, Action<string, string?> onCompleted)
+    void IHandlerHost.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
     {
         _directoryCount++;
         double seconds = World.Chaos.IsOn && Random.Below(5) == 0 ? Random.Between(0, 10) : 0;

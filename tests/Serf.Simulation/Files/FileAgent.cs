@@ -173,7 +173,7 @@ internal sealed class FileAgent : ISimAgent, IStoreRunner, IFileHost
         return Machine.Disk.Write(id, name, offset, Step() ? bytes : bytes[..World.Random.Below(bytes.Length)]);
     }
 
-    string? IFileHost.Seal(ByteString id, string name, long size)
+    string? IFileHost.Seal(ByteString id, string name, long size, uint mode)
     {
         if (!_isDying && Step())
         {

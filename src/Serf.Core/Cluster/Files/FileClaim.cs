@@ -16,10 +16,10 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
     public UserEvent? Replacement { get; init; }
 
     /// <summary>The first file, once all are complete and verified.</summary>
-    public string? Path => Paths is [{ } first, ..] ? first : null;
+    public string? Path => Files is [{ } first, ..] ? first.Path : null;
 
     /// <summary>All of them.</summary>
-    public List<string> Paths { get; private set; } = [];
+    public List<GrantedFile> Files { get; private set; } = [];
 
     public string? Error { get; private set; }
 
@@ -28,9 +28,9 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
 
     public bool IsWaiting => Path is null && Error is null;
 
-    public void Grant(List<string> paths)
+    public void Grant(List<GrantedFile> files)
     {
-        Paths = paths;
+        Files = files;
         onEnded(this);
     }
 
@@ -40,3 +40,7 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
         onEnded(this);
     }
 }
+
+/// <summary>A verified file in the store.</summary>
+/// <param name="Mode">See <see cref="ManifestEntry.Mode"/>.</param>
+internal sealed record GrantedFile(string Path, uint? Mode);

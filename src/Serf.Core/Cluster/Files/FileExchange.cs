@@ -188,7 +188,7 @@ internal sealed class FileExchange : NodePart
         }
         else if (set is { IsSealed: true, IsChecked: true, Checking: null })
         {
-            Waiting(set).ForEach(claim => claim.Grant(_store!.PathsOf(set)));
+            Waiting(set).ForEach(claim => claim.Grant(_store!.FilesOf(set)));
         }
         else
         {

@@ -1,12 +1,14 @@
 using System;
 using System.Collections.Generic;
+using System.Text.Unicode;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Files;
 
 /// <summary>One file of an event.</summary>
-internal sealed record ManifestEntry(string Name, long Size);
+/// <param name="Mode">Its permissions at the sender; null in version 1.</param>
+internal sealed record ManifestEntry(string Name, long Size, uint? Mode = null);
 
 /// <summary>The names, sizes and piece hashes of an event's files (<c>docs/protocol/files.md#manifest</c>).</summary>
 internal sealed class FileManifest
@@ -35,22 +37,34 @@ internal sealed class FileManifest
 
     public int PieceCount { get; private set; }
 
-    private static ReadOnlySpan<byte> Magic => "serf-files-1"u8;
+    private static ReadOnlySpan<byte> Version1 => "serf-files-1"u8;
 
-    /// <summary>Such a name is no path, no hidden file and no option, and needs no quotes in a shell.</summary>
-    public static bool IsName(string name) => name.Length is > 0 and <= NameSizeMax
+    private static ReadOnlySpan<byte> Version2 => "serf-files-2"u8;
+
+    /// <summary>Such a name is one component of a path, and one line of text.</summary>
+    public static bool IsName(string name) => name is not ("" or "." or ".." or FileStore.ManifestName)
+        && ByteText.ToBytes(name) is { Length: <= NameSizeMax } bytes && Utf8.IsValid(bytes)
+        && !Array.Exists(name.ToCharArray(), static one => one == '/' || char.IsControl(one));
+
+    public static bool IsNameOfVersion1(string name) => name.Length is > 0 and <= NameSizeMax
         && (char.IsAsciiLetterOrDigit(name[0]) || name[0] == '_')
         && Array.TrueForAll(
             name.ToCharArray(), static one => char.IsAsciiLetterOrDigit(one) || one is '.' or '_' or '+' or '~' or '-');
 
+    /// <param name="files">With modes for version 2, or all without for version 1.</param>
     public static byte[] Encode(List<(ManifestEntry File, byte[] Hashes)> files)
     {
         using ByteBuffer output = new();
-        output.Write(Magic);
+        output.Write(files is [{ File.Mode: not null }, ..] ? Version2 : Version1);
         foreach ((ManifestEntry file, byte[] hashes) in files)
         {
             Varint.WriteText(ByteText.ToBytes(file.Name), output);
             Varint.Write((ulong)file.Size, output);
+            if (file.Mode is { } mode)
+            {
+                Varint.Write(mode, output);
+            }
+
             output.Write(hashes);
         }
 
@@ -60,19 +74,22 @@ internal sealed class FileManifest
     /// <returns>Null if the manifest is damaged, exceeds a limit, or has an invalid or repeated name.</returns>
     public static FileManifest? Read(byte[] bytes)
     {
-        if (!bytes.AsSpan().StartsWith(Magic) || bytes.Length > EncodedSizeMax)
+        bool hasModes = bytes.AsSpan().StartsWith(Version2);
+        if (!(hasModes || bytes.AsSpan().StartsWith(Version1)) || bytes.Length > EncodedSizeMax)
         {
             return null;
         }
 
         FileManifest manifest = new(bytes);
-        for (int offset = Magic.Length; offset < bytes.Length;)
+        for (int offset = Version1.Length; offset < bytes.Length;)
         {
             VarintReader reader = new(bytes.AsSpan(offset));
-            ManifestEntry file =
-                new(ByteText.FromBytes(reader.Text()), (long)reader.Number((ulong)(SizeMax - manifest.Size)));
+            ManifestEntry file = new(
+                ByteText.FromBytes(reader.Text()), (long)reader.Number((ulong)(SizeMax - manifest.Size)),
+                hasModes ? (uint)reader.Number(FileModes.All) : null);
             int pieceCount = (int)((file.Size + PieceSize - 1) / PieceSize);
-            if (reader.IsDamaged || reader.Rest.Length < pieceCount * HashSize || !IsName(file.Name)
+            if (reader.IsDamaged || reader.Rest.Length < pieceCount * HashSize
+                || !(hasModes ? IsName(file.Name) : IsNameOfVersion1(file.Name))
                 || manifest.Files.Count == FileCountMax || manifest.Files.Exists(other => other.Name == file.Name))
             {
                 return null;
@@ -101,7 +118,8 @@ internal sealed class FileManifest
     }
 
     /// <returns><c>app.tar.gz</c>, or <c>app.tar.gz and 2 more</c>.</returns>
-    public override string ToString() => Files[0].Name + (Files.Count > 1 ? $" and {Files.Count - 1} more" : "");
+    public override string ToString() =>
+        VisibleText.Of(Files[0].Name) + (Files.Count > 1 ? $" and {Files.Count - 1} more" : "");
 
     /// <returns><c>512 B</c>, <c>9.6 MB</c> or <c>96 MB</c>.</returns>
     public static string SizeText(long bytes)

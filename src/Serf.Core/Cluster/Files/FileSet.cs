@@ -28,7 +28,7 @@ internal sealed class FileSet(ByteString id)
     /// <summary>Those who wait for the check in progress; null if there is none.</summary>
     public List<Action<Instant>>? Checking { get; set; }
 
-    /// <summary>The files are complete, read-only and synced.</summary>
+    /// <summary>The files are complete and synced.</summary>
     public bool IsSealed { get; set; }
 
     /// <summary>Milliseconds since 1970.</summary>
@@ -80,6 +80,13 @@ internal sealed class FileSet(ByteString id)
             _has[piece] = isPresent;
             PresentSize += (isPresent ? 1 : -1) * Manifest!.PieceAt(piece).Size;
         }
+    }
+
+    /// <summary>A file may be gone, so no piece counts until the next check.</summary>
+    public void Forget()
+    {
+        Array.Clear(_has);
+        (PresentSize, IsChecked) = (0, false);
     }
 
     public override string ToString() => Manifest?.ToString() ?? "the files of this event";

@@ -30,6 +30,9 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
 
     private readonly Dictionary<ByteString, FileSet> _sets = new(ByteString.Comparer);
 
+    /// <inheritdoc cref="IFileHost.SizeMax"/>
+    public long SizeMax => host.SizeMax;
+
     /// <param name="storeEnd">Any earlier event may need any of the files.</param>
     public void Start(ulong storeEnd, Instant now)
     {
@@ -50,7 +53,8 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
         return set;
     }
 
-    public List<string> PathsOf(FileSet set) => set.Manifest!.Files.ConvertAll(file => host.PathOf(set.Id, file.Name));
+    public List<GrantedFile> FilesOf(FileSet set) =>
+        set.Manifest!.Files.ConvertAll(file => new GrantedFile(host.PathOf(set.Id, file.Name), file.Mode));
 
     /// <summary>Finds out which pieces the disk has, unless that is known.</summary>
     public void Check(FileSet set, Action<Instant> onChecked, Instant now)
@@ -145,12 +149,18 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
             () =>
             {
                 string? error = host.Write(set.Id, ManifestName, 0, manifest.Bytes);
-                manifest.Files.ForEach(file => error ??= host.Seal(set.Id, file.Name, file.Size));
-                return error ?? host.Seal(set.Id, ManifestName, manifest.Bytes.Length);
+                manifest.Files.ForEach(
+                    file => error ??= host.Seal(set.Id, file.Name, file.Size, FileModes.ForHandler(file.Mode)));
+                return error ?? host.Seal(set.Id, ManifestName, manifest.Bytes.Length, FileModes.Private);
             },
             (error, end) =>
             {
                 set.IsSealed = error is null && set is { IsComplete: true, Checking: null };
+                if (error is not null)
+                {
+                    set.Forget();
+                }
+
                 onSealed(error, end);
             });
     }

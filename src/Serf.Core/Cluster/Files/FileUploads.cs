@@ -7,10 +7,17 @@ namespace Serf.Cluster.Files;
 /// <param name="store">Null if the node keeps no files.</param>
 internal sealed class FileUploads(FileStore? store)
 {
+    /// <summary>Releases before 1.19 also say this to an empty manifest.</summary>
+    public const string InvalidManifest = "invalid manifest";
+
     // An upload keeps its room this long after its last piece. A client may be asked for a passphrase meanwhile.
     private static readonly TimeSpan _idleTime = TimeSpan.FromMinutes(1);
 
+    /// <inheritdoc cref="IFileHost.SizeMax"/>
+    public long StoreSize => store?.SizeMax ?? 0;
+
     /// <summary>Makes room for files, or finishes them if all pieces are there.</summary>
+    /// <param name="manifestBytes">Empty to find out only whether the node takes files.</param>
     /// <param name="onCompleted">
     /// Receives null or the error, and a bit for each missing piece. There are no bits once the files are synced.
     /// </param>
@@ -22,11 +29,17 @@ internal sealed class FileUploads(FileStore? store)
             return;
         }
 
+        if (manifestBytes.Length == 0)
+        {
+            onCompleted(null, []);
+            return;
+        }
+
         store.Identify(manifestBytes, (id, manifest, now) =>
         {
             if (manifest is null)
             {
-                onCompleted("invalid manifest", []);
+                onCompleted(InvalidManifest, []);
                 return;
             }
 
@@ -83,11 +96,17 @@ internal sealed class FileUploads(FileStore? store)
         Abandon(set, error, now);
         if (error is null && set.IsComplete)
         {
-            store!.Seal(set, (failure, _) => onCompleted(failure, []), now);
+            store!.Seal(set, Sealed, now);
         }
         else
         {
             onCompleted(error, error is null ? MissingIn(set) : []);
+        }
+
+        void Sealed(string? failure, Instant at)
+        {
+            Abandon(set, failure, at);
+            onCompleted(failure, []);
         }
     }
 

@@ -39,8 +39,8 @@ internal interface IFileHost
     /// <summary>Creates the directory and the file if necessary.</summary>
     string? Write(ByteString id, string name, long offset, ReadOnlySpan<byte> bytes);
 
-    /// <summary>Gives a file exactly this size, makes it read-only, and syncs it.</summary>
-    string? Seal(ByteString id, string name, long size);
+    /// <summary>Gives a file exactly this size and mode, and syncs it. If that fails, the file is removed.</summary>
+    string? Seal(ByteString id, string name, long size, uint mode);
 
     void Remove(ByteString id);
 }

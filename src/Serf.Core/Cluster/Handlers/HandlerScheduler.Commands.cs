@@ -67,7 +67,7 @@ internal sealed partial class HandlerScheduler
             return;
         }
 
-        host.MakeDirectory(((UserEvent)invocation.Event).Id, queue.Claim?.Paths ?? [], (directory, error) =>
+        host.MakeDirectory(((UserEvent)invocation.Event).Id, queue.Claim?.Files ?? [], (directory, error) =>
         {
             string? file = invocation.FilePath is { } path ? directory + path[path.LastIndexOf('/')..] : null;
             queue.RunningInvocation = invocation with { Directory = directory, FilePath = file };

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Files;
 
 namespace Serf.Cluster.Handlers;
 
@@ -32,7 +33,8 @@ internal interface IHandlerHost
 
     /// <summary>Makes the working directory of a command, with a copy of each file.</summary>
     /// <param name="onCompleted">Receives its path, and null or an error. Possibly within this call.</param>
-    void MakeDirectory(EventId id, List<string> files, Action<string, string?> onCompleted) => onCompleted("", null);
+    void MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted) =>
+        onCompleted("", null);
 
     /// <summary>The command has ended, or will not start.</summary>
     void RemoveDirectory(string path)

@@ -6,6 +6,7 @@ using Serf.Wire.Messages;
 namespace Serf.Rpc.Protocol;
 
 /// <summary>Body of <c>upload</c>.</summary>
+/// <param name="Manifest">Empty to ask only for the size of the store.</param>
 /// <param name="FilterNodes">
 /// With the tags, the target of the event that will follow, so that the agent can refuse it at once. Optional.
 /// </param>
@@ -24,9 +25,14 @@ internal record struct UploadRequest(
 
 /// <summary>Reply to <c>upload</c>.</summary>
 /// <param name="Missing">A bit for each piece that the agent lacks; empty once the files are on its disk.</param>
-internal record struct UploadReply(byte[]? Missing) : IRecord
+/// <param name="StoreSize">The agent's <c>file_store_size</c>; 0 before release 1.19.</param>
+internal record struct UploadReply(byte[]? Missing, long StoreSize = 0) : IRecord
 {
-    void IRecord.Visit<TFields>(ref TFields fields) => Missing = fields.Bytes(0, "Missing"u8, Missing);
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Missing = fields.Bytes(0, "Missing"u8, Missing);
+        StoreSize = fields.Number(1, "StoreSize"u8, StoreSize);
+    }
 }
 
 /// <summary>Body of <c>upload-piece</c>.</summary>

@@ -190,7 +190,8 @@ internal sealed partial class RpcSession
         }
 
         byte[] missing = [];
-        CallCompleted onCompleted = Begin((error, _) => Reply(error, new UploadReply(missing)));
+        long storeSize = _agent.Uploads.StoreSize;
+        CallCompleted onCompleted = Begin((error, _) => Reply(error, new UploadReply(missing, storeSize)));
         _agent.Uploads.Begin(request.Manifest ?? [], (error, bits) =>
         {
             missing = bits;

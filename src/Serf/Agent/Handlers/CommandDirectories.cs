@@ -5,6 +5,7 @@ using System.IO;
 using System.Threading;
 using Serf.Agent.Files;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives;
@@ -23,8 +24,6 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
     private const string RecordSuffix = ".process";
     private const string Magic = "serf-command 1";
     private const uint OwnerOnly = 0b111_000_000;
-    private const uint ProgramMode = 0b111_101_101;
-    private const uint DataMode = 0b110_100_100;
     private const int BlockSize = 64 * 1024;
 
     private readonly DiskWorker _disk = new("commands");
@@ -73,7 +72,7 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
     }
 
     /// <inheritdoc cref="Cluster.Handlers.IHandlerHost.MakeDirectory"/>
-    public void Make(EventId id, List<string> files, Action<string, string?> onCompleted)
+    public void Make(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
     {
         string directory = $"{path}/{id}";
         _ = Libc.MakeDirectory(path, OwnerOnly);
@@ -88,7 +87,7 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
         _disk.Run(() =>
         {
             string? failure = null;
-            files.ForEach(file => failure ??= Copy(file, $"{directory}/{Path.GetFileName(file)}"));
+            files.ForEach(file => failure ??= Copy(file, $"{directory}/{Path.GetFileName(file.Path)}"));
             post(() => onCompleted(directory, failure));
         });
     }
@@ -105,8 +104,7 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
     public void Remove(string directory)
     {
         Libc.RemoveFile(directory + RecordSuffix);
-        Libc.RemoveDirectory(directory);
-        if (Libc.TryStat(directory, followsLinks: false, out _))
+        if (Libc.RemoveDirectory(directory) is not (0 or Libc.ErrorNotFound))
         {
             _disk.Run(() => DirectoryTree.Remove(directory));
         }
@@ -122,16 +120,21 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
     }
 
     /// <returns>Null, or the error.</returns>
-    private static string? Copy(string from, string to)
+    private static string? Copy(GrantedFile from, string to)
     {
         byte[] block = new byte[BlockSize];
-        int source = Libc.OpenFile(from, Libc.OpenReadOnly | Libc.OpenNonBlocking);
+        int source = Libc.OpenFile(from.Path, Libc.OpenReadOnly | Libc.OpenNonBlocking);
         int count = 0;
         int error = source < 0 ? -source : Libc.ReadAt(source, 0, block, out count);
+        uint mode = FileModes.ForCommand(from.Mode, block.AsSpan(0, count));
+        int target = Libc.OpenFile(to, Libc.OpenWriteOnly | Libc.OpenCreate, mode);
 
-        // A manifest has no modes.
-        bool isProgram = block.AsSpan(0, count).StartsWith("#!"u8) || block.AsSpan(0, count).StartsWith("\u007fELF"u8);
-        int target = Libc.OpenFile(to, Libc.OpenWriteOnly | Libc.OpenCreate, isProgram ? ProgramMode : DataMode);
+        // Without a mode from the sender, the agent's umask is all that protects a secret.
+        if (target >= 0 && from.Mode is not null)
+        {
+            Libc.SetMode(target, mode);
+        }
+
         error = error == 0 && target < 0 ? -target : error;
         for (long offset = 0; error == 0 && count > 0;)
         {
@@ -142,6 +145,6 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
 
         Descriptors.Close(ref source);
         Descriptors.Close(ref target);
-        return error == 0 ? null : $"cannot copy {Path.GetFileName(from)}: {Errno.Text(error)}";
+        return error == 0 ? null : $"cannot copy {VisibleText.Of(Path.GetFileName(to))}: {Errno.Text(error)}";
     }
 }

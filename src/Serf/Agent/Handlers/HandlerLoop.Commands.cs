@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 
 namespace Serf.Agent.Handlers;
@@ -16,7 +17,7 @@ internal sealed partial class HandlerLoop
     void IHandlerHost.Stop(HandlerQueue queue, string failure) =>
         _running.Find(process => process.Queue == queue)?.Expire(Environment.TickCount64, failure);
 
-    void IHandlerHost.MakeDirectory(EventId id, List<string> files, Action<string, string?> onCompleted)
+    void IHandlerHost.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
     {
         if (Directories is null)
         {

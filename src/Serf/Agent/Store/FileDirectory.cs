@@ -8,6 +8,7 @@ using Serf.Cluster.Files;
 using Serf.Host;
 using Serf.Linux.Interop;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Store;
 
@@ -16,8 +17,6 @@ namespace Serf.Agent.Store;
 internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, Func<ulong> firstNeeded) : IFileHost
 {
     private const uint DirectoryMode = 0b111_000_000;
-    private const uint WritableMode = 0b110_000_000;
-    private const uint SealedMode = 0b100_000_000;
 
     // A twentieth of the disk stays free, but no more than this.
     private const long ReserveMax = 2L << 30;
@@ -87,13 +86,13 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         return ErrorOf(name, error);
     }
 
-    public string? Seal(ByteString id, string name, long size)
+    public string? Seal(ByteString id, string name, long size, uint mode)
     {
         int file = Open(id, name);
         int error = file < 0 ? -file : Libc.CutFile(file, size);
         if (error == 0)
         {
-            Libc.SetMode(file, SealedMode);
+            Libc.SetMode(file, mode);
             error = Libc.SyncFile(file);
         }
 
@@ -102,6 +101,12 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         if (error == 0)
         {
             Hold(id, name);
+        }
+        else
+        {
+            // After a failed sync, Linux may count the pages as written, and the next sync would succeed without them.
+            ReleaseHeld(id, name);
+            Libc.RemoveFile(PathOf(id, name));
         }
 
         // The manifest is sealed last.
@@ -124,7 +129,7 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         Libc.TryStat(path, followsLinks: false, out FileStat stat) && stat.IsRegular;
 
     private static string? ErrorOf(string name, int error) =>
-        error == 0 ? null : $"cannot write {name}: {Errno.Text(error)}";
+        error == 0 ? null : $"cannot write {VisibleText.Of(name)}: {Errno.Text(error)}";
 
     private static List<string> NamesIn(string directory)
     {
@@ -137,7 +142,7 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
 
     private void Hold(ByteString id, string name)
     {
-        _held.FindAll(held => held.Id == id && held.Name == name).ForEach(Release);
+        ReleaseHeld(id, name);
         if (_held.Count == HeldCountMax)
         {
             Release(_held[0]);
@@ -148,6 +153,9 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
             _held.Add((id, name, file));
         }
     }
+
+    private void ReleaseHeld(ByteString id, string name) =>
+        _held.FindAll(held => held.Id == id && held.Name == name).ForEach(Release);
 
     private void Release((ByteString Id, string Name, int File) held)
     {
@@ -173,7 +181,7 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         }
 
         Release(source);
-        return error is null && Seal(id, name, stat.Size) is null;
+        return error is null && Seal(id, name, stat.Size, stat.Permissions) is null;
     }
 
     /// <returns>The descriptor, or the negated error number.</returns>
@@ -182,7 +190,7 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         string path = PathOf(id, name);
         if (IsRegular(path))
         {
-            _ = Libc.CheckAccess(path, Libc.AccessWrite) == 0 ? 0 : Libc.SetMode(path, WritableMode);
+            _ = Libc.CheckAccess(path, Libc.AccessWrite) == 0 ? 0 : Libc.SetMode(path, FileModes.Private);
         }
         else
         {
@@ -195,6 +203,6 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
             }
         }
 
-        return Libc.OpenFile(path, Libc.OpenWriteOnly | Libc.OpenCreate, WritableMode);
+        return Libc.OpenFile(path, Libc.OpenWriteOnly | Libc.OpenCreate, FileModes.Private);
     }
 }

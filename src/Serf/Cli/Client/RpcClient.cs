@@ -185,6 +185,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public byte[] Upload(byte[] manifest, EventTarget target) =>
         Read<UploadReply>(Call(RpcCommands.Upload, new(manifest, target.Nodes, target.WireTags))).Missing ?? [];
 
+    public long FileStoreSize() => Read<UploadReply>(Call(RpcCommands.Upload, new([]))).StoreSize;
+
     /// <summary>Sends a command, and leaves its reply to <see cref="Confirm"/>.</summary>
     /// <returns>The number of the request.</returns>
     public ulong Post<TRequest>(RpcCommand<TRequest> command, in TRequest request)

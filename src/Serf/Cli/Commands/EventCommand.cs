@@ -133,15 +133,16 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-expect needs -wait.");
         }
 
-        using FileUpload? upload = _files.IsSet ? new(_files.Value, context) : null;
-        if (upload is not null)
+        if (!_files.IsSet)
         {
-            target = target.With(new EventFiles(upload.Id, IsFetchOnly: false));
-            using RpcClient uploader = Connect(context, "Error sending event: ");
-            ClusterSelection.AwaitJoin(context, uploader, timeout, PollInterval);
-            upload.Send(uploader, target);
+            return waits ? SendAndWait(context, target, null, expectation, timeout, isJson) : Send(context, target);
         }
 
+        using RpcClient uploader = Connect(context, "Error sending event: ");
+        ClusterSelection.AwaitJoin(context, uploader, timeout, PollInterval);
+        using FileUpload upload = new(_files.Value, context, uploader, isCommand: false);
+        target = target.With(new EventFiles(upload.Id, IsFetchOnly: false));
+        upload.Send(uploader, target);
         return waits ? SendAndWait(context, target, upload, expectation, timeout, isJson) : Send(context, target);
     }
 

@@ -113,9 +113,9 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
             return isOver ? 0 : 1;
         }
 
-        using FileUpload? upload = _files.IsSet ? new(_files.Value, context) : null;
         using RpcClient client = Connect(context, SendFailure);
         ClusterSelection.AwaitJoin(context, client, _joinTimeout, PollInterval);
+        using FileUpload? upload = _files.IsSet ? new(_files.Value, context, client, isCommand: true) : null;
         target = target.With(new RemoteCommand((int)Math.Ceiling(_timeout.Value.TotalSeconds)));
         target = upload is null ? target : target.With(new EventFiles(upload.Id, IsFetchOnly: false));
         ClusterSelection selection = new(context, client, target);

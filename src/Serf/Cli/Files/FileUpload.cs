@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Linux.Interop;
@@ -29,19 +30,27 @@ internal sealed class FileUpload : IDisposable
     private readonly CliContext _context;
     private readonly List<(string Path, int Descriptor, FileStat Stat)> _files = [];
     private readonly byte[] _piece = new byte[FileManifest.PieceSize];
+    private readonly ManifestReaders _readers;
     private long _shownAt = Environment.TickCount64;
 
+    /// <param name="client">Is asked what the agent and the members can take. Nothing is uploaded yet.</param>
+    /// <param name="isCommand">The files are for <c>serf run</c>.</param>
     /// <exception cref="CommandException">A file cannot be sent.</exception>
-    public FileUpload(List<string> paths, CliContext context)
+    public FileUpload(List<string> paths, CliContext context, RpcClient client, bool isCommand)
     {
         _context = context;
         try
         {
-            paths.ForEach(Open);
-            Manifest = FileManifest.Read(FileManifest.Encode(_files.ConvertAll(Describe)))!;
+            paths.ForEach(path => Open(SigningKey.ExpandHome(path, context)));
+            long? storeSize = StoreSizeOf(client);
+            ThrowIfAbove(storeSize ?? long.MaxValue);
+            _readers = new ManifestReaders(client, isAgentOld: storeSize is null, isCommand);
+            bool omitsModes = _readers.OmitsModes(_files.ConvertAll(static file => EntryOf(file, omitsMode: false)));
+            Manifest = FileManifest.Read(
+                FileManifest.Encode(_files.ConvertAll(file => (EntryOf(file, omitsModes), HashesOf(file)))))!;
             Id = new(Sodium.Hash(Manifest.Bytes));
         }
-        catch (CommandException)
+        catch (Exception exception) when (exception is CommandException or RpcClientException)
         {
             Dispose();
             throw;
@@ -56,6 +65,11 @@ internal sealed class FileUpload : IDisposable
     /// <param name="target">Of the event. If the agent would refuse it, nothing is uploaded.</param>
     public void Send(RpcClient client, EventTarget target)
     {
+        if (_readers.Refusal(Manifest, target) is { } refusal)
+        {
+            throw Error(refusal.Name, refusal.Reason);
+        }
+
         try
         {
             _files.ForEach(ThrowIfChanged);
@@ -79,10 +93,6 @@ internal sealed class FileUpload : IDisposable
             _files.ForEach(ThrowIfChanged);
             throw Error(Manifest.ToString(), "the content changed during the upload. No event was sent");
         }
-        catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
-        {
-            throw new RpcClientException("-file needs an agent of Serf.Native 1.16 or later");
-        }
         catch (RpcClientException exception) when (exception.IsAway)
         {
             throw Error(
@@ -94,6 +104,26 @@ internal sealed class FileUpload : IDisposable
 
     public void Dispose() => _files.ForEach(static file => _ = Libc.CloseDescriptor(file.Descriptor));
 
+    /// <returns>Null for a release before 1.19.</returns>
+    private static long? StoreSizeOf(RpcClient client)
+    {
+        try
+        {
+            return client.FileStoreSize();
+        }
+        catch (RpcClientException exception) when (exception.Message == FileUploads.InvalidManifest)
+        {
+            return null;
+        }
+        catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
+        {
+            throw new RpcClientException("-file needs an agent of Serf.Native 1.16 or later");
+        }
+    }
+
+    private static ManifestEntry EntryOf((string Path, int Descriptor, FileStat Stat) file, bool omitsMode) =>
+        new(Path.GetFileName(file.Path), file.Stat.Size, omitsMode ? null : file.Stat.Permissions & FileModes.All);
+
     private CommandException Error(string path, string reason) =>
         new(Erase() + VisibleText.Of($"Error: cannot send {path}: {reason}"));
 
@@ -101,7 +131,6 @@ internal sealed class FileUpload : IDisposable
 
     private void Open(string path)
     {
-        string name = Path.GetFileName(path);
         int descriptor = Libc.OpenFile(path, Libc.OpenNonBlocking);
         if (descriptor < 0)
         {
@@ -109,28 +138,58 @@ internal sealed class FileUpload : IDisposable
         }
 
         _ = Libc.TryStat(descriptor, out FileStat stat);
-        long size = stat.Size;
-        _files.ForEach(file => size += file.Stat.Size);
-        string? error = !stat.IsRegular ? "it is not a regular file. Put it into an archive first"
-            : !FileManifest.IsName(name) ? "a name has only letters, digits and . _ + ~ -, and begins with a letter, "
-                + "a digit or _. Rename it, or link to it"
-            : _files.Exists(file => Path.GetFileName(file.Path) == name) ? "another file has the same name"
-            : _files.Count == FileManifest.FileCountMax ? $"an event has at most {FileManifest.FileCountMax} files"
-            : size > FileManifest.SizeMax ? "the files of an event have at most 4 GiB together"
-            : null;
         _files.Add((path, descriptor, stat));
+        string name = Path.GetFileName(path);
+        string? error = name switch
+        {
+            _ when !stat.IsRegular => "it is not a regular file. Put it into an archive first",
+            FileStore.ManifestName => "the agent uses this name itself. Rename it, or link to it",
+            _ when !FileManifest.IsName(name) =>
+                "a name is UTF-8 text without control characters. Rename it, or link to it",
+            _ when _files.FindAll(file => Path.GetFileName(file.Path) == name).Count > 1 =>
+                "another file has the same name",
+            _ when _files.Count > FileManifest.FileCountMax =>
+                $"an event has at most {FileManifest.FileCountMax} files",
+            _ when TotalSize() > FileManifest.SizeMax => "the files of an event have at most 4 GiB together",
+            _ => null,
+        };
         if (error is not null)
         {
             throw Error(path, error);
         }
     }
 
-    private (ManifestEntry File, byte[] Hashes) Describe((string Path, int Descriptor, FileStat Stat) file)
+    private long TotalSize()
+    {
+        long size = 0;
+        _files.ForEach(file => size += file.Stat.Size);
+        return size;
+    }
+
+    private void ThrowIfAbove(long storeSize)
+    {
+        if (TotalSize() > storeSize)
+        {
+            throw Error(
+                NameList.Of(_files.ConvertAll(static file => file.Path)),
+                $"needs {FileManifest.SizeText(TotalSize())}, and the agent's file_store_size is "
+                + $"{FileManifest.SizeText(storeSize)}. Raise it on the agent and on the nodes that get the files");
+        }
+    }
+
+    private byte[] HashesOf((string Path, int Descriptor, FileStat Stat) file)
     {
         using ByteBuffer hashes = new();
         for (long offset = 0; offset < file.Stat.Size; offset += FileManifest.PieceSize)
         {
-            hashes.Write(Sodium.Hash(Read(file, offset)));
+            byte[] piece = Read(file, offset);
+            if (offset == 0 && ScriptHint.For(Path.GetFileName(file.Path), piece) is { } flaw)
+            {
+                _context.Error.Write(Erase());
+                Hint.Write(_context, $"{VisibleText.Of(file.Path)} {flaw}. It is sent as it is; dos2unix converts it");
+            }
+
+            hashes.Write(Sodium.Hash(piece));
             Show("Reading", file.Path, offset, file.Stat.Size);
         }
 
@@ -140,7 +199,7 @@ internal sealed class FileUpload : IDisposable
             throw WrongSize(file);
         }
 
-        return (new ManifestEntry(Path.GetFileName(file.Path), file.Stat.Size), hashes.Written.ToArray());
+        return hashes.Written.ToArray();
     }
 
     private byte[] Read((string Path, int Descriptor, FileStat Stat) file, long offset)
