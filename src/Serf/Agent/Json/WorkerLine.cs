@@ -10,7 +10,7 @@ using Serf.Primitives;
 namespace Serf.Agent.Json;
 
 /// <summary>
-/// An event as a worker reads it: one JSON object per line (<c>docs/event-handlers.md#workers</c>).
+/// An event as a worker reads it: one JSON object per line (<c>docs/event-handlers.md#persistent-handlers</c>).
 /// </summary>
 internal static class WorkerLine
 {
