@@ -16,6 +16,7 @@ internal sealed class ManifestTarget : FuzzTarget
         yield return FileManifest.Encode([(new("a", 1), new byte[32])]);
         yield return FileManifest.Encode(
             [(new("app.tar.gz", FileManifest.PieceSize + 1), new byte[64]), (new("empty", 0), []), (new("b_1", 300), new byte[32])]);
+        yield return FileManifest.Encode([(new(".env", 1, FileModes.Private), new byte[32]), (new("-caf\u00e9 (1)@", 0, FileModes.All), [])]);
         yield return FileManifest.Encode([.. Enumerable.Range(0, 64).Select(static index => (new ManifestEntry($"{index}", 0), Array.Empty<byte>()))]);
     }
 
@@ -40,7 +41,9 @@ internal sealed class ManifestTarget : FuzzTarget
         Assert.InRange(manifest.Files.Count, 1, FileManifest.FileCountMax);
         Assert.Equal(manifest.Files.Count, manifest.Files.DistinctBy(static file => file.Name).Count());
         FuzzException.Check(
-            manifest.Files.TrueForAll(static file => Path.GetFileName(file.Name) == file.Name && file.Name[0] is not ('.' or '-')), "a name is unsafe");
+            manifest.Files.TrueForAll(static file => Path.GetFileName(file.Name) == file.Name && !file.Name.Any(char.IsControl)
+                && file.Name is not ("" or "." or ".." or FileStore.ManifestName) && file.Mode is null or <= FileModes.All),
+            "a name or a mode is unsafe");
         Assert.Equal(manifest.Files, FileManifest.Read(FileManifest.Encode(files))!.Files);
     }
 }

@@ -77,7 +77,7 @@ internal sealed class FileAgent : ISimAgent, IStoreRunner, IFileHost
     public void Send(FileSend send, Action<string?> ended) => Host.Enter(() =>
     {
         Machine.Uploaded.Add(send.Files.Id);
-        Host.Serf.Files.Uploads.Begin(send.Files.Manifest.Bytes, (error, missing) =>
+        Host.Serf.Files.Uploads.Begin(send.Files.Manifest.Bytes, isForCommand: false, (error, missing) =>
         {
             if (error is not null)
             {
@@ -157,7 +157,7 @@ internal sealed class FileAgent : ISimAgent, IStoreRunner, IFileHost
     byte[] IFileHost.Hash(ReadOnlySpan<byte> bytes) => SentFiles.Hash(bytes);
 
     // Another program fills the disk, so the node does not always see that in time.
-    long IFileHost.Room() => Machine.Disk.IsFull && World.Random.Below(2) == 0 ? 0 : 1L << 40;
+    long IFileHost.Room() => Machine.Disk.IsFull && World.Random.Below(2) == 0 ? 0 : Machine.Disk.Capacity - Machine.Disk.Size;
 
     int IFileHost.Read(ByteString id, string name, long offset, Span<byte> destination) => Machine.Disk.Read(id, name, offset, destination);
 
@@ -183,6 +183,8 @@ internal sealed class FileAgent : ISimAgent, IStoreRunner, IFileHost
 
         return null;
     }
+
+    void IFileHost.Mark(ByteString id, bool isForCommands) => Machine.Disk.Mark(id, isForCommands);
 
     void IFileHost.Remove(ByteString id)
     {

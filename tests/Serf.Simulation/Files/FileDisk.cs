@@ -10,8 +10,12 @@ namespace Serf.Simulation.Files;
 internal sealed class FileDisk(SimRandom random)
 {
     private readonly SortedDictionary<ByteString, SortedDictionary<string, Content>> _sets = [];
+    private readonly SortedSet<ByteString> _ofCommands = [];
 
     public bool IsFull { get; set; }
+
+    /// <summary>The room that other programs leave. Only the node's estimate depends on it.</summary>
+    public long Capacity { get; set; } = 1L << 40;
 
     /// <summary>Every other read returns a wrong byte.</summary>
     public bool Garbles { get; set; }
@@ -24,7 +28,7 @@ internal sealed class FileDisk(SimRandom random)
     public bool Has(ByteString id) => _sets.ContainsKey(id);
 
     public List<StoredFiles> List(Func<ByteString, long> usedAt) =>
-        [.. _sets.Select(set => new StoredFiles(set.Key, SizeOf(set.Value), usedAt(set.Key)))];
+        [.. _sets.Select(set => new StoredFiles(set.Key, SizeOf(set.Value), usedAt(set.Key), _ofCommands.Contains(set.Key)))];
 
     public bool HasWhole(SentFiles files, bool mustBeSynced = false) =>
         files.Contents.Append((Name: FileStore.ManifestName, Bytes: files.Manifest.Bytes)).All(file =>
@@ -62,12 +66,22 @@ internal sealed class FileDisk(SimRandom random)
         file.IsSynced = true;
     }
 
+    public void Mark(ByteString id, bool isForCommands)
+    {
+        _ofCommands.Remove(id);
+        if (isForCommands)
+        {
+            _ofCommands.Add(id);
+        }
+    }
+
     /// <param name="isCutShort">Some of the files stay.</param>
     public void Remove(ByteString id, bool isCutShort)
     {
         if (!isCutShort)
         {
             _sets.Remove(id);
+            _ofCommands.Remove(id);
         }
         else if (_sets.GetValueOrDefault(id) is { } set)
         {

@@ -25,8 +25,8 @@ internal sealed class SentFiles
             Contents.Add(($"f{seed:x}-{Contents.Count}", bytes));
         }
 
-        Manifest = FileManifest.Read(FileManifest.Encode(Contents.ConvertAll(static file =>
-            (new ManifestEntry(file.Name, file.Bytes.Length),
+        Manifest = FileManifest.Read(FileManifest.Encode(Contents.ConvertAll(file =>
+            (new ManifestEntry(file.Name, file.Bytes.Length, seed % 2 == 0 ? FileModes.Private : null),
                 file.Bytes.Chunk(FileManifest.PieceSize).SelectMany(static piece => Hash(piece)).ToArray()))))!;
         Id = new(Hash(Manifest.Bytes));
     }

@@ -54,7 +54,8 @@ internal sealed class FileExchange : NodePart
         bool mayRun = userEvent is { IsForThisNode: true, Admission: null or { Rejection: null } };
         if (_store?.Find(files.Id) is { } set)
         {
-            set.EventEnd = Math.Max(set.EventEnd, mayRun ? EndOf(userEvent) : 0);
+            set.EventEnd = Math.Max(set.EventEnd, mayRun && userEvent.Command is null ? EndOf(userEvent) : 0);
+            _store.RecordEvent(set, userEvent, now);
             if (set.IsComplete && userEvent.Sender == Node.Name)
             {
                 set.UploadEnd = now;
@@ -76,7 +77,10 @@ internal sealed class FileExchange : NodePart
         RecordNewest(claim.Replacement);
         FileSet set = _store.Use(claim.Event.Files!.Id, now);
         set.EventEnd = set.EventEnd == EndOf(claim.Event) ? 0 : set.EventEnd;
-        set.LikelyEnd = Math.Max(set.LikelyEnd, EndOf(claim.Event));
+
+        // No handler gets a command, and it has no retry.
+        set.LikelyEnd = Math.Max(set.LikelyEnd, claim.Event.Command is null ? EndOf(claim.Event) : 0);
+        _store.RecordEvent(set, claim.Event, now);
         set.Claims.Add(claim);
         _claimed.AddRange(set.Claims.Count == 1 ? [set] : []);
         Continue(set, now);
@@ -89,6 +93,8 @@ internal sealed class FileExchange : NodePart
         {
             return;
         }
+
+        _store.RecordEvent(set, claim.Event, now);
 
         // The handler may have changed or moved the files.
         set.IsChecked &= claim.Path is null || claim.Event.Files.IsFetchOnly;
@@ -157,6 +163,12 @@ internal sealed class FileExchange : NodePart
 
     private void Checked(FileSet set, Instant now)
     {
+        if (set is { IsComplete: true, CopyCount: > 0 })
+        {
+            _store!.Create(set, set.Manifest!, (error, at) => MadeRoomForCopies(set, error, at));
+            return;
+        }
+
         if (set.IsComplete)
         {
             _store!.Seal(set, (error, at) => Sealed(set, error, at), now);
@@ -177,6 +189,23 @@ internal sealed class FileExchange : NodePart
             && !_fetches.Exists(fetch => fetch.Set == set))
         {
             _fetches.Add(new FileFetch(Node, _members, _peers, _store!, set, first.Event, Fetched, now));
+        }
+    }
+
+    private void MadeRoomForCopies(FileSet set, string? error, Instant now)
+    {
+        if (error is not null)
+        {
+            Waiting(set).FindAll(static claim => claim.Event.Command is not null).ForEach(claim => claim.Fail(error));
+        }
+
+        if (error is null && set.IsComplete && Waiting(set).Count > 0)
+        {
+            _store!.Seal(set, (failure, at) => Sealed(set, failure, at), now);
+        }
+        else
+        {
+            Continue(set, now);
         }
     }
 

@@ -4,6 +4,19 @@ using Serf.Primitives;
 
 namespace Serf.Cluster.Files;
 
+/// <summary>What files have been sent with.</summary>
+internal enum FilePurpose
+{
+    /// <summary>Nothing yet.</summary>
+    None,
+
+    /// <summary>Only commands of <c>serf run</c>.</summary>
+    Commands,
+
+    /// <summary>At least one other event, which members that are down receive later.</summary>
+    Events,
+}
+
 /// <summary>What this node has of the files with one ID.</summary>
 internal sealed class FileSet(ByteString id)
 {
@@ -48,6 +61,17 @@ internal sealed class FileSet(ByteString id)
 
     /// <summary>Until then a client uploads the files, or is about to send their event.</summary>
     public Instant UploadEnd { get; set; } = Instant.LongAgo;
+
+    public FilePurpose Purpose { get; set; }
+
+    /// <summary>When a command with these files last arrived or ended.</summary>
+    public Instant CommandAt { get; set; } = Instant.LongAgo;
+
+    /// <summary>Until then this node expects the command for which it has fetched the files in advance.</summary>
+    public Instant AwaitedUntil { get; set; } = Instant.LongAgo;
+
+    /// <summary>The commands that wait for the files. Each will get a copy.</summary>
+    public int CopyCount => Claims.FindAll(static claim => claim is { IsWaiting: true, Event.Command: not null }).Count;
 
     /// <summary>A client has uploaded the files here.</summary>
     public bool IsOrigin { get; set; }

@@ -9,7 +9,8 @@ namespace Serf.Cluster.Files;
 /// its start, so a crash at any step does no harm. Hashing and disk access happen on the host's disk thread.
 /// </summary>
 /// <param name="jobFiles">Returns the IDs of the files that open jobs have.</param>
-internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<ByteString>> jobFiles) : NodePart(node)
+internal sealed partial class FileStore(NodeContext node, IFileHost host, Func<HashSet<ByteString>> jobFiles)
+    : NodePart(node)
 {
     /// <summary>No file of an event can have this name.</summary>
     public const string ManifestName = ".manifest";
@@ -19,14 +20,6 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
 
     // Other work waits for at most this many pieces of a check.
     private const int CheckCountMax = 16;
-
-    // The directory, and the manifest's file.
-    private const int SetOverhead = 8192;
-
-    private static readonly TimeSpan _expiryInterval = TimeSpan.FromMinutes(10);
-
-    // The only copy stays this long after its event, and after each request.
-    private static readonly TimeSpan _offerTime = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<ByteString, FileSet> _sets = new(ByteString.Comparer);
 
@@ -38,8 +31,17 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
     {
         foreach (StoredFiles stored in host.List())
         {
-            _sets[stored.Id] = new(stored.Id) { Size = stored.Size, UsedAt = stored.UsedAt, LikelyEnd = storeEnd };
-            DueAt = now + _expiryInterval;
+            _sets[stored.Id] = new(stored.Id)
+            {
+                Size = stored.Size,
+                UsedAt = stored.UsedAt,
+                LikelyEnd = storeEnd,
+                Purpose = stored.IsForCommands ? FilePurpose.Commands : FilePurpose.Events,
+
+                // The restart may be a part of a rollout.
+                AwaitedUntil = now + _batchPause,
+            };
+            ScheduleExpiry(now);
         }
     }
 
@@ -49,7 +51,7 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
     {
         FileSet set = _sets[id] = Find(id) ?? new FileSet(id) { IsChecked = true };
         set.UsedAt = Node.WallTime;
-        DueAt = Instant.Min(DueAt, now + _expiryInterval);
+        ScheduleExpiry(now);
         return set;
     }
 
@@ -82,7 +84,7 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
         return now => onRead(id, manifest, now);
     });
 
-    /// <summary>Makes room for the files, and writes their manifest.</summary>
+    /// <summary>Makes room for the files and for the copies that commands need, and writes their manifest.</summary>
     /// <param name="onCreated">Receives null or the error.</param>
     public void Create(FileSet set, FileManifest manifest, Action<string?, Instant> onCreated) => host.Run(() =>
     {
@@ -165,27 +167,6 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
             });
     }
 
-    /// <summary>Drops the files at once unless they are needed. For those that have filled the disk.</summary>
-    public void DropIfSpare(FileSet set, Instant now)
-    {
-        if (Find(set.Id) == set && set.Claims.Count == 0 && set.Checking is null && now >= set.UploadEnd)
-        {
-            Drop(set);
-        }
-    }
-
-    public override void Advance(Instant now)
-    {
-        long oldest = Node.WallTime - (long)host.AgeMax.TotalMilliseconds;
-        Spare(isForRun: false, now).FindAll(set => set.UsedAt < oldest).ForEach(Drop);
-        DueAt = _sets.Count == 0 ? Instant.Never : now + _expiryInterval;
-    }
-
-    private static long RoomOf(FileSet set) => set.Size + SetOverhead;
-
-    private static bool IsOnlyCopy(FileSet set, Instant now) => set.OfferedAt != Instant.LongAgo
-        && set.SentSize < set.Size && now < Instant.Max(set.OfferedAt, set.ServedAt) + _offerTime;
-
     private bool Matches(FilePiece piece, ReadOnlySpan<byte> bytes) =>
         bytes.Length == piece.Size && piece.Hash.Span.SequenceEqual(host.Hash(bytes));
 
@@ -238,65 +219,5 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
         List<Action<Instant>> waiting = set.Checking!;
         set.Checking = null;
         waiting.ForEach(onChecked => onChecked(now));
-    }
-
-    /// <returns>Null, or why the files do not fit. Nothing is dropped then.</returns>
-    private string? MakeRoom(FileSet set, FileManifest manifest, long diskRoom, Instant now)
-    {
-        long storeRoom = host.SizeMax;
-        diskRoom += set.PresentSize;
-        foreach (FileSet other in _sets.Values)
-        {
-            bool isGrowing = other.Manifest is not null && (other.Claims.Count > 0 || now < other.UploadEnd);
-            storeRoom -= other == set ? 0 : RoomOf(other);
-            diskRoom -= other != set && isGrowing ? other.Size - other.PresentSize : 0;
-        }
-
-        long room = set.IsComplete ? manifest.Size : Math.Min(storeRoom, diskRoom);
-        List<FileSet> spare = room >= manifest.Size
-            ? []
-            : Spare(isForRun: set.Claims.Count > 0, now).FindAll(other => other != set);
-        int count = 0;
-        for (; room < manifest.Size && count < spare.Count; count++)
-        {
-            room += RoomOf(spare[count]);
-        }
-
-        if (room < manifest.Size)
-        {
-            return $"no room for {manifest}: needs {FileManifest.SizeText(manifest.Size)}, "
-                + $"{FileManifest.SizeText(Math.Max(room, 0))} free"
-                + (storeRoom <= diskRoom ? " within file_store_size" : " on the disk");
-        }
-
-        spare[..count].ForEach(Drop);
-        return null;
-    }
-
-    /// <param name="isForRun">See <see cref="FileSet.LikelyEnd"/>. Such files come last.</param>
-    /// <returns>The files that nothing on this node needs, the oldest first.</returns>
-    private List<FileSet> Spare(bool isForRun, Instant now)
-    {
-        HashSet<ByteString> ofJobs = jobFiles();
-        ulong firstNeeded = host.FirstNeeded;
-        List<FileSet> spare = new List<FileSet>(_sets.Values).FindAll(set => set.Claims.Count == 0
-            && set.Checking is null && set.EventEnd <= firstNeeded && !ofJobs.Contains(set.Id)
-            && now >= set.UploadEnd && !IsOnlyCopy(set, now) && (isForRun || !IsLikely(set)));
-        spare.Sort((left, right) => IsLikely(left) != IsLikely(right) ? (IsLikely(left) ? 1 : -1)
-            : left.UsedAt != right.UsedAt ? left.UsedAt.CompareTo(right.UsedAt)
-            : left.Id.CompareTo(right.Id));
-        return spare;
-
-        bool IsLikely(FileSet set) => set.LikelyEnd > firstNeeded;
-    }
-
-    private void Drop(FileSet set)
-    {
-        _sets.Remove(set.Id);
-        host.Run(() =>
-        {
-            host.Remove(set.Id);
-            return static _ => { };
-        });
     }
 }

@@ -21,7 +21,7 @@ internal sealed class FileUploads(FileStore? store)
     /// <param name="onCompleted">
     /// Receives null or the error, and a bit for each missing piece. There are no bits once the files are synced.
     /// </param>
-    public void Begin(byte[] manifestBytes, Action<string?, byte[]> onCompleted)
+    public void Begin(byte[] manifestBytes, bool isForCommand, Action<string?, byte[]> onCompleted)
     {
         if (store is null)
         {
@@ -45,6 +45,11 @@ internal sealed class FileUploads(FileStore? store)
 
             FileSet set = store.Use(id, now);
             (set.UploadEnd, set.IsOrigin, set.ServedAt) = (now + _idleTime, true, Instant.LongAgo);
+            if (isForCommand)
+            {
+                store.RecordCommand(set, now);
+            }
+
             store.Check(
                 set, _ => store.Create(set, manifest, (error, at) => Created(set, error, onCompleted, at)), now);
         });
@@ -73,6 +78,18 @@ internal sealed class FileUploads(FileStore? store)
         if (store?.Find(id) is { IsComplete: false } set)
         {
             set.UploadEnd = Instant.LongAgo;
+        }
+    }
+
+    /// <summary>A client keeps the files that it has named last, because it may send another batch.</summary>
+    /// <param name="earlier">Those that it has kept until now; empty for none.</param>
+    /// <param name="id">Empty at the end of its connection.</param>
+    public void Hold(ByteString earlier, ByteString id)
+    {
+        store?.Unhold(earlier);
+        if (!id.IsEmpty)
+        {
+            store?.Hold(id);
         }
     }
 

@@ -42,9 +42,13 @@ internal interface IFileHost
     /// <summary>Gives a file exactly this size and mode, and syncs it. If that fails, the file is removed.</summary>
     string? Seal(ByteString id, string name, long size, uint mode);
 
+    /// <summary>Keeps <see cref="StoredFiles.IsForCommands"/> for the next start, if it can.</summary>
+    void Mark(ByteString id, bool isForCommands);
+
     void Remove(ByteString id);
 }
 
 /// <summary>A directory of <see cref="IFileHost"/>.</summary>
 /// <param name="UsedAt">When its manifest was last written, in milliseconds since 1970.</param>
-internal sealed record StoredFiles(ByteString Id, long Size, long UsedAt);
+/// <param name="IsForCommands">See <see cref="FilePurpose.Commands"/>.</param>
+internal sealed record StoredFiles(ByteString Id, long Size, long UsedAt, bool IsForCommands);

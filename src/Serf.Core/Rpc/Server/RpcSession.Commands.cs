@@ -159,6 +159,7 @@ internal sealed partial class RpcSession
     private void Publish(EventRequest request)
     {
         ulong sequence = _header.Sequence;
+        HoldFiles(request.Target);
         _agent.Publish(request, (id, rejection) => Send(
             rejection?.Text, sequence, new PublishReply(rejection is null ? id.ToString() : "")));
     }
@@ -192,11 +193,21 @@ internal sealed partial class RpcSession
         byte[] missing = [];
         long storeSize = _agent.Uploads.StoreSize;
         CallCompleted onCompleted = Begin((error, _) => Reply(error, new UploadReply(missing, storeSize)));
-        _agent.Uploads.Begin(request.Manifest ?? [], (error, bits) =>
+        HoldFiles(target);
+        _agent.Uploads.Begin(request.Manifest ?? [], isForCommand: target.Command is not null, (error, bits) =>
         {
             missing = bits;
             onCompleted(error, 0, _agent.Clock);
         });
+    }
+
+    private void HoldFiles(EventTarget? target)
+    {
+        if (target?.Files is { } files)
+        {
+            _agent.Uploads.Hold(_heldId, files.Id);
+            _heldId = files.Id;
+        }
     }
 
     private void UploadPiece(UploadPieceRequest request)

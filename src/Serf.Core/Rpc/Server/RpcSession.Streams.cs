@@ -331,6 +331,8 @@ internal sealed partial class RpcSession
         _recordStreams.Clear();
         _queries.Clear();
         _agent.ReleaseTags(this);
+        _agent.Uploads.Hold(_heldId, default);
+        _heldId = default;
         if (!_uploadId.IsEmpty)
         {
             _agent.Uploads.OnClientGone(_uploadId);

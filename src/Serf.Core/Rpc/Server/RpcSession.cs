@@ -40,6 +40,9 @@ internal sealed partial class RpcSession : IClientSession
     // The files of the last piece that the client has uploaded.
     private ByteString _uploadId;
 
+    // The files of the client's last upload or event.
+    private ByteString _heldId;
+
     // The time of the request that is handled.
     private Instant _now;
     private ByteString _heldToken;

@@ -18,6 +18,8 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
 {
     private const uint DirectoryMode = 0b111_000_000;
 
+    private const string CommandSuffix = ".command";
+
     // A twentieth of the disk stays free, but no more than this.
     private const long ReserveMax = 2L << 30;
 
@@ -39,8 +41,15 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
     public List<StoredFiles> List()
     {
         List<StoredFiles> found = [];
-        foreach (string name in NamesIn(_path))
+        List<string> names = NamesIn(_path);
+        foreach (string name in names)
         {
+            if (name.EndsWith(CommandSuffix, StringComparison.Ordinal)
+                && !names.Contains(name[..^CommandSuffix.Length]))
+            {
+                Libc.RemoveFile($"{_path}/{name}");
+            }
+
             if (name.Length != 2 * EventFiles.IdSize
                 || !Array.TrueForAll(name.ToCharArray(), char.IsAsciiHexDigitLower))
             {
@@ -52,7 +61,8 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
             NamesIn(directory).ForEach(
                 file => size += Libc.TryStat(directory + file, out FileStat stat) ? stat.Size : 0);
             _ = Libc.TryStat(directory + FileStore.ManifestName, out FileStat manifest);
-            found.Add(new StoredFiles(new(Convert.FromHexString(name)), size, manifest.ChangedAt));
+            bool isForCommands = IsRegular($"{_path}/{name}{CommandSuffix}");
+            found.Add(new StoredFiles(new(Convert.FromHexString(name)), size, manifest.ChangedAt, isForCommands));
         }
 
         return found;
@@ -119,10 +129,26 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         return ErrorOf(name, error);
     }
 
+    public void Mark(ByteString id, bool isForCommands)
+    {
+        string path = DirectoryOf(id) + CommandSuffix;
+        if (isForCommands)
+        {
+            _ = Libc.MakeDirectory(_path, DirectoryMode);
+            int file = Libc.OpenFile(path, Libc.OpenWriteOnly | Libc.OpenCreate, FileModes.Private);
+            Descriptors.Close(ref file);
+        }
+        else
+        {
+            Libc.RemoveFile(path);
+        }
+    }
+
     public void Remove(ByteString id)
     {
         _held.FindAll(held => held.Id == id).ForEach(Release);
         DirectoryTree.Remove(DirectoryOf(id));
+        Mark(id, isForCommands: false);
     }
 
     private static bool IsRegular(string path) =>

@@ -11,6 +11,7 @@ using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Files;
 
@@ -44,7 +45,9 @@ internal sealed class FileUpload : IDisposable
             paths.ForEach(path => Open(SigningKey.ExpandHome(path, context)));
             long? storeSize = StoreSizeOf(client);
             ThrowIfAbove(storeSize ?? long.MaxValue);
-            _readers = new ManifestReaders(client, isAgentOld: storeSize is null, isCommand);
+            List<RpcMember> members =
+                client.FilterMembers(new(Tags.Empty, default, default, Release: true, Unseen: true), out _);
+            _readers = new ManifestReaders(members, isAgentOld: storeSize is null, isCommand);
             bool omitsModes = _readers.OmitsModes(_files.ConvertAll(static file => EntryOf(file, omitsMode: false)));
             Manifest = FileManifest.Read(
                 FileManifest.Encode(_files.ConvertAll(file => (EntryOf(file, omitsModes), HashesOf(file)))))!;

@@ -1,11 +1,9 @@
 using System.Collections.Generic;
-using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Members;
 using Serf.Rpc.Protocol;
-using Serf.Wire.Messages;
 
 namespace Serf.Cli.Files;
 
@@ -13,22 +11,19 @@ namespace Serf.Cli.Files;
 /// Chooses the version of a manifest by the releases of the members (<c>docs/protocol/files.md#versions</c>).
 /// </summary>
 /// <param name="isAgentOld">The agent that takes the upload reads only version 1.</param>
-internal sealed class ManifestReaders(RpcClient client, bool isAgentOld, bool isCommand)
+internal sealed class ManifestReaders(List<RpcMember> members, bool isAgentOld, bool isCommand)
 {
     private const uint ReadByAll = 0b000_100_100;
 
-    private readonly List<RpcMember> _members =
-        client.FilterMembers(new(Tags.Empty, default, default, Release: true, Unseen: true), out _);
-
     /// <summary>Version 1 is used if some member needs it, and it does these files no harm.</summary>
     public bool OmitsModes(List<ManifestEntry> files) =>
-        (isAgentOld || _members.Exists(MayBeOld)) && files.TrueForAll(file => ObstacleOf(file) is null);
+        (isAgentOld || members.Exists(MayBeOld)) && files.TrueForAll(file => ObstacleOf(file) is null);
 
     /// <returns>Null, or a file that the agent or a selected member cannot take, and why.</returns>
     public (string Name, string Reason)? Refusal(FileManifest manifest, EventTarget target)
     {
         // Releases that know no files at all are named by the agent.
-        List<string> names = _members
+        List<string> names = members
             .FindAll(member => ReleaseOf(member) is { KnowsFiles: true, KnowsFileModes: false }
                 && (member.Status != MemberStatus.Left.Label() || target.Names(member.Name))
                 && (target.IsEverybody || target.Selects(member.Name, member.Tags)))

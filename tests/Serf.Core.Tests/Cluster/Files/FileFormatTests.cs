@@ -32,6 +32,32 @@ public sealed class FileFormatTests
     }
 
     [Fact]
+    public void A_manifest_of_version_2_is_read_and_written_as_it_was()
+    {
+        byte[] bytes = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Manifests/version2/manifest"));
+
+        FileManifest manifest = FileManifest.Read(bytes)!;
+
+        Assert.Equal([new(".env", 6, 0b110_000_000), new ManifestEntry("app (1) \u00e9.tgz", 0, 0b111_101_101)], manifest.Files);
+        Assert.Equal(bytes, FileManifest.Encode([(manifest.Files[0], manifest.PieceAt(0).Hash.ToArray()), (manifest.Files[1], [])]));
+    }
+
+    [Fact]
+    public void Version_2_has_no_paths_control_characters_or_special_modes()
+    {
+        static FileManifest? Read(string name, uint mode = 0) => FileManifest.Read(FileManifest.Encode([(new(name, 0, mode), [])]));
+
+        Assert.All(
+            ["", ".", "..", "../a", "a/b", "/a", ".manifest", "a\n", "a\0", "a\u009b", "a\udcff", new string('\u00e9', 128)],
+            static name => Assert.Null(Read(name)));
+        Assert.Null(Read("a", FileModes.All + 1));
+        Assert.NotNull(Read(new string('\u00e9', 127), FileModes.All));
+    }
+
+    [Fact]
+    public void A_handler_keeps_a_file_without_a_mode_private() => Assert.Equal(FileModes.Private, FileModes.ForHandler(null));
+
+    [Fact]
     public void A_manifest_that_is_cut_short_is_refused_or_has_fewer_files()
     {
         for (int size = 0; size < _version1.Length; size++)

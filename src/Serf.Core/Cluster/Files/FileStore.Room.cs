@@ -1,0 +1,240 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Files;
+
+// Which files stay, and which are dropped (docs/protocol/files.md#retention).
+internal sealed partial class FileStore
+{
+    // The directory, and the manifest's file.
+    private const int SetOverhead = 8192;
+
+    // Unused files take at most this part of the room that would be free without them. A deploy needs the rest.
+    private const int UnusedShare = 4;
+
+    private static readonly TimeSpan _expiryInterval = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan _commandInterval = TimeSpan.FromSeconds(2);
+
+    // The only copy stays this long after its event, and after each request. So do the files of a command.
+    private static readonly TimeSpan _offerTime = TimeSpan.FromSeconds(10);
+
+    // Files wait this long for their node's batch, in addition to the time that the batch before may take.
+    private static readonly TimeSpan _batchPause = TimeSpan.FromHours(1);
+
+    // An ID for each connected client that may send another event with these files.
+    private readonly List<ByteString> _held = [];
+    private Instant _expiryAt = Instant.Never;
+
+    /// <summary>Until <see cref="Unhold"/>, these files are dropped only if others do not fit without that.</summary>
+    public void Hold(ByteString id) => _held.Add(id);
+
+    public void Unhold(ByteString id) => _held.Remove(id);
+
+    /// <summary>An event with these files has been accepted, or one of its runs begins or ends.</summary>
+    public void RecordEvent(FileSet set, UserEvent userEvent, Instant now)
+    {
+        if (userEvent.Command is not { } command)
+        {
+            SetPurpose(set, FilePurpose.Events);
+            return;
+        }
+
+        RecordCommand(set, now);
+        if (userEvent is { IsForThisNode: true, Files.IsFetchOnly: false })
+        {
+            set.AwaitedUntil = Instant.LongAgo;
+        }
+        else if (userEvent.IsForThisNode || now < set.AwaitedUntil)
+        {
+            set.AwaitedUntil = now + TimeSpan.FromSeconds(command.TimeoutSeconds) + _batchPause;
+        }
+    }
+
+    /// <summary>Unless an ordinary event has them too, the files go soon: no node runs a command later.</summary>
+    public void RecordCommand(FileSet set, Instant now)
+    {
+        set.CommandAt = now;
+        if (set.Purpose != FilePurpose.Events)
+        {
+            SetPurpose(set, FilePurpose.Commands);
+            DueAt = Instant.Min(DueAt, now + _commandInterval);
+        }
+    }
+
+    /// <summary>Drops the files at once unless they are needed. For those that have filled the disk.</summary>
+    public void DropIfSpare(FileSet set, Instant now)
+    {
+        if (Find(set.Id) == set && set.Claims.Count == 0 && set.Checking is null && now >= set.UploadEnd)
+        {
+            Drop(set);
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        List<FileSet> ofCommands =
+            new List<FileSet>(_sets.Values).FindAll(static set => set.Purpose == FilePurpose.Commands);
+        if (ofCommands.Exists(set => IsCommandOver(set, now)))
+        {
+            Unused(now).FindAll(set => IsCommandOver(set, now)).ForEach(Drop);
+        }
+
+        if (now >= _expiryAt)
+        {
+            Expire(now);
+        }
+
+        DueAt = ofCommands.Count > 0 ? now + _commandInterval : _expiryAt;
+    }
+
+    private static long RoomOf(FileSet set) => set.Size + SetOverhead;
+
+    private static long RoomOf(IEnumerable<FileSet> sets)
+    {
+        long size = 0;
+        foreach (FileSet set in sets)
+        {
+            size += RoomOf(set);
+        }
+
+        return size;
+    }
+
+    private static bool IsOnlyCopy(FileSet set, Instant now) => set.OfferedAt != Instant.LongAgo
+        && set.SentSize < set.Size && now < Instant.Max(set.OfferedAt, set.ServedAt) + _offerTime;
+
+    private bool IsCommandOver(FileSet set, Instant now) =>
+        set is { Purpose: FilePurpose.Commands, Claims.Count: 0 } && !_held.Contains(set.Id)
+        && now >= set.AwaitedUntil && now >= Instant.Max(set.CommandAt, set.ServedAt) + _offerTime;
+
+    private void ScheduleExpiry(Instant now)
+    {
+        _expiryAt = Instant.Min(_expiryAt, now + _expiryInterval);
+        DueAt = Instant.Min(DueAt, _expiryAt);
+    }
+
+    private void SetPurpose(FileSet set, FilePurpose purpose)
+    {
+        bool isForCommands = purpose == FilePurpose.Commands;
+        if (isForCommands != (set.Purpose == FilePurpose.Commands))
+        {
+            host.Run(() =>
+            {
+                host.Mark(set.Id, isForCommands);
+                return static _ => { };
+            });
+        }
+
+        set.Purpose = purpose;
+    }
+
+    private void Expire(Instant now)
+    {
+        long oldest = Node.WallTime - (long)host.AgeMax.TotalMilliseconds;
+        Spare(isForRun: false, now).FindAll(set => set.UsedAt < oldest).ForEach(Drop);
+        _expiryAt = _sets.Count == 0 ? Instant.Never : now + _expiryInterval;
+
+        // Other programs fill the disk too. The newest files stay for members that are down, and for the next batch.
+        host.Run(() =>
+        {
+            long diskRoom = host.Room();
+            return at =>
+            {
+                if (Unused(at) is [.. { } older, _])
+                {
+                    KeepShare(older, diskRoom);
+                }
+            };
+        });
+    }
+
+    /// <returns>Null, or why the files do not fit. Nothing is dropped then.</returns>
+    private string? MakeRoom(FileSet set, FileManifest manifest, long diskRoom, Instant now)
+    {
+        long storeRoom = host.SizeMax;
+        diskRoom += set.PresentSize;
+        foreach (FileSet other in _sets.Values)
+        {
+            bool isGrowing = other.Manifest is not null && (other.Claims.Count > 0 || now < other.UploadEnd);
+            storeRoom -= other == set ? 0 : RoomOf(other);
+            diskRoom -= other != set && isGrowing ? (other.Size * (1 + other.CopyCount)) - other.PresentSize : 0;
+        }
+
+        long diskNeed = manifest.Size * (1 + set.CopyCount);
+        long storeLack = set.IsComplete ? 0 : manifest.Size - storeRoom;
+        long diskLack = diskNeed - diskRoom;
+        long lack = set is { IsComplete: true, CopyCount: 0 } ? 0 : Math.Max(storeLack, diskLack);
+        List<FileSet> spare =
+            lack <= 0 ? [] : Spare(isForRun: set.Claims.Count > 0, now).FindAll(other => other != set);
+        (int count, long freed) = (0, 0);
+        for (; freed < lack && count < spare.Count; count++)
+        {
+            freed += RoomOf(spare[count]);
+        }
+
+        if (freed < lack)
+        {
+            string copy = set.CopyCount > 0 ? " with the command's copy" : "";
+            return storeLack >= diskLack
+                ? NoRoom(manifest.Size, "", storeRoom, "within file_store_size")
+                : NoRoom(diskNeed, copy, diskRoom, "on the disk");
+        }
+
+        spare[..count].ForEach(Drop);
+
+        // On most disks even all files are within the share, and listing the jobs would be wasted.
+        long left = freed - diskLack;
+        if (RoomOf(_sets.Values) > left / UnusedShare)
+        {
+            KeepShare(Unused(now).FindAll(other => other != set), left);
+        }
+
+        return null;
+
+        string NoRoom(long need, string remark, long room, string place) =>
+            $"no room for {manifest}: needs {FileManifest.SizeText(need)}{remark}, "
+            + $"{FileManifest.SizeText(Math.Max(room + freed, 0))} free {place}";
+    }
+
+    /// <param name="unused">The oldest first.</param>
+    private void KeepShare(List<FileSet> unused, long diskRoom)
+    {
+        long size = RoomOf(unused);
+        long share = (size + diskRoom) / UnusedShare;
+        for (int index = 0; index < unused.Count && size > share; index++)
+        {
+            size -= RoomOf(unused[index]);
+            Drop(unused[index]);
+        }
+    }
+
+    private List<FileSet> Unused(Instant now) => Spare(isForRun: false, now).FindAll(set => !_held.Contains(set.Id));
+
+    /// <param name="isForRun">See <see cref="FileSet.LikelyEnd"/>. Such files come last.</param>
+    /// <returns>The files that nothing on this node needs, the oldest first.</returns>
+    private List<FileSet> Spare(bool isForRun, Instant now)
+    {
+        HashSet<ByteString> ofJobs = jobFiles();
+        ulong firstNeeded = host.FirstNeeded;
+        List<FileSet> spare = new List<FileSet>(_sets.Values).FindAll(set => set.Claims.Count == 0
+            && set.Checking is null && set.EventEnd <= firstNeeded && !ofJobs.Contains(set.Id)
+            && now >= set.UploadEnd && !IsOnlyCopy(set, now) && (isForRun || !IsLikely(set)));
+        spare.Sort((left, right) => IsLikely(left) != IsLikely(right) ? (IsLikely(left) ? 1 : -1)
+            : left.UsedAt != right.UsedAt ? left.UsedAt.CompareTo(right.UsedAt)
+            : left.Id.CompareTo(right.Id));
+        return spare;
+
+        bool IsLikely(FileSet set) => set.LikelyEnd > firstNeeded;
+    }
+
+    private void Drop(FileSet set)
+    {
+        _sets.Remove(set.Id);
+        host.Run(() =>
+        {
+            host.Remove(set.Id);
+            return static _ => { };
+        });
+    }
+}
