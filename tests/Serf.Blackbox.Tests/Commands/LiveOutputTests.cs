@@ -63,7 +63,8 @@ public sealed class LiveOutputTests : CommandCluster
         AwaitRecorded("runs", 2, Patience);
         run.Send(Signal.Continue);
 
-        Assert.Equal(0, run.WaitForExit(Patience));
+        Assert.Equal(1, run.WaitForExit(Patience));
+        Assert.Contains("2 of 2 nodes succeeded, 2 with incomplete output", run.Error, StringComparison.Ordinal);
         JsonNode[] records = [.. run.Output.Split('\n')[..^1].Select(line => JsonNode.Parse(line)!).Where(one => $"{one["node"]}" == "web2")];
         long skipped = records.Sum(record => (long?)record["bytes"] ?? 0);
         string[] lines = [.. records.Select(record => (string?)record["line"]).OfType<string>().Skip(1)];

@@ -25,6 +25,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>The node reads version 2 of the manifest of files, with modes and any names.</summary>
     public bool KnowsFileModes => (Major, Minor) is ( > 1, _) or (1, >= 19);
 
+    /// <summary>The node reads which process keeps the output of a run open.</summary>
+    public bool KnowsOutputHolders => (Major, Minor) is ( > 1, _) or (1, >= 19);
+
     /// <summary>The node reads and forwards indirect messages about results and output.</summary>
     public bool RelaysResults => (Major, Minor) is ( > 1, _) or (1, >= 18);
 

@@ -115,6 +115,9 @@ internal sealed record EventReport(
     /// <summary>The thousandths of the event's files that the node has; null unless a run waits for them.</summary>
     public int? Fetched { get; init; }
 
+    /// <summary>Null unless a run waits for nothing but such a process.</summary>
+    public OutputHolder? Holder { get; init; }
+
     /// <summary>The signer of the event, by this node's setting; empty for none.</summary>
     public string Signer { get; init; } = "";
 

@@ -208,7 +208,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
         }
 
         if (last is not null && last.State == report.State && last.ReplacedBy == report.ReplacedBy
-            && last.Fetched == report.Fetched && AreSame(last.Results, report.Results))
+            && last.Fetched == report.Fetched && last.Holder == report.Holder && AreSame(last.Results, report.Results))
         {
             return false;
         }

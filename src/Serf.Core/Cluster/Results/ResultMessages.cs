@@ -66,7 +66,8 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
     private const byte HasSigner = 0x10;
     private const byte StateBits = 0x0F;
 
-    // Prefixes of the status byte, in this order. The ID of another event follows all but the first and the last.
+    // Prefixes of the status byte, in this order. The ID of another event follows 10, 12 and 13.
+    private const byte Held = 15;
     private const byte Fetching = 14;
     private const byte Replaced = 10;
     private const byte OutOfOrder = 12;
@@ -86,6 +87,13 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
     {
         Varint.Write(token, output);
         Varint.WriteText(node, output);
+        if (report.Holder is { } holder)
+        {
+            output.WriteByte(Held);
+            Varint.Write((ulong)holder.Process, output);
+            Varint.WriteText(ByteText.ToBytes(holder.Name), output);
+        }
+
         if (report.Fetched is { } fetched)
         {
             output.WriteByte(Fetching);
@@ -126,6 +134,9 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
         token = parts.Number();
         node = parts.Text();
         byte state = (byte)parts.Fixed(sizeof(byte));
+        OutputHolder? holder =
+            state == Held ? new((int)parts.Number(int.MaxValue), ByteText.FromBytes(parts.Text())) : null;
+        state = holder is null ? state : (byte)parts.Fixed(sizeof(byte));
         int? fetched = state == Fetching ? (int)parts.Number(1000) : null;
         state = fetched is null ? state : (byte)parts.Fixed(sizeof(byte));
         EventId? newer = state == Replaced ? new EventId(parts.Number(), parts.Number()) : null;
@@ -149,6 +160,7 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
             : new EventReport((RunState)(state & StateBits), results, (state & KeepsEvents) != 0)
             {
                 IsJob = (state & IsJob) != 0,
+                Holder = holder,
                 Fetched = fetched,
                 ReplacedBy = newer,
                 HasRunJob = hasRunJob,

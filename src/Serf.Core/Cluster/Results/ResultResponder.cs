@@ -127,6 +127,7 @@ internal sealed class ResultResponder(
         report = requester.Member.Release.KnowsReplacements ? report : report.WithoutReplacement;
         report = requester.Member.Release.SharesWork ? report : report.ForEarlierRelease;
         report = requester.Member.Release.KnowsSignatures ? report : report with { Signer = "" };
+        report = requester.Member.Release.KnowsOutputHolders ? report : report with { Holder = null };
         report = requester.Member.Release.KnowsRetrySigners ? report : report with
         {
             Results = new List<HandlerResult>(report.Results).ConvertAll(

@@ -364,6 +364,8 @@ internal record struct RunsRecord(
         (IsJob, HasRunJob, ReplacedBy) = (report.IsJob, report.HasRunJob, report.ReplacedBy?.ToString());
         (OutOfOrderWith, AllowsAnyOrder) = (report.OutOfOrderWith?.ToString(), report.AllowsAnyOrder);
         Unfetched = report.Fetched is { } fetched ? Math.Max(1000 - fetched, 1) : 0;
+        (IsHeld, HolderProcess) = (report.Holder is not null, report.Holder?.Process ?? 0);
+        HolderName = report.Holder?.Name;
     }
 
     /// <summary>The next bytes that the node has printed, in a record of the state <c>output</c>.</summary>
@@ -374,6 +376,13 @@ internal record struct RunsRecord(
 
     /// <summary>The thousandths of the files that the node is still fetching; 0 if it fetches none.</summary>
     public int Unfetched { get; set; }
+
+    /// <summary>The report has an <see cref="EventReport.Holder"/>.</summary>
+    public bool IsHeld { get; set; }
+
+    public int HolderProcess { get; set; }
+
+    public string? HolderName { get; set; }
 
     /// <inheritdoc cref="EventReport.OutOfOrderWith"/>
     public string? OutOfOrderWith { get; set; }
@@ -412,12 +421,20 @@ internal record struct RunsRecord(
                 OutOfOrderWith = EventId.TryParse(OutOfOrderWith, out EventId other) ? other : null,
                 AllowsAnyOrder = AllowsAnyOrder,
                 Fetched = Unfetched is > 0 and <= 1000 ? 1000 - Unfetched : null,
+                Holder = IsHeld ? new OutputHolder(HolderProcess, HolderName ?? "") : null,
             };
     }
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         AllowsAnyOrder = fields.Flag(10, "AnyOrder"u8, AllowsAnyOrder, isOptional: true);
+        IsHeld = fields.Flag(14, "Held"u8, IsHeld, isOptional: true);
+        if (fields.Includes(HolderProcess != 0))
+        {
+            HolderName = fields.Text(15, "HolderName"u8, HolderName ?? "");
+            HolderProcess = fields.Number(16, "HolderProcess"u8, HolderProcess);
+        }
+
         IsJob = fields.Flag(6, "Item"u8, IsJob, isOptional: true);
         KeepsEvents = fields.Flag(2, "KeepsEvents"u8, KeepsEvents);
         if (fields.Includes(Nearest is { Length: > 0 }))

@@ -57,6 +57,8 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     /// <summary>Set before the thread starts.</summary>
     public OutputStore Outputs { get; set; } = new("", static _ => { });
 
+    public OutputHolders Holders { get; } = new();
+
     public HandlerTable Table => Scheduler.Table;
 
     /// <summary>
@@ -261,6 +263,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         foreach (HandlerProcess process in _running)
         {
             deadline = Math.Min(deadline, Math.Min(process.SlowAtMilliseconds, process.LimitAtMilliseconds));
+            deadline = Math.Min(deadline, process.HolderAtMilliseconds);
             if (process.NeedsPolling || process.IsFinished)
             {
                 deadline = Math.Min(deadline, now + PollMilliseconds);
@@ -378,6 +381,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             process.Serve(_entries.AsSpan(first, HandlerProcess.PollCount), _scratch);
             process.ReportSlow(now);
             process.EnforceLimit(now);
+            process.WatchHolder(now);
             bool isStopped = process.IsFinished && process.IsStopped;
             bool isAwaited = isStopped && !Scheduler.LeavesStored
                 && now - process.EndedMilliseconds <= StopTimeoutMilliseconds;
@@ -408,6 +412,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             {
                 GraceMilliseconds = loop.GraceMilliseconds,
                 Outputs = loop.Outputs,
+                Holders = loop.Holders,
             };
 
         public bool Return(HandlerProcess process) => true;

@@ -187,6 +187,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
             Outputs?.Close(userEvent.Id, this);
         }
 
+        ForgetHolder();
         Descriptors.Close(ref _exitDescriptor);
         Descriptors.Close(ref _inputDescriptor);
         Descriptors.Close(ref _outputDescriptor);

@@ -1,4 +1,6 @@
+using System;
 using System.Text;
+using System.Text.Unicode;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Rpc.Protocol;
@@ -26,6 +28,17 @@ internal static class RunJson
         _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;
         _ = report is { IsJob: true, State: RunState.Ended } ? json.Key("job"u8).Bool(true) : json;
         _ = report.Fetched is { } fetched ? json.Number("fetched_percent"u8, fetched / 10) : json;
+        if (report.Holder is { } holder)
+        {
+            json.Key("held_by"u8).BeginObject();
+            if (holder.Process != 0)
+            {
+                json.Number("process"u8, holder.Process).Text("name"u8, holder.Name);
+            }
+
+            json.EndObject();
+        }
+
         json.Key("results"u8);
         json.BeginArray();
         foreach (HandlerResult result in report.Results)
@@ -38,11 +51,26 @@ internal static class RunJson
             json.Text("output"u8, result.Output);
             _ = result.IsFetchOnly ? json.Key("fetch_only"u8).Bool(true) : json;
             _ = result.RetrySigner.Length > 0 ? json.Text("retry_signer"u8, result.RetrySigner) : json;
+            if (!Utf8.IsValid(result.Output))
+            {
+                json.Text("output_base64"u8, Convert.ToBase64String(result.Output));
+            }
+
+            AddExitStatus(json, result.Failure, result.IsFetchOnly);
             json.EndObject();
         }
 
         json.EndArray();
         json.EndObject();
         return Encoding.UTF8.GetString(json.Written) + "\n";
+    }
+
+    /// <summary>Adds the field to the object of a run, if that has exited by itself.</summary>
+    public static void AddExitStatus(JsonWriter json, string failure, bool isFetchOnly)
+    {
+        if (!isFetchOnly && ExitText.StatusOf(failure) is { } status)
+        {
+            json.Number("exit_status"u8, status);
+        }
     }
 }

@@ -30,7 +30,7 @@ internal sealed partial class HandlerResultStore
         }
 
         entry.AskedAt = Environment.TickCount64;
-        EventReport report = DescribeCommand(entry) with
+        EventReport report = WithHolder(entry, DescribeCommand(entry)) with
         {
             Target = entry.Event.Target,
             Signer = entry.Event.Admission?.Signer?.Name ?? "",

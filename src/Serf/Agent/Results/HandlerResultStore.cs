@@ -210,7 +210,7 @@ internal sealed partial class HandlerResultStore(
         post(() =>
         {
             string? jobRejection = jobs.Retry(entry.Event.Id, retry);
-            EventReport report = Describe(entry, handling) with
+            EventReport report = WithHolder(entry, Describe(entry, handling)) with
             {
                 Target = entry.Event.Target,
                 HasFiles = entry.Event.Files is not null,
@@ -253,6 +253,10 @@ internal sealed partial class HandlerResultStore(
             Report(entry, retry, found);
         });
     });
+
+    private EventReport WithHolder(Entry entry, EventReport report) => report.Outcome == NodeOutcome.Unfinished
+        ? report with { Holder = handlers.Loop.Holders.Find(entry.Event.Id) }
+        : report;
 
     // The retry would undo the newer event on this node alone.
     private string? Outdated(UserEvent userEvent) =>

@@ -111,6 +111,7 @@ internal sealed class HistoryView
                 json.Text("command"u8, entry.Command);
                 json.Text("failure"u8, entry.Detail);
                 json.Number("milliseconds"u8, (long)entry.Duration.TotalMilliseconds);
+                RunJson.AddExitStatus(json, entry.Detail, entry.Kind == HistoryEntry.FetchRun);
                 break;
             case HistoryEntry.Done:
                 json.Text("node"u8, NodeOf(entry));

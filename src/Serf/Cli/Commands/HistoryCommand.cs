@@ -171,10 +171,9 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 
         foreach (HandlerResult result in report.Results)
         {
-            string output = ByteText.FromBytes(result.Output).TrimEnd('\n');
+            string output = OutputText.Plain(result.Output);
             if (output.Contains('\n', StringComparison.Ordinal))
             {
-                output = VisibleText.Of(output, hasLines: true);
                 output = output.Replace("\n", "\n    ", StringComparison.Ordinal);
                 context.Output.Write($"    {output}\n");
             }

@@ -1,9 +1,13 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using System.Text;
 using Serf.Agent.Json;
-using Serf.Cluster.Files;
+using Serf.Cli.Formatting;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
+using Serf.Primitives;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Results;
@@ -13,26 +17,29 @@ internal sealed class OutputPrinter : ILineSink
 {
     // Bytes of all unfinished lines: as much as a node keeps of one output.
     private const int UnfinishedSizeMax = 16 << 20;
-    private const int WriteSize = 32 * 1024;
+    private const int WriteSize = 16 * 1024;
 
     private readonly CliContext _context;
     private readonly bool _isJson;
     private readonly OutputLines _lines;
     private readonly OutputGroups? _groups;
+    private readonly LostOutput _lost = new();
+    private readonly Dictionary<string, Source> _sources = [];
     private readonly StringBuilder _text = new();
+    private bool _isWithinRow;
 
     /// <param name="isGrouped">Equal outputs are printed once, at the end.</param>
     public OutputPrinter(CliContext context, bool isJson, bool isGrouped = false)
     {
         (_context, _isJson) = (context, isJson);
-        _lines = new OutputLines(this, UnfinishedSizeMax);
-        _groups = isGrouped ? new OutputGroups(context) : null;
+        _lines = new OutputLines(this, UnfinishedSizeMax) { PassesMeters = !isJson };
+        _groups = isGrouped ? new OutputGroups(context, Write) : null;
     }
 
     public bool IsGrouped => _groups is not null;
 
-    // A terminal shows a progress line.
-    private string Erase => _context.IsTerminal && !_isJson ? "\r\x1b[K" : "";
+    /// <inheritdoc cref="LostOutput.Summary"/>
+    public string Summary => _lost.Summary;
 
     /// <summary>The node is in no group, although other nodes are.</summary>
     public bool IsLeftOut(string node) => _groups is { Printers.Count: > 0 } && !_groups.Printers.Contains(node);
@@ -40,28 +47,90 @@ internal sealed class OutputPrinter : ILineSink
     /// <inheritdoc cref="OutputLines.Add"/>
     public void Add(string node, long skipped, ReadOnlySpan<byte> bytes)
     {
-        _lines.Add(node, skipped, bytes);
-        Flush(hasGroups: _groups?.IsFull == true);
+        SourceOf(node).Size += bytes.Length;
+        if (skipped != 0)
+        {
+            _lost.Add(node, skipped);
+        }
+
+        if (_groups is null)
+        {
+            _lines.Add(node, skipped, bytes);
+        }
+        else
+        {
+            _groups.Add(node, skipped, bytes);
+        }
+
+        Flush();
     }
 
-    /// <inheritdoc cref="OutputLines.End"/>
+    /// <summary>The node has ended, and prints no more.</summary>
     public void End(string node)
     {
         _lines.End(node);
-        Flush(hasGroups: false);
+        Source source = SourceOf(node);
+        source.HasEnded = true;
+        source.Text.Flush();
+        Flush();
+    }
+
+    /// <summary>
+    /// A node may have ended after the wait for its batch. Prints the rest of its output if its results have that, and
+    /// a gap if not.
+    /// </summary>
+    public void EndLate(string node, EventReport report)
+    {
+        Source source = SourceOf(node);
+        List<HandlerResult> runs = new List<HandlerResult>(report.Results).FindAll(
+            static run => run.Output.Length > 0 || run.IsShortened);
+        if (source.HasEnded || runs.Count == 0)
+        {
+            return;
+        }
+
+        if (runs is [{ IsShortened: false, Output: { Length: < Limits.RunBurstOutputSizeMax } whole }]
+            && source.Size <= whole.Length && !_lost.Has(node))
+        {
+            Add(node, 0, whole.AsSpan((int)source.Size));
+        }
+        else
+        {
+            Add(node, IOutputSink.UnknownSize, default);
+        }
+
+        End(node);
+        EndAll();
     }
 
     /// <summary>Prints all that is held back.</summary>
     public void EndAll()
     {
         _lines.EndAll();
-        Flush(hasGroups: true);
+        foreach (Source source in _sources.Values)
+        {
+            source.Text.Flush();
+        }
+
+        _groups?.Print();
+        Flush();
     }
 
     /// <summary>The output is what the user has asked for, so losing it is a failure.</summary>
-    /// <returns>The exit code: <paramref name="status"/>, or 1 if stdout has refused some of it.</returns>
+    /// <returns>The exit code: <paramref name="status"/>, or 1 if a file or a pipe lacks some of the output.</returns>
     public int Conclude(int status)
     {
+        List<string> changed = new List<string>(_sources.Keys).FindAll(
+            node => _sources[node].IsSplit || _sources[node].Text.IsChanged || _groups?.Changed.Contains(node) == true);
+        if (changed.Count > 0 && !_context.IsTerminal)
+        {
+            changed.Sort(StringComparer.Ordinal);
+            Hint.Write(_context, VisibleText.Of(
+                $"the output of {NameList.Of(changed)} was changed to be readable as lines; "
+                + "-format=json has the exact bytes"));
+        }
+
+        status = _lost.Report(_context) ? 1 : status;
         try
         {
             _context.Output.Flush();
@@ -74,37 +143,90 @@ internal sealed class OutputPrinter : ILineSink
         }
     }
 
-    void ILineSink.Line(string node, ReadOnlySpan<byte> line, bool isPartial) => Write(
-        node,
-        _isJson ? OutputJson.Line(node, line, isPartial) : VisibleText.Of(ByteText.FromBytes(line), hasLines: true));
-
-    void ILineSink.Skipped(string node, long size) => Write(
-        node,
-        _isJson ? OutputJson.Skipped(node, size) : $"[{(size < 0 ? "output" : FileManifest.SizeText(size))} skipped]");
-
-    private void Write(string node, string text)
+    void ILineSink.Line(string node, ReadOnlySpan<byte> line, bool isPartial)
     {
-        _groups?.Add(node, text);
-        _ = _groups is not null ? _text
-            : _isJson ? _text.Append(text)
-            : _text.Append(VisibleText.Of(node)).Append(" | ").Append(text).Append('\n');
-        if (_text.Length > WriteSize)
+        if (_isJson)
         {
-            Flush(hasGroups: false);
+            for (OutputJson json = new(node, isPartial); !json.IsDone;)
+            {
+                Write(json.Next(line));
+            }
+
+            return;
+        }
+
+        Source source = SourceOf(node);
+        source.IsSplit |= source.IsWithinLine;
+        source.IsWithinLine = isPartial && !line.EndsWith((byte)'\r');
+        source.Text.Add(line);
+        if (!isPartial)
+        {
+            source.Text.EndLine();
+        }
+        else if (source.IsWithinLine)
+        {
+            source.Text.Flush();
         }
     }
 
-    private void Flush(bool hasGroups)
+    void ILineSink.Skipped(string node, long size)
     {
-        if (_text.Length > 0 || (hasGroups && IsGrouped))
+        if (_isJson)
         {
-            _context.Output.Write(Erase + _text);
-            _text.Clear();
+            Write(OutputJson.Skipped(node, size));
+        }
+        else
+        {
+            SourceOf(node).IsWithinLine = false;
+            SourceOf(node).Text.WriteGap(LostOutput.Marker(size));
+        }
+    }
+
+    private Source SourceOf(string node)
+    {
+        if (!_sources.TryGetValue(node, out Source? source))
+        {
+            MeterStates states = _context.IsTerminal ? MeterStates.Some : MeterStates.All;
+            source = new(new OutputText(VisibleText.Of(node) + " | ", Write, ScreenText.HasColours(_context), states));
+            _sources.Add(node, source);
         }
 
-        if (hasGroups)
+        return source;
+    }
+
+    private void Write(string text)
+    {
+        if (_text.Append(text).Length > WriteSize)
         {
-            _groups?.Print();
+            Flush();
         }
+    }
+
+    private void Flush()
+    {
+        if (_text.Length > 0)
+        {
+            // A terminal shows a progress line.
+            string erase = _context.IsTerminal && !_isJson && !_isWithinRow ? "\r\x1b[K" : "";
+            _isWithinRow = _text[^1] != '\n';
+            _context.Output.Write(erase + _text);
+            _text.Clear();
+        }
+    }
+
+    private sealed class Source(OutputText text)
+    {
+        public OutputText Text => text;
+
+        /// <summary>The bytes that have arrived.</summary>
+        public long Size { get; set; }
+
+        public bool HasEnded { get; set; }
+
+        /// <summary>The last row has ended before its line.</summary>
+        public bool IsWithinLine { get; set; }
+
+        /// <summary>Some line has become several rows, for lack of memory.</summary>
+        public bool IsSplit { get; set; }
     }
 }

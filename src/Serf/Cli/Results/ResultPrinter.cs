@@ -31,6 +31,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     private readonly EventOutcome _outcome = new(expectation);
     private readonly HashSet<(string Node, bool IsOutOfOrder)> _printed = [];
 
+    // Nodes of which the user knows that a process keeps their output open.
+    private readonly HashSet<string> _held = [];
+
     // Nodes that share one line at the end.
     private readonly List<string> _folded = [];
 
@@ -75,7 +78,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             isOver = false;
         }
 
-        string total = $"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded";
+        string total = $"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded{Output?.Summary}";
         context.Output.Write(isJson || Command is not null ? "" : total + "\n");
         context.Error.Write(Command is null ? "" : $"{total} ({Command.Id})\n");
         int status = isOver ? ExpectFlag.Conclude(context, _outcome, name) : 1;
@@ -131,7 +134,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             string attempt = result.Attempt > 1 ? $", run {result.Attempt}" : "";
             string signer = report.Signer.Length > 0 ? $", signed by {report.Signer}" : "";
             signer += result.RetrySigner.Length > 0 ? $", retry signed by {result.RetrySigner}" : "";
-            string last = ByteText.FromBytes(HandlerText.LastLine(result.Output));
+            string last = ByteText.FromBytes(HandlerText.LastLine(ByteText.ToBytes(OutputText.Plain(result.Output))));
             string text = last.Length > 0 ? $": {last}" : "";
             string command = result.Command.Length > 0 ? $" ({result.Command})" : "";
             yield return $"{node}: {status}{attempt}{signer}{command}{text}";
@@ -150,6 +153,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             RunState.Silent => "no answer",
             RunState.Waiting or RunState.Taken when report.Fetched is { } fetched =>
                 $"not finished, has fetched {fetched / 10}% of the files",
+            RunState.Waiting or RunState.Taken when report.Holder is { } holder => $"not finished: {holder.Text}",
             RunState.Waiting => "not finished",
             RunState.Taken => "has the item, not finished",
             RunState.Unknown => "does not know the event",
@@ -194,7 +198,29 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             Print(node, report);
         }
 
+        if (report.Holder is { } holder)
+        {
+            MentionHolder(node, holder);
+        }
+
         ShowCount();
+    }
+
+    // The same script runs on all nodes, so a few of them are enough.
+    private void MentionHolder(string node, OutputHolder holder)
+    {
+        if (_held.Count >= UnfoldedCountMax || !_held.Add(node))
+        {
+            return;
+        }
+
+        context.Output.Write(isJson ? "" : _erase);
+        context.Error.Write(VisibleText.Of($"{node}: waiting: {holder.Text}") + "\n");
+        if (_held.Count == 1)
+        {
+            Hint.Write(context, "a run ends when no process has its output open, and a timeout kills them. "
+                + "Start a service with 'setsid PROGRAM >LOG 2>&1 &', or with systemctl");
+        }
     }
 
     /// <summary>Prints a node's result once, and again if it turns out to be out of order.</summary>
@@ -203,6 +229,11 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         if (!_printed.Add((node, report.IsOutOfOrder)))
         {
             return;
+        }
+
+        if (report.IsFinal)
+        {
+            Output?.EndLate(node, report);
         }
 
         if (isJson)

@@ -1,6 +1,7 @@
 using System;
 using System.Buffers.Text;
 using System.Collections.Generic;
+using System.Runtime.InteropServices;
 using System.Text;
 using Serf.Linux.Interop;
 using Serf.Primitives.Text;
@@ -8,10 +9,13 @@ using Serf.Primitives.Text;
 namespace Serf.Linux.Processes;
 
 /// <summary>Finds processes that are not children of this one, in <c>/proc</c>.</summary>
-internal static class ProcessTable
+internal static partial class ProcessTable
 {
     private const int StartField = 19;
     private const int EnvironmentSizeMax = 1 << 20;
+
+    // A process has inherited its output as a low descriptor. A server may have thousands of higher ones.
+    private const int InheritedCountMax = 64;
 
     // Linux reports process times in this unit on every machine.
     private const int TicksPerSecond = 100;
@@ -84,6 +88,40 @@ internal static class ProcessTable
         return oldest;
     }
 
+    /// <summary>Finds the oldest other process that has a pipe of this one open.</summary>
+    /// <param name="age">That of the pipe. Older processes cannot have inherited it.</param>
+    /// <returns>0 if there is none that this user may inspect.</returns>
+    public static int FindWriter(int descriptor, TimeSpan age)
+    {
+        string pipe = TargetOf($"/proc/self/fd/{descriptor}");
+        (int oldest, ulong oldestStart) = (0, ulong.MaxValue);
+        foreach (int process in pipe.Length > 0 ? All() : [])
+        {
+            ulong start = StartOf(process);
+            bool isCandidate = process != Environment.ProcessId && start != 0 && start < oldestStart
+                && AgeOf(start) < age + TimeSpan.FromSeconds(1);
+            for (int other = 0; isCandidate && oldest != process && other < InheritedCountMax; other++)
+            {
+                if (TargetOf($"/proc/{process}/fd/{other}") == pipe)
+                {
+                    (oldest, oldestStart) = (process, start);
+                }
+            }
+        }
+
+        return oldest;
+    }
+
+    /// <summary>The first 15 bytes of the name of a process's program; empty if it has ended.</summary>
+    public static string NameOf(int process)
+    {
+        Span<byte> name = stackalloc byte[16];
+        int file = Libc.OpenFile($"/proc/{process}/comm", Libc.OpenReadOnly);
+        _ = Libc.ReadAt(file, 0, name, out int size);
+        Descriptors.Close(ref file);
+        return ByteText.FromBytes(name[..size].TrimEnd((byte)'\n'));
+    }
+
     /// <summary>How long ago a process started.</summary>
     /// <param name="start">As <see cref="StartOf"/> returns it.</param>
     public static TimeSpan AgeOf(ulong start)
@@ -118,6 +156,20 @@ internal static class ProcessTable
 
         return !hasEnded && Utf8Parser.TryParse(rest, out ulong value, out _) ? value : 0;
     }
+
+    // Unlike stat, this does not touch the file, which may be on a server that hangs.
+    private static unsafe string TargetOf(string link)
+    {
+        const int SizeMax = 64;
+        byte* target = stackalloc byte[SizeMax];
+        fixed (byte* path = Encoding.ASCII.GetBytes(link + "\0"))
+        {
+            return Encoding.ASCII.GetString(target, Math.Max((int)ReadLink(path, target, SizeMax), 0));
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "readlink")]
+    private static unsafe partial nint ReadLink(byte* path, byte* target, nuint size);
 
     private static List<int> All()
     {

@@ -27,6 +27,27 @@ public class ResultResponseTests
     }
 
     [Fact]
+    public void The_holder_of_the_output_comes_before_the_other_prefixes()
+    {
+        EventReport report = new(RunState.Waiting, []) { Holder = new(300, "app"), Fetched = 5 };
+        using ByteBuffer answer = new();
+        ResultResponse.Write(7, "n"u8, report, 100, answer);
+
+        Assert.Equal("07016E" + "0FAC0203617070" + "0E05" + "03", Convert.ToHexString(answer.Written));
+        Assert.Equal(report.Holder, ResultResponse.Read(answer.Written, out _, out _)!.Holder);
+    }
+
+    [Theory]
+    [InlineData("", 0)]
+    [InlineData("exit status 255", 255)]
+    [InlineData("signal: killed", null)]
+    [InlineData("exit status -1", null)]
+    [InlineData("exit status 3 of a child", null)]
+    [InlineData("the worker has ended: exit status 3", null)]
+    public void Only_the_exact_failure_text_has_an_exit_status(string failure, int? status) =>
+        Assert.Equal(status, ExitText.StatusOf(failure));
+
+    [Fact]
     public void A_new_result_is_news_also_if_an_old_one_has_made_room_for_it()
     {
         ByteString node = ByteString.FromText("n1");

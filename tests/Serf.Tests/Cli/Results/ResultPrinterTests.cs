@@ -41,6 +41,29 @@ public sealed class ResultPrinterTests
         Assert.Contains("""{"node":"a","state":"foreign","success":false,"counted":false,""", run.Output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void The_end_of_an_output_is_readable_in_results()
+    {
+        using CliServer server = new();
+        byte[] output = [.. "one\r\n1%\r\e[31mfull\e[0m\r\n\e[0m"u8];
+        server.Reports.Add(("a", new(RunState.Ended, [new("./d", 1, "", TimeSpan.FromSeconds(1), 0, output, IsOver: true)])));
+
+        Assert.Equal("a: ok after 1s (./d): full\n    one\n    full\n", CliRun.Of(server, "history", "-id=5-0000000000000006").Output);
+    }
+
+    [Fact]
+    public void A_holder_of_the_output_that_the_agent_cannot_see_is_still_mentioned()
+    {
+        using CliServer server = new();
+        server.AddMember("a", 7946, MemberStatus.Alive);
+        server.Reports.Add(("a", new(RunState.Waiting, []) { Holder = new(0, "") }));
+
+        CliRun run = CliRun.Of(server, "event", "-wait", "-format=json", "deploy");
+
+        Assert.Contains("\"held_by\":{},", run.Output, StringComparison.Ordinal);
+        Assert.StartsWith("a: waiting: the shell has ended, but a process that it has started", run.Error, StringComparison.Ordinal);
+    }
+
     // As they stay on a screen.
     private static string[] Lines(int count, bool isTerminal)
     {

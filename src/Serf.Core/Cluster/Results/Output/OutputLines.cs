@@ -1,6 +1,4 @@
 using System;
-using System.Collections.Generic;
-using Serf.Primitives;
 
 namespace Serf.Cluster.Results.Output;
 
@@ -19,8 +17,34 @@ internal interface ILineSink
 /// <param name="sizeMax">The bytes of all unfinished lines. Beyond that, a line is passed on in parts.</param>
 internal sealed class OutputLines(ILineSink sink, int sizeMax)
 {
-    private readonly SortedDictionary<string, ByteBuffer> _unfinished = new(StringComparer.Ordinal);
-    private int _size;
+    /// <summary>A line is not split within an escape sequence of up to this many bytes.</summary>
+    public const int EscapeSizeMax = 64;
+
+    private const int CharacterSizeMax = 4;
+
+    private readonly UnfinishedLines _unfinished = new(sizeMax);
+
+    /// <summary>An unfinished line is passed on up to its last carriage return, to show a progress meter.</summary>
+    public bool PassesMeters { get; init; }
+
+    /// <summary>The size of the first part of a text, if that must not end within a character.</summary>
+    public static int PartSizeOf(ReadOnlySpan<byte> text, int sizeMax)
+    {
+        if (text.Length <= sizeMax)
+        {
+            return text.Length;
+        }
+
+        for (int end = sizeMax; end > 0 && end > sizeMax - CharacterSizeMax; end--)
+        {
+            if ((text[end] & 0xC0) != 0x80)
+            {
+                return end;
+            }
+        }
+
+        return sizeMax;
+    }
 
     /// <inheritdoc cref="IOutputSink.Printed" path="/param"/>
     public void Add(string node, long skipped, ReadOnlySpan<byte> bytes)
@@ -33,18 +57,22 @@ internal sealed class OutputLines(ILineSink sink, int sizeMax)
 
         if (skipped != 0)
         {
-            using ByteBuffer? cut = Take(node);
+            int cutSize = _unfinished.Take(node).Length;
             int start = bytes[..Math.Max(bytes.Length - 1, 0)].IndexOf((byte)'\n') + 1;
-            sink.Skipped(node, skipped < 0 ? skipped : skipped + start + (cut?.Length ?? 0));
+            sink.Skipped(node, skipped < 0 ? skipped : skipped + start + cutSize);
             bytes = bytes[start..];
         }
 
         for (int end = bytes.IndexOf((byte)'\n'), count = 0; end >= 0; end = bytes.IndexOf((byte)'\n'), count++)
         {
-            using ByteBuffer? begun = count == 0 ? Take(node) : null;
-            begun?.Write(bytes[..end]);
-            sink.Line(node, begun is null ? bytes[..end] : begun.Written, isPartial: false);
+            sink.Line(node, count == 0 ? _unfinished.Take(node, bytes[..end]) : bytes[..end], isPartial: false);
             bytes = bytes[(end + 1)..];
+        }
+
+        if (PassesMeters && bytes.LastIndexOf((byte)'\r') + 1 is > 0 and int size)
+        {
+            sink.Line(node, _unfinished.Take(node, bytes[..size]), isPartial: true);
+            bytes = bytes[size..];
         }
 
         if (!bytes.IsEmpty)
@@ -56,63 +84,41 @@ internal sealed class OutputLines(ILineSink sink, int sizeMax)
     /// <summary>The node prints no more. Passes on its last line if that has no newline.</summary>
     public void End(string node)
     {
-        using ByteBuffer? last = Take(node);
-        if (last is not null)
+        if (_unfinished.Take(node) is { IsEmpty: false } last)
         {
-            sink.Line(node, last.Written, isPartial: true);
+            sink.Line(node, last, isPartial: true);
         }
     }
 
-    public void EndAll() => new List<string>(_unfinished.Keys).ForEach(End);
+    public void EndAll() => _unfinished.Nodes.ForEach(End);
 
     private void Keep(string node, ReadOnlySpan<byte> bytes)
     {
-        if (!_unfinished.TryGetValue(node, out ByteBuffer? line))
-        {
-            _unfinished.Add(node, line = new ByteBuffer());
-        }
-
-        line.Write(bytes);
-        _size += bytes.Length;
-        if (_size > sizeMax)
+        _unfinished.Add(node, bytes);
+        if (_unfinished.Size > sizeMax)
         {
             string longest = node;
-            foreach ((string name, ByteBuffer other) in _unfinished)
+            foreach (string other in _unfinished.Nodes)
             {
-                longest = other.Length > _unfinished[longest].Length ? name : longest;
+                longest = _unfinished.SizeOf(other) > _unfinished.SizeOf(longest) ? other : longest;
             }
 
             Split(longest);
         }
     }
 
-    // The last character may be incomplete, and stays.
+    // The last character or escape sequence may be incomplete, and stays.
     private void Split(string node)
     {
-        const int CharacterSizeMax = 4;
-        using ByteBuffer line = Take(node)!;
-        int end = line.Length - 1;
-        while (end > 0 && end > line.Length - CharacterSizeMax && (line.Written[end] & 0xC0) == 0x80)
-        {
-            end--;
-        }
-
-        end = end == 0 ? line.Length : end;
-        sink.Line(node, line.Written[..end], isPartial: true);
+        ReadOnlySpan<byte> line = _unfinished.Take(node);
+        int end = line.Length == 1 ? 1 : PartSizeOf(line, line.Length - 1);
+        int from = Math.Max(end - EscapeSizeMax, 1);
+        int escape = line[from..end].LastIndexOf((byte)'\e');
+        end = escape < 0 ? end : from + escape;
+        sink.Line(node, line[..end], isPartial: true);
         if (end < line.Length)
         {
-            Keep(node, line.Written[end..]);
+            Keep(node, line[end..]);
         }
-    }
-
-    private ByteBuffer? Take(string node)
-    {
-        if (_unfinished.TryGetValue(node, out ByteBuffer? line))
-        {
-            _unfinished.Remove(node);
-            _size -= line.Length;
-        }
-
-        return line;
     }
 }

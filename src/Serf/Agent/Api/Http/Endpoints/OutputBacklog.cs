@@ -23,6 +23,9 @@ internal sealed class OutputBacklog : ILineSink
     private const int TurnSize = 64 * 1024;
 
     private readonly Queue<Item> _items = new();
+
+    // The lines of the last step. A long one takes many turns.
+    private readonly Queue<Item> _ready = new();
     private readonly OutputLines _lines;
     private readonly ByteBuffer _json = new();
 
@@ -31,7 +34,7 @@ internal sealed class OutputBacklog : ILineSink
 
     public OutputBacklog() => _lines = new OutputLines(this, UnfinishedSizeMax);
 
-    public bool IsEmpty => _items.Count == 0;
+    public bool IsEmpty => _items.Count == 0 && _ready.Count == 0;
 
     /// <inheritdoc cref="IOutputSink.Printed" path="/param"/>
     public void AddOutput(string node, long skipped, ReadOnlySpan<byte> bytes) =>
@@ -44,24 +47,19 @@ internal sealed class OutputBacklog : ILineSink
     /// <summary>Sends the next part, if the client has room.</summary>
     public void SendSome(HttpSession session)
     {
-        while (session.HasRoom && _json.Length < TurnSize && _items.TryPeek(out Item? item))
+        while (session.HasRoom && _json.Length < TurnSize && !IsEmpty)
         {
-            int size = Math.Min(item.Output.Length - _offset, StepSize);
-            if (item.Line is null)
+            if (!_ready.TryPeek(out Item? next))
             {
-                _lines.Add(item.Node!, _offset == 0 ? item.Skipped : 0, item.Output.AsSpan(_offset, size));
-            }
-            else if (item.Node is not null)
-            {
-                _lines.End(item.Node);
+                Divide(_items.Peek());
+                continue;
             }
 
-            Write(item.Line ?? "");
-            _offset += size;
-            if (_offset == item.Output.Length)
+            string text = next.Line ?? next.Json!.Next(next.Output);
+            _json.Advance(Encoding.UTF8.GetBytes(text, _json.GetSpan(Encoding.UTF8.GetByteCount(text))));
+            if (next.Json is null or { IsDone: true })
             {
-                _items.Dequeue();
-                _offset = 0;
+                _ready.Dequeue();
             }
         }
 
@@ -70,12 +68,36 @@ internal sealed class OutputBacklog : ILineSink
     }
 
     void ILineSink.Line(string node, ReadOnlySpan<byte> line, bool isPartial) =>
-        Write(OutputJson.Line(node, line, isPartial));
+        _ready.Enqueue(new Item(node, 0, line.ToArray(), Line: null, new OutputJson(node, isPartial)));
 
-    void ILineSink.Skipped(string node, long size) => Write(OutputJson.Skipped(node, size));
+    void ILineSink.Skipped(string node, long size) =>
+        _ready.Enqueue(new Item(node, 0, [], OutputJson.Skipped(node, size)));
 
-    private void Write(string text) =>
-        _json.Advance(Encoding.UTF8.GetBytes(text, _json.GetSpan(Encoding.UTF8.GetByteCount(text))));
+    // Turns the next step of the first item into lines.
+    private void Divide(Item item)
+    {
+        int size = Math.Min(item.Output.Length - _offset, StepSize);
+        if (item.Line is null)
+        {
+            _lines.Add(item.Node!, _offset == 0 ? item.Skipped : 0, item.Output.AsSpan(_offset, size));
+        }
+        else
+        {
+            if (item.Node is not null)
+            {
+                _lines.End(item.Node);
+            }
 
-    private sealed record Item(string? Node, long Skipped, byte[] Output, string? Line);
+            _ready.Enqueue(item);
+        }
+
+        _offset += size;
+        if (_offset == item.Output.Length)
+        {
+            _items.Dequeue();
+            _offset = 0;
+        }
+    }
+
+    private sealed record Item(string? Node, long Skipped, byte[] Output, string? Line, OutputJson? Json = null);
 }
