@@ -61,7 +61,9 @@ await() {
 }
 
 make_base() {
-    debootstrap --variant=minbase --include=adduser,init-system-helpers,systemd,systemd-sysv,dbus,procps,sudo,polkitd \
+    # polkitd depends on the virtual package default-logind, which debootstrap cannot resolve to libpam-systemd.
+    debootstrap --variant=minbase \
+        --include=adduser,init-system-helpers,systemd,systemd-sysv,libpam-systemd,dbus,procps,sudo,polkitd \
         "${SUITE:-bookworm}" "$base" >&2
     chroot "$base" apt-get clean
     chroot "$base" apt-get install -y -qq --no-install-recommends --download-only serf >&2
