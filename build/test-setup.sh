@@ -67,6 +67,12 @@ for host in web1 web2 web3; do
     check 'a reload works' 'systemctl reload serf'
 done
 deploy v1 web1 web2 web3
+check 'an agent on the RPC port gets no command that is meant for the service' 'set -e
+    serf agent -node=trial -bind=127.0.0.1:7947 >/root/trial.log 2>&1 &
+    serf wait -rpc-addr=127.0.0.1:7373
+    serf members | grep web1
+    su - guest -c "serf leave" 2>&1 | grep "permission denied; run this command with sudo"
+    serf leave -rpc-addr=127.0.0.1:7373'
 check 'a second init keeps the key' 'old=$(cat /var/lib/serf/keyring.json); serf init; [ "$(cat /var/lib/serf/keyring.json)" = "$old" ]'
 check 'without sudo, init does not start a second cluster' '! su - guest -c "serf init" && [ ! -e /home/guest/.serf/keyring ]'
 

@@ -1,10 +1,9 @@
 using System;
-using System.Collections.Generic;
 using System.IO;
+using Serf.Agent.Configuration;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
 using Serf.Cli.Setup;
-using Serf.Linux.Interop;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli;
@@ -34,6 +33,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
 
     // Some commands connect many times. They warn of the token file once.
     private bool _hasReadFile;
+    private AgentSearch? _search;
 
     /// <summary>The agent's address that other flags of the command imply; null for none.</summary>
     protected virtual string? DefaultAddress => null;
@@ -51,44 +51,24 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
         Failure = "Error reading RPC token: ";
         string token = Token(context);
         Failure = "Error connecting to Serf agent: ";
-        string? address = _address.IsSet ? _address.Value : DefaultAddress ?? Array.Find(
-            [context.Environment("SERF_RPC_ADDR"), context.Environment("SERF_AGENT_RPC_ADDR")],
-            static given => !string.IsNullOrEmpty(given));
-        RpcClient client = address is null
-            ? FindAgent(context, token, responseTimeout)
-            : RpcClient.Connect(address, token, responseTimeout);
+        RpcClient client = GivenAddress(context) is { } address
+            ? Dial(address)
+            : Search(context).Connect(Dial, context.Error);
         Failure = failure;
         return client;
+
+        RpcClient Dial(string place) => RpcClient.Connect(place, token, responseTimeout);
     }
 
-    // The sockets of `serf init` come first, because any local user can listen on the port.
-    private RpcClient FindAgent(CliContext context, string token, TimeSpan? responseTimeout)
-    {
-        List<string> addresses = [];
-        foreach (NodePlace? place in (NodePlace?[])[NodePlace.Service, NodePlace.Home(context)])
-        {
-            if (place is not null && Libc.TryStat(place.SocketPath, out FileStat stat) && stat.IsSocket)
-            {
-                addresses.Add(place.RpcAddress);
-            }
-        }
+    private string? GivenAddress(CliContext context) => _address.IsSet ? _address.Value : DefaultAddress ?? Array.Find(
+        [
+            VariableText.Unwrap(context.Environment("SERF_RPC_ADDR") ?? ""),
+            VariableText.Unwrap(context.Environment("SERF_AGENT_RPC_ADDR") ?? ""),
+        ],
+        static given => given.Length > 0);
 
-        string? firstError = null;
-        foreach (string address in (string[])[.. addresses, _address.Value])
-        {
-            try
-            {
-                return RpcClient.Connect(address, token, responseTimeout);
-            }
-            catch (RpcClientException exception) when (exception.IsAway)
-            {
-                firstError ??= exception.Message;
-            }
-        }
-
-        bool isDenied = addresses.Count > 0 && firstError!.EndsWith("permission denied", StringComparison.Ordinal);
-        throw new RpcClientException(firstError + (isDenied ? "; run this command with sudo" : ""), isAway: true);
-    }
+    private AgentSearch Search(CliContext context) => _search ??=
+        new(NodePlace.Home(context) is { } home ? [NodePlace.Service, home] : [NodePlace.Service], _address.Value);
 
     // A flag overrides the environment, and a token overrides a file.
     private string Token(CliContext context)

@@ -30,6 +30,7 @@ internal static class AgentDialer
 
         bool isFile = UnixEndPoint.HasScheme(address);
         string? firstError = null;
+        bool isDenied = false;
         foreach (EndPoint endPoint in isFile ? [FileOf(address)] : Resolve(address))
         {
             ProtocolType protocol = isFile ? ProtocolType.Unspecified : ProtocolType.Tcp;
@@ -54,11 +55,12 @@ internal static class AgentDialer
             catch (SocketException rejection)
             {
                 socket.Dispose();
+                isDenied = isFile && rejection.SocketErrorCode == SocketError.AccessDenied;
                 firstError ??= $"dial {NameOf(endPoint, address)}: {Reason(rejection.SocketErrorCode, isFile)}";
             }
         }
 
-        throw new RpcClientException(firstError!, isAway: true);
+        throw new RpcClientException(firstError!, isAway: true) { IsDenied = isDenied };
     }
 
     private static UnixEndPoint FileOf(string address) =>

@@ -24,6 +24,9 @@ internal sealed class RpcClientException(string text, bool isAway = false)
     : Exception(VisibleText.Of(text, hasLines: true))
 {
     public bool IsAway { get; } = isAway;
+
+    /// <summary>This user may not open the agent's socket file.</summary>
+    public bool IsDenied { get; init; }
 }
 
 /// <summary>How a query's record stream ended.</summary>

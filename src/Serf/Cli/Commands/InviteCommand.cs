@@ -105,7 +105,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
                 return Connect(context, "Error: ");
             }
             catch (RpcClientException exception) when (exception.IsAway && Environment.TickCount64 < end
-                && !exception.Message.Contains("permission denied", StringComparison.Ordinal))
+                && !exception.IsDenied)
             {
                 // The loop tries again.
             }

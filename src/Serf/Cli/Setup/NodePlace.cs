@@ -2,8 +2,10 @@ using System;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
+using Serf.Agent.Json;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
+using Serf.Net.Sockets;
 using Serf.Primitives;
 
 namespace Serf.Cli.Setup;
@@ -49,9 +51,61 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
             ? $"systemctl {verb} serf: {error}"
             : null;
 
+    /// <summary>Looks for the socket. The setup has made it if the setup's own file names it.</summary>
+    public SocketOrigin FindSocket()
+    {
+        // The service's directory can be closed to this user, but it exists only while the service runs.
+        bool isClosed = IsService && Libc.CheckAccess(SocketPath) == Libc.ErrorAccess;
+        if (!isClosed && !(Libc.TryStat(SocketPath, out FileStat socket) && socket.IsSocket))
+        {
+            return SocketOrigin.None;
+        }
+
+        switch (Libc.CheckAccess(ConfigPath))
+        {
+            case 0:
+                return ConfigNamesSocket() ? SocketOrigin.Setup : SocketOrigin.Operator;
+            case Libc.ErrorAccess when Libc.CheckAccess(SocketPath, Libc.AccessWrite) != 0:
+                return SocketOrigin.Unknown;
+            default:
+                return SocketOrigin.Operator;
+        }
+    }
+
+    // A home directory can have several paths.
+    private static bool IsSameFile(string left, string right) => left == right
+        || (Libc.TryStat(left, out FileStat one) && Libc.TryStat(right, out FileStat other)
+            && (one.Device, one.Inode) == (other.Device, other.Inode));
+
     // HashiCorp Serf's package has a unit of the same name.
     private static bool HasService() => ConfigFile.IsDirectory("/run/systemd/system") && Array.Exists(
         _unitDirectories,
         static directory => Libc.TryStat(directory + "/serf.service", out FileStat stat) && stat.IsRegular
             && TextFile.Read(directory + "/serf.service", "").AsSpan().IndexOf("RuntimeDirectory=serf\n"u8) >= 0);
+
+    // A file that is closed or being edited has at least the setup's name, so commands keep their agent.
+    private bool ConfigNamesSocket()
+    {
+        try
+        {
+            if (JsonParser.Parse(TextFile.Read(ConfigPath, ""), out JsonValue file, out _) is not null)
+            {
+                return true;
+            }
+
+            foreach (JsonValue item in file.Items)
+            {
+                if (item.Name == Settings.RpcAddress.Key)
+                {
+                    return IsSameFile(UnixEndPoint.WithoutScheme(item.Text), SocketPath);
+                }
+            }
+
+            return false;
+        }
+        catch (SerfException)
+        {
+            return true;
+        }
+    }
 }
