@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Agent.Json;
 using Serf.Primitives.Text;
@@ -73,6 +74,10 @@ internal sealed class AgentConfig
 
     /// <summary>Whether the value comes from a file or a variable.</summary>
     public bool HasPlace(Setting setting, string item = "") => _places.ContainsKey((setting, item));
+
+    public bool IsFromVariable(Setting setting, string item) =>
+        _places.TryGetValue((setting, item), out string? place)
+        && place.StartsWith(ConfigVariables.Prefix, StringComparison.Ordinal);
 
     /// <returns><c> ('profile' on line 4 of '/etc/serf/a.json')</c>, or an empty string if the location is
     /// unknown.</returns>

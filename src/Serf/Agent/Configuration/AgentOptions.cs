@@ -228,7 +228,9 @@ internal sealed record AgentOptions
         AgentSecrets.Fill(config, machine, warnings);
         if (!config.Has(Settings.EventStore))
         {
-            config.Add(Settings.EventStore, machine.Variable(EventStoreVariable) ?? "");
+            config.Add(
+                Settings.EventStore,
+                ConfigVariables.TextOf(EventStoreVariable, Settings.EventStore, machine, warnings));
         }
 
         AgentSecrets.CheckPaths(config);

@@ -21,24 +21,26 @@ internal static class AgentSecrets
     {
         warnings.AddRange(SecretFile.Warnings("encryption keys", config.Get(Settings.KeyringFile)));
 
+        Fill("encryption key", Settings.EncryptKey, Settings.EncryptKeyFile);
+
         // A keyring file replaces the key.
-        string? variable = config.Has(Settings.KeyringFile) ? null : machine.Variable(KeyVariable);
-        Fill("encryption key", Settings.EncryptKey, Settings.EncryptKeyFile, variable);
+        if (!config.Has(Settings.EncryptKey) && !config.Has(Settings.KeyringFile))
+        {
+            config.Add(
+                Settings.EncryptKey, ConfigVariables.TextOf(KeyVariable, Settings.EncryptKey, machine, warnings));
+        }
+
         Fill("RPC token", Settings.RpcAuth, Settings.RpcAuthFile);
         Fill("read-only token", Settings.RpcReadAuth, Settings.RpcReadAuthFile);
         CheckTokens(config.Get(Settings.RpcAuth), config.Get(Settings.RpcReadAuth));
 
-        void Fill(string kind, TextSetting secret, TextSetting file, string? variable = null)
+        void Fill(string kind, TextSetting secret, TextSetting file)
         {
             if (config.Has(file))
             {
                 config.Add(secret, !config.Has(secret)
                     ? Read(kind, config.Get(file), warnings)
                     : throw new SerfException($"Error: The {kind} is set both directly and as a file"));
-            }
-            else if (!config.Has(secret))
-            {
-                config.Add(secret, variable ?? "");
             }
         }
     }

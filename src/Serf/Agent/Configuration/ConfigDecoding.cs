@@ -237,10 +237,10 @@ internal sealed class ConfigWarnings(bool isCheck = false)
         Warn(consequence);
     }
 
-    /// <summary>Warns in a check only.</summary>
+    /// <summary>Warns of a file in a check only, because the original starts without a word.</summary>
     public void Advise(string text)
     {
-        if (isCheck)
+        if (isCheck || Variable is not null)
         {
             Warn(text);
         }

@@ -1,6 +1,6 @@
 using System;
+using System.Buffers;
 using System.Collections.Generic;
-using Serf.Agent.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -13,6 +13,9 @@ namespace Serf.Agent.Configuration;
 internal static class ConfigVariables
 {
     public const string Prefix = "SERF_AGENT_";
+
+    private static readonly SearchValues<char> _nameLetters =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-.");
 
     // Different ways to give one secret. A file or a flag with one of them overrides the variables of all.
     private static readonly Setting[][] _alternatives =
@@ -43,25 +46,41 @@ internal static class ConfigVariables
 
         foreach (string name in machine.VariableNames())
         {
-            if (name.StartsWith(Prefix, StringComparison.Ordinal) && !known.Contains(name) && !IsServiceLink(name)
-                && machine.Variable(name) is { Length: > 0 })
+            if (name.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase) && !known.Contains(name)
+                && machine.Variable(name) is { Length: > 0 } text && !IsServiceLink(name, text))
             {
-                string word = name[Prefix.Length..];
-                string? meant = Settings.Find(word) is { } setting ? NameOf(setting)
-                    : NearestName.Of(word, known.ConvertAll(static one => one[Prefix.Length..])) is { } near
-                        ? Prefix + near
-                        : null;
-                warnings.Variable = VisibleText.Of(name);
-                warnings.Warn("there is no such setting" + (meant is null ? "" : $"; did you mean {meant}?"));
+                WarnOfUnknown(name, known, warnings);
             }
         }
 
         return config;
     }
 
-    // Kubernetes defines these for each service whose name begins with "serf-agent".
-    private static bool IsServiceLink(string name) =>
-        name.Contains("_SERVICE_", StringComparison.Ordinal) || name.Contains("_PORT", StringComparison.Ordinal);
+    /// <summary>Reads a variable that has a name of its own, such as <c>SERF_ENCRYPT_KEY</c>.</summary>
+    /// <returns>Empty if it is not set.</returns>
+    public static string TextOf(string name, TextSetting setting, AgentMachine machine, List<AgentWarning> warnings) =>
+        new VariableValue(setting, text => warnings.Add(new($"{name}: {text}")))
+            .Read(machine.Variable(name) ?? "")?.Text ?? "";
+
+    private static void WarnOfUnknown(string name, List<string> known, ConfigWarnings warnings)
+    {
+        // If a line of YAML such as "NAME: KEY==" gets into an env file, the key becomes part of the name.
+        int end = name.AsSpan().IndexOfAnyExcept(_nameLetters);
+        warnings.Variable = end < 0 ? name : name[..end] + "...";
+        string word = name[Prefix.Length..(end < 0 ? name.Length : end)];
+        string? meant = Settings.Find(word) is { } setting
+            ? NameOf(setting)[Prefix.Length..]
+            : NearestName.Of(word, known.ConvertAll(static one => one[Prefix.Length..]));
+        warnings.Warn("there is no such setting" + (meant is null ? "" : $"; did you mean {Prefix}{meant}?"));
+    }
+
+    // Kubernetes defines these for each service whose name begins with "serf-agent": X_SERVICE_HOST,
+    // X_SERVICE_PORT[_NAME], X_PORT=tcp://ADDRESS, and X_PORT_80_TCP[_ADDR].
+    private static bool IsServiceLink(string name, string text) =>
+        name.EndsWith("_SERVICE_HOST", StringComparison.Ordinal)
+        || name.Contains("_SERVICE_PORT", StringComparison.Ordinal)
+        || (name.EndsWith("_PORT", StringComparison.Ordinal) && text.Split("://") is ["tcp" or "udp" or "sctp", _])
+        || name.Split('_') is [.., "PORT", _, "TCP" or "UDP" or "SCTP"] or [.., "PORT", _, "TCP" or "UDP" or "SCTP", _];
 
     private static bool IsCancelled(Setting setting, AgentConfig later) => later.TurnsOff(setting)
         || Array.Exists(_alternatives, group => Array.IndexOf(group, setting) >= 0 && Array.Exists(group, later.Has));
@@ -69,58 +88,12 @@ internal static class ConfigVariables
     private static AgentConfig Decode(Setting setting, string text, ConfigWarnings warnings)
     {
         ConfigDecoding decoding = new(warnings);
-        decoding.Read(setting, ValueOf(setting, text));
+        if (new VariableValue(setting, warnings.Warn).Read(text) is { } value)
+        {
+            decoding.Read(setting, value);
+        }
+
         decoding.ThrowIfInvalid();
         return decoding.Config;
     }
-
-    private static JsonValue ValueOf(Setting setting, string text)
-    {
-        JsonError? error = JsonParser.ParseWhole(ByteText.ToBytes(text), out JsonValue parsed, out _);
-        JsonKind kind = error is null ? parsed.Kind : JsonKind.Text;
-        return setting switch
-        {
-            BoolSetting when text.Trim().ToLowerInvariant() is ("true" or "false" or "1" or "0") and string word =>
-                new(JsonKind.Bool, "", word is "true" or "1" ? "true" : "false", 1),
-            NumberSetting when kind == JsonKind.Number => parsed,
-
-            ListSetting { HasSigners: true } => !text.TrimStart().StartsWith('[')
-                ? ListOf("", [.. Array.ConvertAll(ItemsOf(text), static item => TextOf("", item))])
-                : error is null ? parsed : throw new SerfException(error.Text),
-
-            // A shell command can begin with a bracket too.
-            ListSetting => kind == JsonKind.List ? parsed : ListOf("", [TextOf("", text)]),
-            MapSetting or SignersSetting => !text.TrimStart().StartsWith('{')
-                ? MapOf(text, hasLists: setting is SignersSetting)
-                : error is null ? parsed : throw new SerfException(error.Text),
-            _ => TextOf("", text),
-        };
-    }
-
-    /// <param name="hasLists">The values of a repeated name form a list.</param>
-    private static JsonValue MapOf(string text, bool hasLists)
-    {
-        List<JsonValue> pairs = [];
-        foreach (string pair in ItemsOf(text))
-        {
-            int equals = pair.IndexOf('=', StringComparison.Ordinal);
-            pairs.Add(equals > 0
-                ? TextOf(pair[..equals], pair[(equals + 1)..])
-                : throw new SerfException(
-                    $"item {pairs.Count + 1} is not NAME=VALUE; if a value contains a comma, use a JSON object"));
-        }
-
-        List<JsonValue> items = !hasLists ? pairs : pairs
-            .FindAll(pair => pair == pairs.Find(first => first.Name == pair.Name))
-            .ConvertAll(first => ListOf(first.Name, pairs.FindAll(pair => pair.Name == first.Name)));
-        return new(JsonKind.Map, "", "", 1) { Items = items };
-    }
-
-    private static string[] ItemsOf(string text) =>
-        text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-
-    private static JsonValue TextOf(string name, string text) => new(JsonKind.Text, name, text, 1);
-
-    private static JsonValue ListOf(string name, List<JsonValue> items) =>
-        new(JsonKind.List, name, "", 1) { Items = items };
 }

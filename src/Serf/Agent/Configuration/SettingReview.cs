@@ -13,10 +13,10 @@ using Serf.Primitives.Text;
 namespace Serf.Agent.Configuration;
 
 /// <summary>
-/// Finds settings that an agent accepts although they are probably mistakes. Only a check warns of them: a
-/// start does what the original does.
+/// Finds settings that an agent accepts although they are probably mistakes. A check warns of all. A start does
+/// what the original does, so it warns only of variables, which the original does not have.
 /// </summary>
-internal sealed class SettingReview(AgentConfig config)
+internal sealed class SettingReview(AgentConfig config, bool isForVariables = false)
 {
     private static readonly SearchValues<char> _spacesAndQuotes = SearchValues.Create(" \t\r\n\"'");
 
@@ -44,14 +44,35 @@ internal sealed class SettingReview(AgentConfig config)
         review.ReviewFiles();
         review.ReviewHandlers();
         review.ReviewSigners();
-        int more = review._warnings.Count - Limits.ConfigErrorCountMax;
+        return review.Finish();
+    }
+
+    /// <summary>
+    /// The warnings about the values of variables. They leave out settings that merely have no effect, such as the
+    /// defaults of a container image.
+    /// </summary>
+    public static List<AgentWarning> OfVariables(AgentConfig config)
+    {
+        SettingReview review = new(config, isForVariables: true);
+        review.ReviewNode();
+        review.ReviewTags();
+        review.ReviewAddresses(Settings.StartJoin);
+        review.ReviewAddresses(Settings.RetryJoin);
+        review.ReviewPorts();
+        review.ReviewHandlers();
+        return review.Finish();
+    }
+
+    private List<AgentWarning> Finish()
+    {
+        int more = _warnings.Count - Limits.ConfigErrorCountMax;
         if (more > 0)
         {
-            review._warnings.RemoveRange(Limits.ConfigErrorCountMax, more);
-            review._warnings.Add(new($"and {more} more"));
+            _warnings.RemoveRange(Limits.ConfigErrorCountMax, more);
+            _warnings.Add(new($"and {more} more"));
         }
 
-        return review._warnings;
+        return _warnings;
     }
 
     private void ReviewNode()
@@ -401,6 +422,11 @@ internal sealed class SettingReview(AgentConfig config)
         }
     }
 
-    private void Warn(Setting setting, string text, string item = "") =>
-        _warnings.Add(new($"{text}{config.PlaceOf(setting, item)}"));
+    private void Warn(Setting setting, string text, string item = "")
+    {
+        if (!isForVariables || config.IsFromVariable(setting, item))
+        {
+            _warnings.Add(new($"{text}{config.PlaceOf(setting, item)}"));
+        }
+    }
 }

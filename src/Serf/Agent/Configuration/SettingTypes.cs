@@ -149,10 +149,12 @@ internal sealed class DurationSetting(string key, string topic)
         json.Text(GoDuration.ToText(value));
 }
 
-/// <summary>A number of bytes, written with its unit: <c>256MiB</c>.</summary>
+/// <summary>A number of bytes, written with its unit: <c>256MiB</c>, <c>1.5G</c>.</summary>
 internal sealed class SizeSetting(string key, string topic)
     : ScalarSetting<long>(key, topic, "size", JsonKind.Text, none: 0)
 {
+    private const double SizeMin = 1000;
+
     private static readonly (string Unit, long Bytes)[] _units =
     [
         ("KiB", 1L << 10), ("MiB", 1L << 20), ("GiB", 1L << 30),
@@ -163,44 +165,67 @@ internal sealed class SizeSetting(string key, string topic)
 
     protected override void FromJson(JsonValue value, ConfigDecoding decoding)
     {
-        if (TryParse(value.Text, out long bytes))
+        if (value.Text.Length == 0)
         {
-            decoding.Config.Add(this, bytes);
+            return;
         }
-        else if (value.Text.Length > 0)
+
+        double bytes = BytesOf(value.Text);
+        if (bytes is >= SizeMin and < long.MaxValue)
         {
-            bool isZero = value.Text[0] == '0' && value.Text.AsSpan().IndexOfAnyInRange('1', '9') < 0;
-            string problem = isZero ? "must be at least 1kB" : "is not a size";
-            decoding.AddError($"'{Key}' {problem}: {GoText.Quote(value.Text)}", value.Line, "\"64MiB\"");
+            // A fraction is rounded down to a size that a check can show.
+            long whole = (long)bytes;
+            decoding.Config.Add(this, whole % 1024 == 0 ? whole : whole - (whole % 1000));
+            return;
         }
+
+        string problem = bytes switch
+        {
+            < SizeMin => "must be at least 1kB",
+            >= long.MaxValue => "is too large",
+            _ => "is not a number with a unit, such as 64MiB or 1.5G",
+        };
+        string shown = GoText.Quote(SecretMask.Text(value.Text));
+        decoding.AddError($"'{Key}' {problem}: {shown}", value.Line, Suggest(value));
     }
 
     protected override string? Suggest(JsonValue value) =>
-        long.TryParse(value.Text, NumberStyles.None, CultureInfo.InvariantCulture, out long bytes)
+        long.TryParse(value.Text, NumberStyles.None, CultureInfo.InvariantCulture, out long bytes) && bytes >= SizeMin
             ? GoText.Quote(ToText(bytes))
             : null;
 
     protected override void Write(long value, JsonWriter json, bool showsSecrets) => json.Text(ToText(value));
 
-    private static bool TryParse(string text, out long bytes)
+    /// <returns>NaN if the text is not a size. As in Kubernetes, 1G is 1000M, and 1Gi is 1024Mi.</returns>
+    private static double BytesOf(string given)
     {
-        bytes = 0;
-        foreach ((string unit, long size) in _units)
+        string text = given.Trim();
+        int end = text.AsSpan().IndexOfAnyExcept("0123456789.") is >= 0 and int index ? index : text.Length;
+        if (!double.TryParse(
+            text.AsSpan(0, end), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double count))
         {
-            if (text.EndsWith(unit, StringComparison.Ordinal)
-                && long.TryParse(
-                    text.AsSpan(0, text.Length - unit.Length).TrimEnd(' '),
-                    NumberStyles.None,
-                    CultureInfo.InvariantCulture,
-                    out long count)
-                && count > 0 && count <= long.MaxValue / size)
-            {
-                bytes = count * size;
-                return true;
-            }
+            return double.NaN;
         }
 
-        return false;
+        string unit = text[end..].TrimStart().ToLowerInvariant();
+        if (count == 0 || unit == "b")
+        {
+            return count;
+        }
+
+        int power = unit.Length == 0 ? 0 : "kmgt".IndexOf(unit[0], StringComparison.Ordinal) + 1;
+        if (power == 0 || unit[1..] is not ("" or "b" or "i" or "ib"))
+        {
+            return double.NaN;
+        }
+
+        double size = 1;
+        for (; power > 0; power--)
+        {
+            size *= unit is [_, 'i', ..] ? 1024 : 1000;
+        }
+
+        return Math.Round(count * size);
     }
 
     private static string ToText(long bytes)

@@ -93,7 +93,7 @@ internal static class Settings
         Flag = "bind=ADDRESS",
         Help = "Address to listen on for gossip. Use `IP`, `IP:PORT` or `[IPV6]:PORT`. The agent listens "
             + "on both TCP and UDP. The default port is 7946.",
-        WrongNames = ["bind_addr", "port", "addr", "address"],
+        WrongNames = ["bind_addr", "bind_port", "port", "addr", "address"],
     };
 
     public static readonly TextSetting Advertise = new("advertise", Addresses)
@@ -102,7 +102,7 @@ internal static class Settings
         ComputedDefault = "the bind address",
         Help = "Address that other nodes use to reach this node, for example behind NAT. The default port "
             + "is 7946. If the bind address is 0.0.0.0, the default is an address of the host.",
-        WrongNames = ["advertise_addr"],
+        WrongNames = ["advertise_addr", "advertise_port"],
     };
 
     public static readonly TextSetting EncryptKey = new("encrypt_key", Security)
@@ -184,7 +184,7 @@ internal static class Settings
         Help = "Address of the RPC port. Commands such as `serf members` connect to it. Use HOST:PORT, or "
             + "unix:///PATH for a Unix socket that only its owner can use. Unless you set a token, anyone "
             + "who can connect controls the agent.",
-        WrongNames = ["rpc"],
+        WrongNames = ["rpc", "rpc_port"],
     };
 
     public static readonly TextSetting RpcAuth = new("rpc_auth", Commands)
@@ -222,7 +222,7 @@ internal static class Settings
         Help = "Address of the HTTP port, such as 127.0.0.1:7374. Use HOST:PORT, or unix:///PATH for a "
             + "Unix socket. The port serves the dashboard, members, events, metrics and health checks. If "
             + "an RPC token is set, HTTP clients must send it too. See [http.md](http.md).",
-        WrongNames = ["http"],
+        WrongNames = ["http", "http_port"],
     };
 
     public static readonly TextSetting HttpMode = new("http_mode", Commands)

@@ -11,6 +11,7 @@ using Serf.Agent.Keys;
 using Serf.Agent.Logging;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
+using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
 using Serf.Hosts;
 using Serf.Primitives;
@@ -57,6 +58,7 @@ internal static class AgentSetup
         {
             SerfAgent.Validate(loaded, loaded.ToSerfOptions(), keys);
             SerfAgent.ValidateStart(loaded, network);
+            AgentStore.Validate(loaded);
         });
         if (network is not null && options.Mdns.IsOn)
         {

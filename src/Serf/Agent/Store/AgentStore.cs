@@ -53,6 +53,17 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
 
     public bool IsDurable => true;
 
+    /// <summary>Checks whether the directory exists or can be created, without creating it.</summary>
+    /// <exception cref="SerfException">With the text of <see cref="Open"/>.</exception>
+    public static void Validate(AgentOptions options)
+    {
+        string path = options.Get(Settings.EventStore);
+        if (path.Length > 0 && StoreDirectory.Probe(path) is { } reason)
+        {
+            throw Settings.EventStore.Reject(Prefix + reason);
+        }
+    }
+
     /// <returns>Null if none is configured.</returns>
     /// <exception cref="SerfException">The text for the line <c>Error creating Serf: </c>.</exception>
     public static AgentStore? Open(AgentOptions options, ILog log)

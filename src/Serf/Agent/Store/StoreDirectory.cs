@@ -44,6 +44,16 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
     /// </summary>
     public Action<string>? Restored { get; set; }
 
+    /// <returns>Why the directory cannot be created, or null. Permissions depend on the user, so they pass.</returns>
+    public static string? Probe(string path)
+    {
+        // With the dot, a file in place of a directory is an error too.
+        string full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        string needed = Libc.TryStat(full, followsLinks: false, out _) ? full : Path.GetDirectoryName(full) ?? full;
+        int error = Libc.CheckAccess(needed + "/.");
+        return error is 0 or Libc.ErrorAccess ? null : $"create {path}: {Errno.Text(error)}";
+    }
+
     public string PathOf(string file) => Path.Join(_path, file);
 
     public IReadOnlyList<StoreFile> List()

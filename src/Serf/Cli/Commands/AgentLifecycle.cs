@@ -126,7 +126,8 @@ internal sealed class AgentLifecycle(
 
     private void PrintWarnings(AgentOptions options)
     {
-        foreach (AgentWarning warning in options.Warnings)
+        AgentWarning[] warnings = [.. options.Warnings, .. SettingReview.OfVariables(options.Config)];
+        foreach (AgentWarning warning in warnings)
         {
             log.Console.Warning(warning.Line);
         }

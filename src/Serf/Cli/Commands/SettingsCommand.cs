@@ -30,13 +30,17 @@ internal sealed class SettingsCommand(FlagSet flags) : Command(flags)
         - An empty string, 0 and false mean "not set", so you cannot use them to undo an
           earlier value. Settings that are on by default do accept false.
         - Write durations as strings, such as `"1m30s"`.
+        - Write sizes with a unit, such as `"64MiB"` or `"1.5G"`. `k`, `M`, `G` and `T`
+          are powers of 1000, and `Ki`, `Mi`, `Gi` and `Ti` powers of 1024.
         - To reload the configuration, run `serf reload`. Settings marked
           "reloadable" take effect immediately. All other settings need a restart.
         - A dot in a key means a nested object: `"mdns": { "interface": "eth0" }`.
         - The variable of a setting is `SERF_AGENT_` and its key in upper case, with `_`
-          for a dot. Write a list as one item or as a JSON array, and an object as
-          `a=1,b=2` or in JSON: `SERF_AGENT_TAGS=role=web,zone=a`. An empty variable is
-          not set, and false in a file or a flag does override a variable.
+          for a dot. Write lists and objects in JSON, or separate their items with
+          commas or line breaks: `SERF_AGENT_TAGS=role=web,zone=a`. Commas do not
+          separate event handlers. Quotes around a value are dropped, except from
+          tokens, `label` and `discover`. An empty variable is not set, and false in a
+          file or a flag does override a variable.
 
         """;
 

@@ -43,6 +43,22 @@ public sealed class AgentSetupTests : IDisposable
     }
 
     [Theory]
+    [InlineData("missing/events", "no such file or directory")]
+    [InlineData("file/events", "not a directory")]
+    [InlineData("file", "not a directory")]
+    public void An_event_store_without_a_place_is_found_by_a_check(string name, string reason)
+    {
+        File.WriteAllText(Path.Combine(_folder, "file"), "");
+
+        Assert.EndsWith(
+            $"Failed to set up the event store: create {_folder}/{name}: {reason}",
+            RefusalOf($"-event-store={_folder}/{name}"),
+            StringComparison.Ordinal);
+        Assert.Empty(Check($"-event-store={_folder}/events/").Warnings);
+        Assert.False(Directory.Exists(_folder + "/events"));
+    }
+
+    [Theory]
     [InlineData("-rpc-addr=0.0.0.0:7373", "0.0.0.0:7373 can control this agent")]
     [InlineData("-rpc-addr=:7373", "can control this agent")]
     [InlineData("-rpc-addr=10.0.0.5:7373", "10.0.0.5:7373 can control this agent")]

@@ -50,7 +50,7 @@ internal sealed class HttpServer(
         string address = options.Get(Settings.HttpAddress);
         ClientListener listener = ClientListener.Open(address, ModeOf(options));
         NodeAddress bound = SocketText.Address(listener.Socket.LocalEndPoint);
-        if (OpenPort.WarningOf(options, bound, RightsOf(options)) is { } warning)
+        if ((OpenPort.WarningOf(options, bound, RightsOf(options)) ?? LocalWarningOf(options)) is { } warning)
         {
             agent.Log.Write(LogLevel.Warn, "agent.http: " + warning);
         }
@@ -83,12 +83,7 @@ internal sealed class HttpServer(
         if (address.Length > 0)
         {
             ClientListener.Check(address);
-            string? warning = OpenPort.WarningOf(options, address, RightsOf(options));
-            warning ??= IsOpenByMistake(options, address)
-                ? $"Every user on this machine can {RightsOf(options)}: set a token (rpc_auth) or use a Unix "
-                    + "socket for http_addr"
-                : null;
-            if (warning is not null)
+            if ((OpenPort.WarningOf(options, address, RightsOf(options)) ?? LocalWarningOf(options)) is { } warning)
             {
                 log.Write(LogLevel.Warn, warning);
             }
@@ -104,9 +99,12 @@ internal sealed class HttpServer(
     }
 
     // A loopback port without a token is usual, unless it gives away the keys or defeats the RPC socket.
-    private static bool IsOpenByMistake(AgentOptions options, string address) =>
-        !options.Config.Has(Settings.RpcAuth) && !UnixEndPoint.HasScheme(address)
-        && (options.Get(Settings.HttpControl) || UnixEndPoint.HasScheme(options.Get(Settings.RpcAddress)));
+    private static string? LocalWarningOf(AgentOptions options) =>
+        !options.Config.Has(Settings.RpcAuth) && !UnixEndPoint.HasScheme(options.Get(Settings.HttpAddress))
+        && (options.Get(Settings.HttpControl) || UnixEndPoint.HasScheme(options.Get(Settings.RpcAddress)))
+            ? $"Every user on this machine can {RightsOf(options)}: set a token (rpc_auth) or use a Unix socket for "
+                + "http_addr"
+            : null;
 
     private static string RightsOf(AgentOptions options) => options.Get(Settings.HttpControl)
         ? "control this agent and read the gossip keys over HTTP"
