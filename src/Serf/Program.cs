@@ -85,6 +85,7 @@ internal static class Program
         CliContext context = new()
         {
             Input = input,
+            InputDescriptor = DescriptorStream.StandardInput,
             Output = output,
             Error = error,
             IsTerminal = isTerminal,

@@ -18,42 +18,70 @@ internal sealed class EventTarget
     /// <summary>Tag filters of one event. Every node compiles them for each event that has them.</summary>
     private const int TagCountMax = 8;
 
+    // A longer list of nodes is compressed, because it would leave too little of the largest event.
+    private const int PlainNodesSizeMax = 6000;
+
+    private readonly List<ByteString> _wireNodes;
     private readonly List<ByteString> _nodes;
-    private readonly Tags _tags;
+    private readonly List<KeyValuePair<ByteString, ByteString>> _filters;
 
     // Null if the target cannot be used. It selects no node then.
     private readonly QuerySelection? _selection;
 
+    /// <summary>A target as it travels.</summary>
     /// <param name="nodes">Empty for all.</param>
-    /// <param name="tags">Expressions that the tags of a node must match, as in a query.</param>
+    /// <param name="tags">Expressions that the tags of a node must match, as in a query, and reserved tags.</param>
     public EventTarget(IReadOnlyList<ByteString> nodes, Tags tags)
     {
         Files = EventFiles.Parse(tags[EventFiles.TagName.Span]);
         Command = RemoteCommand.Parse(tags[RemoteCommand.TagName.Span]);
-        List<KeyValuePair<ByteString, ByteString>> entries = [.. tags.Entries];
-        WireTags = tags;
-        entries.RemoveAll(tag => (tag.Key == EventFiles.TagName && Files is not null)
+        (WireTags, _wireNodes, _filters) = (tags, [.. nodes], [.. tags.Entries]);
+        _filters.RemoveAll(tag => (tag.Key == EventFiles.TagName && Files is not null)
             || (tag.Key == RemoteCommand.TagName && Command is not null));
-        tags = HasOptions ? Tags.From(entries) : tags;
-        (_nodes, _tags) = ([.. nodes], tags);
-        QueryParameters filters = new() { Name = default, FilterNodes = nodes, FilterTags = tags };
+        Tags = HasOptions ? Tags.From(_filters) : tags;
+        _nodes = _wireNodes;
+        if (tags[PackedFilters.TagName.Span] is { IsEmpty: false } packed)
+        {
+            using ByteBuffer unpacked = new();
+            if (PackedFilters.TryUnpack(packed.Span, unpacked) && TryRead(
+                unpacked.Written, out List<ByteString> names, out List<KeyValuePair<ByteString, ByteString>> more))
+            {
+                IsPacked = true;
+                _nodes = [.. nodes, .. names];
+                _filters.RemoveAll(static tag => tag.Key == PackedFilters.TagName);
+                _filters.AddRange(more);
+            }
+        }
 
-        // As a filter, an invalid ID could match the missing tag, and handlers would run without their files.
-        Error = entries.Exists(static tag => tag.Key == EventFiles.TagName) ? "the ID of the files is not valid"
-            : entries.Exists(static tag => tag.Key == RemoteCommand.TagName) ? "the command's options are not valid"
-            : tags.Count > TagCountMax ? $"an event takes at most {TagCountMax} tag filters"
-            : QuerySelection.TryCreate(filters, out _selection, out string? error) ? null : error;
+        Error = FilterError();
+        if (Error is null && !QuerySelection.TryCreate(_nodes, _filters, out _selection, out string? error))
+        {
+            Error = error;
+        }
     }
 
     /// <summary>Null, or the reason why the target cannot be used.</summary>
     public string? Error { get; }
 
+    /// <summary>The nodes that are named; empty for all.</summary>
     public IReadOnlyList<ByteString> Nodes => _nodes;
 
-    public Tags Tags => _tags;
+    /// <summary>Tags with their expressions. All must match, and a tag may occur more than once.</summary>
+    public IReadOnlyList<KeyValuePair<ByteString, ByteString>> Filters => _filters;
 
-    /// <summary>The filters on tags, and the entries for <see cref="Files"/> and <see cref="Command"/>.</summary>
+    /// <summary>The nodes that travel outside <see cref="PackedFilters"/>.</summary>
+    public IReadOnlyList<ByteString> WireNodes => _wireNodes;
+
+    /// <summary><see cref="Tags"/>, and the entries for <see cref="Files"/> and <see cref="Command"/>.</summary>
     public Tags WireTags { get; }
+
+    /// <summary>The filters on tags as they travel, with the entry for <see cref="PackedFilters"/>.</summary>
+    public Tags Tags { get; }
+
+    /// <summary>The bytes that the names of the nodes take. They do not count toward the size of an event.</summary>
+    public int NodesSize => _nodes.Count == 0 ? 0 : Math.Max(Bytes.Length - WithNodes([]).Bytes.Length, 0);
+
+    private bool IsPacked { get; }
 
     /// <summary>Null for none.</summary>
     public EventFiles? Files { get; }
@@ -65,16 +93,39 @@ internal sealed class EventTarget
     public bool HasOptions => Files is not null || Command is not null;
 
     /// <summary>There is no filter.</summary>
-    public bool IsEverybody => _nodes.Count + _tags.Count == 0;
+    public bool IsEverybody => _nodes.Count + _filters.Count == 0;
 
     /// <summary>The bytes that follow a name; empty for all nodes.</summary>
-    public ByteString Bytes => Encode(_nodes, WireTags);
+    public ByteString Bytes => Encode(_wireNodes, WireTags);
 
     /// <summary>
     /// These bytes never occur in valid text. A program that does not support targets cannot even start a
     /// handler for a name that contains them.
     /// </summary>
     internal static ReadOnlySpan<byte> Separator => [0x00, 0xC1];
+
+    /// <summary>Encodes any filters, in the form that earlier releases understand if there is one.</summary>
+    public static EventTarget Of(List<ByteString> nodes, IReadOnlyList<KeyValuePair<ByteString, ByteString>> filters)
+    {
+        List<KeyValuePair<ByteString, ByteString>> plain = [];
+        List<KeyValuePair<ByteString, ByteString>> repeated = [];
+        foreach (KeyValuePair<ByteString, ByteString> filter in filters)
+        {
+            (plain.Exists(other => other.Key == filter.Key) ? repeated : plain).Add(filter);
+        }
+
+        int size = 0;
+        nodes.ForEach(node => size += node.Length + 1);
+        bool isLong = size > PlainNodesSizeMax;
+        if (isLong || repeated.Count > 0)
+        {
+            using ByteBuffer rest = new();
+            Write(isLong ? nodes : [], [.. repeated], rest);
+            plain.Add(new(PackedFilters.TagName, PackedFilters.Pack(rest.Written)));
+        }
+
+        return new(isLong ? [] : nodes, Tags.From(plain));
+    }
 
     /// <summary>Strips the target from a name in wire format.</summary>
     public static ByteString NameIn(ByteString wireName) =>
@@ -87,16 +138,25 @@ internal sealed class EventTarget
         Read(wireName.Span[(wireName.Span.IndexOf(Separator) + Separator.Length)..]);
 
     /// <returns>The name in wire format.</returns>
-    public ByteString AddTo(ByteString name) => Write(name, _nodes, WireTags);
+    public ByteString AddTo(ByteString name) => Write(name, _wireNodes, WireTags);
 
     /// <returns>The name with the filters alone.</returns>
-    public ByteString AddFiltersTo(ByteString name) => IsEverybody ? name : Write(name, _nodes, _tags);
+    public ByteString AddFiltersTo(ByteString name) => IsEverybody ? name : Write(name, _wireNodes, Tags);
 
-    public EventTarget With(EventFiles files) =>
-        new(_nodes, Tags.From([.. WireTags.Entries, KeyValuePair.Create(EventFiles.TagName, files.TagValue)]));
+    public EventTarget With(EventFiles files) => With(EventFiles.TagName, files.TagValue);
 
-    public EventTarget With(RemoteCommand command) =>
-        new(_nodes, Tags.From([.. WireTags.Entries, KeyValuePair.Create(RemoteCommand.TagName, command.TagValue)]));
+    public EventTarget With(RemoteCommand command) => With(RemoteCommand.TagName, command.TagValue);
+
+    /// <summary>The same tag filters and options for other nodes.</summary>
+    public EventTarget WithNodes(List<ByteString> nodes)
+    {
+        EventTarget target = Of(nodes, _filters);
+        target = Files is null ? target : target.With(Files);
+        return Command is null ? target : target.With(Command);
+    }
+
+    private EventTarget With(ByteString tag, ByteString value) =>
+        new(_wireNodes, Tags.From([.. WireTags.Entries, KeyValuePair.Create(tag, value)]));
 
     /// <inheritdoc cref="Bytes"/>
     public static ByteString Encode(IReadOnlyList<ByteString> nodes, Tags tags) =>
@@ -107,15 +167,20 @@ internal sealed class EventTarget
         using ByteBuffer output = new();
         output.Write(name.Span);
         output.Write(Separator);
+        Write(nodes, tags.Entries, output);
+        return ByteString.Copy(output.Written);
+    }
+
+    private static void Write(
+        List<ByteString> nodes, ReadOnlySpan<KeyValuePair<ByteString, ByteString>> tags, ByteBuffer output)
+    {
         Varint.Write((ulong)nodes.Count, output);
         nodes.ForEach(node => Varint.WriteText(node.Span, output));
-        foreach ((ByteString tag, ByteString expression) in tags.Entries)
+        foreach ((ByteString tag, ByteString expression) in tags)
         {
             Varint.WriteText(tag.Span, output);
             Varint.WriteText(expression.Span, output);
         }
-
-        return ByteString.Copy(output.Written);
     }
 
     public bool Selects(ByteString name, Tags tags) =>
@@ -150,6 +215,13 @@ internal sealed class EventTarget
             return unable;
         }
 
+        if (IsPacked && known.FindAll(member => member.Release is { IsKnown: true, ReadsPackedFilters: false }
+            && Selects(member.Name, member.Tags)) is [{ } old, ..])
+        {
+            return "two filters on one tag, or a list of nodes this long, need Serf.Native 1.19 on the selected "
+                + $"members, and '{old.Name}' runs {old.Release}";
+        }
+
         string more = others.Count > 1 ? $" and {others.Count - 1} more do" : " does";
         return Error ?? (others.Count > 0
             ? (Command is null ? "an event for some nodes only" : "a command")
@@ -166,7 +238,7 @@ internal sealed class EventTarget
     {
         List<string> parts =
             _nodes.Count == 0 ? [] : [string.Join(',', _nodes.ConvertAll(static node => node.ToString()))];
-        foreach ((ByteString tag, ByteString expression) in _tags.Entries)
+        foreach ((ByteString tag, ByteString expression) in _filters)
         {
             parts.Add($"{tag}={expression}");
         }
@@ -187,21 +259,47 @@ internal sealed class EventTarget
                 + (unable.Count > NameCountMax ? $" and {unable.Count - NameCountMax} more" : "");
     }
 
-    private static EventTarget Read(ReadOnlySpan<byte> source)
+    // As a filter, a reserved tag could match the missing tag, and handlers would run without what it stands for.
+    private string? FilterError()
+    {
+        if (_filters.Exists(static tag => tag.Key == EventFiles.TagName))
+        {
+            return "the ID of the files is not valid";
+        }
+
+        if (_filters.Exists(static tag => tag.Key == RemoteCommand.TagName))
+        {
+            return "the command's options are not valid";
+        }
+
+        if (_filters.Exists(static tag => tag.Key == PackedFilters.TagName))
+        {
+            return "the list of nodes and filters is damaged or too long";
+        }
+
+        return _filters.Count > TagCountMax ? $"an event takes at most {TagCountMax} tag filters" : null;
+    }
+
+    private static EventTarget Read(ReadOnlySpan<byte> source) =>
+        TryRead(source, out List<ByteString> nodes, out List<KeyValuePair<ByteString, ByteString>> tags)
+            ? new(nodes, Tags.From(tags))
+            : new([], Tags.Empty);
+
+    private static bool TryRead(
+        ReadOnlySpan<byte> source, out List<ByteString> nodes, out List<KeyValuePair<ByteString, ByteString>> tags)
     {
         VarintReader parts = new(source);
-        List<ByteString> nodes = [];
+        (nodes, tags) = ([], []);
         for (ulong count = parts.Number((ulong)source.Length); count > 0; count--)
         {
             nodes.Add(ByteString.Copy(parts.Text()));
         }
 
-        List<KeyValuePair<ByteString, ByteString>> tags = [];
         while (!parts.Rest.IsEmpty)
         {
             tags.Add(new(ByteString.Copy(parts.Text()), ByteString.Copy(parts.Text())));
         }
 
-        return parts.IsDamaged ? new([], Tags.Empty) : new(nodes, Tags.From(tags));
+        return !parts.IsDamaged;
     }
 }

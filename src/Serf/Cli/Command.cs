@@ -14,6 +14,9 @@ internal sealed class CliContext
 {
     public Stream Input { get; init; } = Stream.Null;
 
+    /// <summary>The descriptor behind <see cref="Input"/>; negative if there is none.</summary>
+    public int InputDescriptor { get; init; } = -1;
+
     public required TextWriter Output { get; init; }
 
     public required TextWriter Error { get; init; }
@@ -51,7 +54,10 @@ internal abstract class Command(FlagSet flags)
     protected string[] Words { get; private set; } = [];
 
     /// <summary>The arguments are the command line of another program, which has its own flags.</summary>
-    protected virtual bool TakesProgram => false;
+    public virtual bool TakesProgram => false;
+
+    /// <summary>Flags that the command refuses after an argument, with an error of its own.</summary>
+    protected virtual string[] RefusedArguments => [];
 
     /// <summary>Override this method to parse the arguments differently.</summary>
     /// <returns>The exit code.</returns>
@@ -60,7 +66,7 @@ internal abstract class Command(FlagSet flags)
         Words = [.. arguments];
         string? error = Flags.Parse(arguments);
         string? misplaced = TakesProgram ? null : Flags.Misplaced;
-        if (misplaced is not null)
+        if (misplaced is not null && Flags.FindMisplaced(RefusedArguments) is null)
         {
             Hint.Write(context, $"-{misplaced} is taken as an argument; put flags before the arguments");
         }
@@ -68,7 +74,7 @@ internal abstract class Command(FlagSet flags)
         try
         {
             // As an argument, the value would be printed, logged or sent to the cluster.
-            error ??= !TakesProgram && Flags.IsMisplaced("rpc-auth", "sign")
+            error ??= !TakesProgram && Flags.FindMisplaced("rpc-auth", "sign") is not null
                 ? "The arguments contain a flag that may have a secret."
                 : null;
             return error is not null ? throw Misuse(error) : Run(context);

@@ -48,6 +48,13 @@ internal static class CommandTable
         string[] words = arguments[..(end < 0 ? arguments.Length : end)].ToArray();
         int index = Array.FindIndex(words, IsName);
         string name = index < 0 ? "" : words[index];
+        if (Array.FindLastIndex(words, static word => IsHelp(word) || IsVersion(word)) > index + 1
+            && Find(table, name)?.Create(new FlagSet()) is { TakesProgram: true } parent)
+        {
+            // The -h of "serf run df -h" belongs to df.
+            words = words[..(index + 1 + parent.Flags.CountFlagWords(words.AsSpan(index + 1)))];
+        }
+
         string? unknownFlag = Array.Find(
             index < 0 ? words : words[..index],
             static word => word.Length > 0 && word != "-version" && !IsHelp(word));
@@ -124,7 +131,7 @@ internal static class CommandTable
     private static bool HasArguments(CommandEntry entry, string[] words)
     {
         FlagSet flags = entry.Create(new FlagSet()).Flags;
-        return flags.Parse(Array.FindAll(words, static word => word is not ("-v" or "--version"))) is null
+        return flags.Parse(Array.FindAll(words, static word => !IsVersion(word))) is null
             && !flags.Arguments.IsEmpty;
     }
 
@@ -148,6 +155,8 @@ internal static class CommandTable
     private static bool IsName(string word) => word.Length > 0 && word[0] != '-';
 
     private static bool IsHelp(string word) => word is "-h" or "-help" or "--help";
+
+    private static bool IsVersion(string word) => word is "-v" or "--version";
 
     private static CommandEntry? Find(CommandEntry[] table, string name) =>
         Array.Find(table, entry => entry.Name == name);

@@ -326,8 +326,13 @@ internal sealed class UserEventProcessor(
     {
         int size = message.Name.Length + message.Payload.Length;
         int encodedSize = WireCodec.SizeOf(message);
-        string? error = SizeError("user event", size, "before")
-            ?? SizeError("encoded user event", encodedSize, "after");
+
+        // The configured limit is for what users write. A list of nodes has only the limit of the protocol.
+        int exemptSize = encodedSize > node.Options.UserEventSizeMax
+            ? new UserEvent(0, ByteString.Copy(message.Name), null, false).Target?.NodesSize ?? 0
+            : 0;
+        string? error = SizeError("user event", size, exemptSize, "before")
+            ?? SizeError("encoded user event", encodedSize, exemptSize, "after");
         if (error is null && stored is not null)
         {
             UserEventMessage longest = message;
@@ -351,10 +356,10 @@ internal sealed class UserEventProcessor(
             : null;
     }
 
-    private string? SizeError(string subject, int size, string when)
+    private string? SizeError(string subject, int size, int exemptSize, string when)
     {
         int limit = node.Options.UserEventSizeMax;
-        return size > limit
+        return size - exemptSize > limit
             ? $"{subject} exceeds configured limit of {limit} bytes {when} encoding"
             : SaneSizeError(subject, size, when);
     }

@@ -28,6 +28,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>The node reads which process keeps the output of a run open.</summary>
     public bool KnowsOutputHolders => (Major, Minor) is ( > 1, _) or (1, >= 19);
 
+    /// <summary>The node reads <see cref="PackedFilters"/>.</summary>
+    public bool ReadsPackedFilters => KnowsFileModes;
+
     /// <summary>The node reads and forwards indirect messages about results and output.</summary>
     public bool RelaysResults => (Major, Minor) is ( > 1, _) or (1, >= 18);
 

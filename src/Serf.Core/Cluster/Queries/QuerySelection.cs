@@ -53,18 +53,26 @@ internal sealed class QuerySelection
     public static bool TryCreate(
         QueryParameters parameters,
         [NotNullWhen(true)] out QuerySelection? selection,
+        [NotNullWhen(false)] out string? error) =>
+        TryCreate(parameters.FilterNodes, [.. parameters.FilterTags.Entries], out selection, out error);
+
+    /// <param name="filters">Tags with their expressions. A tag may occur more than once.</param>
+    public static bool TryCreate(
+        IReadOnlyList<ByteString> nodes,
+        List<KeyValuePair<ByteString, ByteString>> filters,
+        [NotNullWhen(true)] out QuerySelection? selection,
         [NotNullWhen(false)] out string? error)
     {
         selection = null;
         error = null;
-        if (parameters.FilterTags.Count > Limits.ExpressionCountMax)
+        if (filters.Count > Limits.ExpressionCountMax)
         {
             error = $"query exceeds limit of {Limits.ExpressionCountMax} tag filters";
             return false;
         }
 
         List<KeyValuePair<ByteString, Re2Regex>> tags = [];
-        foreach ((ByteString tag, ByteString pattern) in parameters.FilterTags.Entries)
+        foreach ((ByteString tag, ByteString pattern) in filters)
         {
             if (!Re2Regex.TryCreate(
                 pattern.Span, anchored: false, out Re2Regex? expression, out string? failure))
@@ -76,7 +84,7 @@ internal sealed class QuerySelection
             tags.Add(new(tag, expression));
         }
 
-        selection = new(new(parameters.FilterNodes, ByteString.Comparer), tags);
+        selection = new(new(nodes, ByteString.Comparer), tags);
         return true;
     }
 

@@ -81,6 +81,29 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
             : members.FindAll(Matches);
     }
 
+    /// <summary>Refuses what the agent would refuse because of the target.</summary>
+    /// <param name="members">From <see cref="All"/>.</param>
+    /// <exception cref="CommandException">The event could not be sent.</exception>
+    public void Check(List<RpcMember> members)
+    {
+        if (!target.Bytes.IsEmpty && target.Check(members.ConvertAll(InfoOf)) is { } error)
+        {
+            throw new CommandException(VisibleText.Of("Error: " + error));
+        }
+
+        static MemberInfo InfoOf(RpcMember member)
+        {
+            MemberStatus status = Array.Find(
+                [MemberStatus.Alive, MemberStatus.Leaving, MemberStatus.Left, MemberStatus.Failed],
+                one => one.Label() == member.Status);
+            return new(member.Name, member.Address, member.Tags, status, member.Versions)
+            {
+                Release = ProgramRelease.Parse(member.Release ?? ""),
+                HasUnknownTags = member.HasUnknownTags,
+            };
+        }
+    }
+
     /// <summary>All nodes as the agent knows them now.</summary>
     public List<RpcMember> All() =>
         client.FilterMembers(new(Tags.Empty, default, default, Release: true, Unseen: true), out _);
@@ -124,7 +147,7 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     /// <summary>Names the members that a tag filter without anchors selects by only a part of the value.</summary>
     public void WarnOfPartialMatches(List<RpcMember> members)
     {
-        foreach ((ByteString key, ByteString pattern) in target.Tags.Entries)
+        foreach ((ByteString key, ByteString pattern) in target.Filters)
         {
             if (pattern.IsEmpty || pattern.Span.IndexOfAny("^$"u8) >= 0
                 || !Re2Regex.TryCreate(pattern.Span, anchored: true, out Re2Regex? whole, out _))

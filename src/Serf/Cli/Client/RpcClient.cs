@@ -179,14 +179,14 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     {
         (ByteString name, byte[]? payload, bool coalesce, uint lifetime) = request;
         RpcResponse response = request.Target is { } target
-            ? Call(RpcCommands.PublishTo, new(name, payload, coalesce, lifetime, target.Nodes, target.WireTags))
+            ? Call(RpcCommands.PublishTo, new(name, payload, coalesce, lifetime, target.WireNodes, target.WireTags))
             : Call(RpcCommands.Publish, request);
         return Read<PublishReply>(response).Id;
     }
 
     /// <inheritdoc cref="UploadReply" path="/param"/>
     public byte[] Upload(byte[] manifest, EventTarget target) =>
-        Read<UploadReply>(Call(RpcCommands.Upload, new(manifest, target.Nodes, target.WireTags))).Missing ?? [];
+        Read<UploadReply>(Call(RpcCommands.Upload, new(manifest, target.WireNodes, target.WireTags))).Missing ?? [];
 
     public long FileStoreSize() => Read<UploadReply>(Call(RpcCommands.Upload, new([]))).StoreSize;
 

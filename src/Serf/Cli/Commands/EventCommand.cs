@@ -9,10 +9,10 @@ using Serf.Cli.Rollouts;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Results;
+using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
-using Serf.Wire.Messages;
 
 namespace Serf.Cli.Commands;
 
@@ -27,11 +27,13 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<bool> _printsId = flags.AddBool("print-id");
     private readonly Flag<string> _retry = flags.AddText("retry");
     private readonly Flag<string> _format = flags.AddText("format", "text");
-    private readonly Flag<List<string>> _nodes = flags.AddList("node");
-    private readonly Flag<List<string>> _tags = flags.AddList("tag");
+    private readonly Flag<bool> _dryRun = flags.AddBool("dry-run");
+    private readonly TargetFlags _target = new(flags);
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly RolloutFlags _rollout = new(flags);
     private readonly SignFlag _sign = new(flags);
+    private string _name = "";
+    private string? _payload;
 
     public override string Help => $$"""
         Usage: serf event [options] NAME [PAYLOAD]
@@ -48,6 +50,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     together. Turn it off when a user: handler must see
                                     every event. Jobs of a work queue are never
                                     coalesced. Default: true.
+        {{DryRun.Help}}
           -expect=NUMBER            How many nodes must succeed with -wait or -batch: a
                                     number or a percentage, such as 5 or 90%. "alive"
                                     ignores nodes that were already down. Default: 100%.
@@ -59,8 +62,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     Implies -wait. Default: false.
           -format=text|json         Output format for -wait; json prints one object per
                                     line. Default: text.
-          -node=NODE                Run handlers only on this node. May be repeated.
-                                    Default: all nodes.
+          -node=NODE                Run handlers only on this node. May be repeated, or
+                                    be a list with commas. Default: all nodes.
           -tag=KEY=EXPRESSION       Run handlers only on nodes with a matching tag.
                                     Matches anywhere in the value. May be repeated; all
                                     must match. Default: all nodes.
@@ -96,16 +99,14 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
           $ serf event -- compress -v
         """;
 
+    // As a payload, each of these would send the event to more nodes than was meant, or without its files.
+    protected override string[] RefusedArguments =>
+        ["node", "tag", "batch", "failures", "after", "also", "file", "dry-run"];
+
     protected override int Run(CliContext context)
     {
         bool isRetry = _retry.IsSet;
-        if (isRetry ? !Flags.Arguments.IsEmpty : Flags.Arguments.Length is 0 or > 2)
-        {
-            throw Misuse(isRetry ? "-retry cannot be used with an event name."
-                : Flags.Arguments.IsEmpty ? "An event name must be specified."
-                : "Too many command line arguments. Only a name and payload must be specified.");
-        }
-
+        ReadArguments();
         bool isJson = IsJson(_format);
         if (_expires.Value < TimeSpan.Zero)
         {
@@ -114,11 +115,16 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         Expectation? expectation = ExpectFlag.Parse(_expect);
         TimeSpan timeout = TimeoutOf(_wait);
-        EventTarget target = new(_nodes.Value.ConvertAll(ByteString.FromText), Tags.From(ReadPairs(_tags)));
+        EventTarget target = _target.Read();
         bool isRollout = _rollout.IsWanted();
         if (isRetry && (isRollout || !target.IsEverybody || _files.IsSet))
         {
             throw Misuse("-retry cannot be used with -node, -tag, -file or -batch.");
+        }
+
+        if (_dryRun.Value && (isRetry || _printsId.Value))
+        {
+            throw Misuse("-dry-run cannot be used with -retry or -print-id.");
         }
 
         if (_printsId.Value && (isRetry || isRollout || _wait.IsSet || _follow.Value))
@@ -126,24 +132,99 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-print-id cannot be used with -wait, -retry or -batch, which print the ID anyway.");
         }
 
-        using SigningKey? key = _sign.Open(context);
+        using SigningKey? key = _dryRun.Value ? null : _sign.Open(context);
         bool waits = isRetry || isRollout || _wait.IsSet || _follow.Value;
         if (!waits && expectation is not null)
         {
             throw Misuse("-expect needs -wait.");
         }
 
-        if (!_files.IsSet)
+        if (!_target.HasLists && !_files.IsSet && !_dryRun.Value)
         {
             return waits ? SendAndWait(context, target, null, expectation, timeout, isJson) : Send(context, target);
         }
 
-        using RpcClient uploader = Connect(context, "Error sending event: ");
-        ClusterSelection.AwaitJoin(context, uploader, timeout, PollInterval);
-        using FileUpload upload = new(_files.Value, context, uploader, isCommand: false);
-        target = target.With(new EventFiles(upload.Id, IsFetchOnly: false));
-        upload.Send(uploader, target);
+        using RpcClient client = Connect(context, "Error sending event: ");
+        ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
+        target = _target.HasLists ? _target.Read(new ClusterSelection(context, client, target).All()) : target;
+        if (_files.IsSet)
+        {
+            RefuseFileAsName(new ClusterSelection(context, client, target));
+        }
+
+        using FileUpload? upload = _files.IsSet ? new(_files.Value, context, client, isCommand: false) : null;
+        target = upload is null ? target : target.With(new EventFiles(upload.Id, IsFetchOnly: false));
+        if (_dryRun.Value)
+        {
+            upload?.Check(target);
+            return Preview(context, client, target, upload, expectation ?? Expectation.All, isJson);
+        }
+
+        upload?.Send(client, target);
         return waits ? SendAndWait(context, target, upload, expectation, timeout, isJson) : Send(context, target);
+    }
+
+    private void ReadArguments()
+    {
+        if (Flags.FindMisplaced(RefusedArguments) is { } flag)
+        {
+            throw Misuse(
+                $"-{flag} follows the event's name. Put flags before the name, or put -- before a payload that looks "
+                + "like a flag.");
+        }
+
+        switch (Flags.Arguments)
+        {
+            case [] when _retry.IsSet:
+                break;
+            case [_, ..] when _retry.IsSet:
+                throw Misuse("-retry cannot be used with an event name.");
+            case []:
+                throw Misuse("An event name must be specified.");
+            case [string name]:
+                _name = name;
+                break;
+            case [string name, string payload]:
+                (_name, _payload) = (name, payload);
+                break;
+            case [string name, "--", ['-', ..] payload] when !Flags.HasSeparator:
+                (_name, _payload) = (name, payload);
+                break;
+            default:
+                const string TooMany = "Too many command line arguments. Only a name and payload must be specified.";
+                throw Misuse(Flags.Arguments is [string first, "--", ..] && !Flags.HasSeparator
+                    ? $"{TooMany}\nTo select a node, write -node={ShellWord.Of(first)} before the event's name."
+                    : TooMany);
+        }
+    }
+
+    // In "-file=a b deploy", or after "-file *.conf", the second file has become the event's name.
+    private void RefuseFileAsName(ClusterSelection selection)
+    {
+        if (Flags.HasSeparator || !Libc.TryStat(_name, out FileStat stat) || !stat.IsRegular)
+        {
+            return;
+        }
+
+        bool isPath = _payload is not null && _name.AsSpan().ContainsAny('.', '/');
+        if (isPath || !selection.Select(ByteString.FromText(_name), isQuery: false).Exists(
+            member => ClusterSelection.IsAlive(member) && selection.MayHaveHandler(member)))
+        {
+            throw new CommandException(VisibleText.Of(
+                $"Error: the event's name, '{_name}', is a file. To send that file too, write "
+                + $"-file={ShellWord.Of(_name)}. If it is the event's name, put -- before it"));
+        }
+    }
+
+    private int Preview(
+        CliContext context, RpcClient client, EventTarget target, FileUpload? upload, Expectation expectation,
+        bool isJson)
+    {
+        ClusterSelection selection = new(context, client, target);
+        EventRequest request = Request(target);
+        EventBatches batches = new(context, client, newer: null, request, default, _sign, isJson);
+        Rollout? rollout = _rollout.IsWanted() ? new(context, [], _rollout, expectation, selection, batches) : null;
+        return new DryRun(context, isJson, request, _sign.Size) { Files = upload?.Manifest }.Print(selection, rollout);
     }
 
     private int SendAndWait(
@@ -168,7 +249,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         if (isRollout)
         {
-            using NewerEvents newer = new(() => Connect(context, Failure), Flags.Arguments[0]);
+            using NewerEvents newer = new(() => Connect(context, Failure), _name);
             EventBatches batches = new(context, client, newer, Request(target), follow, _sign, isJson)
             {
                 Upload = upload,
@@ -193,7 +274,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             Fetching = new FetchProgress(upload?.Manifest.Size ?? 0),
             Expected = members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => $"{one.Name}"),
         };
-        return printer.Run(client, follow, isRetry ? null : Flags.Arguments[0]);
+        return printer.Run(client, follow, isRetry ? null : _name);
     }
 
     private int Send(CliContext context, EventTarget target)
@@ -202,7 +283,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         string merged = _coalesce.Value ? "true" : "false";
         context.Output.Write(_printsId.Value
             ? ""
-            : "Event '" + Flags.Arguments[0] + "' dispatched! Coalescing enabled: " + merged + "\n");
+            : "Event '" + _name + "' dispatched! Coalescing enabled: " + merged + "\n");
         if (hint is not null)
         {
             Hint.Write(context, hint);
@@ -225,7 +306,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         {
             string id = VisibleText.Of(client.Publish(_sign.Sign(request)));
             context.Output.Write(_printsId.Value ? id + "\n" : "");
-            if (request.Target is { Tags.Count: > 0 } target && MemberHints.MembersOrNull(client) is { } members)
+            if (request.Target is { Filters.Count: > 0 } target && MemberHints.MembersOrNull(client) is { } members)
             {
                 new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
             }
@@ -258,8 +339,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     }
 
     private EventRequest Request(EventTarget target) => new(
-        ByteString.FromText(Flags.Arguments[0]),
-        Flags.Arguments.Length == 2 ? ByteText.ToBytes(Flags.Arguments[1]) : null,
+        ByteString.FromText(_name),
+        _payload is null ? null : ByteText.ToBytes(_payload),
         _coalesce.Value,
         (uint)Math.Min(Math.Ceiling(_expires.Value.TotalSeconds), uint.MaxValue))
     {

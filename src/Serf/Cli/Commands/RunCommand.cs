@@ -9,11 +9,11 @@ using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
-using Serf.Wire.Messages;
 
 namespace Serf.Cli.Commands;
 
@@ -30,15 +30,16 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
     private static readonly TimeSpan _joinTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan _timeoutMax = TimeSpan.FromDays(365);
 
+    private readonly Flag<bool> _dryRun = flags.AddBool("dry-run");
     private readonly Flag<string> _expect = flags.AddText("expect");
     private readonly Flag<TimeSpan> _expires = flags.AddDuration("expires", TimeSpan.FromMinutes(1));
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly Flag<bool> _group = flags.AddBool("group");
-    private readonly Flag<List<string>> _nodes = flags.AddList("node");
-    private readonly Flag<List<string>> _tags = flags.AddList("tag");
+    private readonly InputFlags _input = new(flags);
+    private readonly TargetFlags _target = new(flags);
     private readonly RolloutFlags _rollout = new(flags);
-    private readonly SignFlag _sign = new(flags);
+    private readonly SignFlag _sign = new(flags) { IsRequired = true };
     private readonly Flag<string> _stop = flags.AddText("stop");
     private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromHours(1));
 
@@ -47,12 +48,12 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
 
           Runs a shell command on all nodes that list your key in "run_signers", and
           prints its output as it appears. It runs as the agent's user, in a new
-          directory, with empty stdin. A node starts it at most once, and not after it
-          was down. Ctrl-C stops it everywhere. Exits with 0 only if it succeeds on
-          all selected nodes.
+          directory. A node starts it at most once, and not after it was down. Ctrl-C
+          stops it everywhere. Exits with 0 only if it succeeds on all selected nodes.
 
         Options:
 
+        {{DryRun.Help}}
           -expect=NUMBER            How many nodes must succeed: a number or a
                                     percentage, such as 5 or 90%. "alive" ignores nodes
                                     that were already down. Default: 100%.
@@ -64,8 +65,9 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
                                     Default: text.
           -group                    Print equal outputs once, at the end.
                                     Default: in a terminal, above 20 nodes.
-          -node=NODE                Run only on this node. May be repeated.
-                                    Default: all nodes.
+        {{InputFlags.Help}}
+          -node=NODE                Run only on this node. May be repeated, or be a
+                                    list with commas. Default: all nodes.
           -tag=KEY=EXPRESSION       Run only on nodes with a matching tag. Matches
                                     anywhere in the value. May be repeated; all must
                                     match. Default: all nodes.
@@ -86,46 +88,117 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
           Find the nodes that differ:
             $ serf run -group -- uname -r
 
+          Run a local script on all nodes:
+            $ serf run -stdin -- sh < check.sh
+
           Deploy to one node at a time, stopping if one fails:
             $ serf run -batch=1 -file=deploy.sh -file=app.tar.gz -- sh deploy.sh
         """;
 
-    protected override bool TakesProgram => true;
+    public override bool TakesProgram => true;
 
     protected override int Run(CliContext context)
     {
         bool isJson = IsJson(_format);
         Expectation expectation = ExpectFlag.Parse(_expect) ?? Expectation.All;
-        EventTarget target = new(_nodes.Value.ConvertAll(ByteString.FromText), Tags.From(ReadPairs(_tags)));
-        string text = string.Join(' ', Flags.Arguments);
-        CheckFlags(target, text, isJson);
-        using SigningKey key = _sign.OpenAny(context);
+        EventTarget target = _target.Read();
+        CheckFlags(target, isJson);
+        using SigningKey? key = _dryRun.Value ? null : _sign.OpenAny(context);
         if (_stop.IsSet)
         {
-            _ = EventId.TryParse(_stop.Value, out EventId id);
-            using CommandStop stop = new(Connect(context, "Error stopping command: "), _sign, id);
-            bool isOver = stop.Await(context, isJson, command: null);
-            if (isOver)
-            {
-                Hint.Write(context, "this covers no node that was removed from the cluster before this agent started");
-            }
-
-            return isOver ? 0 : 1;
+            return Stop(context, isJson);
         }
 
+        string text = CommandWords.Join(Flags.Arguments, context);
         using RpcClient client = Connect(context, SendFailure);
         ClusterSelection.AwaitJoin(context, client, _joinTimeout, PollInterval);
-        using FileUpload? upload = _files.IsSet ? new(_files.Value, context, client, isCommand: true) : null;
-        target = target.With(new RemoteCommand((int)Math.Ceiling(_timeout.Value.TotalSeconds)));
+        List<RpcMember> members = new ClusterSelection(context, client, target).All();
+        CommandWords.CheckFirstWord(Flags, members, _files.IsSet);
+        target = _target.Read(members).With(new RemoteCommand((int)Math.Ceiling(_timeout.Value.TotalSeconds)));
+        new ClusterSelection(context, client, target).RequireLiveOutput(members, "serf run");
+        using CommandInput input = _input.Open(context, Words.AsSpan(0, Words.Length - Flags.Arguments.Length));
+        using FileUpload? upload = PrepareFiles(context, client, target, text, input);
         target = upload is null ? target : target.With(new EventFiles(upload.Id, IsFetchOnly: false));
-        ClusterSelection selection = new(context, client, target);
-        List<RpcMember> members = selection.All();
-        selection.RequireLiveOutput(members, "serf run");
-        upload?.Send(client, target);
         uint lifetime = (uint)Math.Ceiling(_expires.Value.TotalSeconds);
         EventRequest request =
-            new(RemoteCommand.EventName, ByteText.ToBytes(text), Coalesce: false, lifetime) { Target = target };
-        members = members.FindAll(selection.Matches);
+            new(RemoteCommand.EventName, ByteText.ToBytes(input.Wrap(text)), Coalesce: false, lifetime)
+            {
+                Target = target,
+            };
+        int status = Send(context, client, request, upload, members, expectation, input);
+        return input.Conclude(status);
+    }
+
+    private int Stop(CliContext context, bool isJson)
+    {
+        _ = EventId.TryParse(_stop.Value, out EventId id);
+        using CommandStop stop = new(Connect(context, "Error stopping command: "), _sign, id);
+        bool isOver = stop.Await(context, isJson, command: null);
+        if (isOver)
+        {
+            Hint.Write(context, "this covers no node that was removed from the cluster before this agent started");
+        }
+
+        return isOver ? 0 : 1;
+    }
+
+    /// <summary>Reads the files and the input, and uploads them unless this is a dry run.</summary>
+    /// <returns>Null if there is nothing to send along.</returns>
+    private FileUpload? PrepareFiles(
+        CliContext context, RpcClient client, EventTarget target, string text, CommandInput input)
+    {
+        if (input.MayBeForOthers)
+        {
+            EventTarget withFiles = target.With(new EventFiles(new(new byte[FileManifest.HashSize]), true));
+            int size = _sign.Size + RemoteCommand.EventName.Length + ByteText.ToBytes(input.Wrap(text)).Length
+                + withFiles.Bytes.Length - withFiles.NodesSize;
+            if (size > EventBatches.EventRoom)
+            {
+                input.Drop("the command is too long to take it along");
+            }
+        }
+
+        if (!_files.IsSet && input.File is null)
+        {
+            return null;
+        }
+
+        FileUpload? upload = null;
+        try
+        {
+            upload = new(_files.Value, context, client, isCommand: true, input.File);
+            target = target.With(new EventFiles(upload.Id, IsFetchOnly: false));
+            if (_dryRun.Value)
+            {
+                upload.Check(target);
+            }
+            else
+            {
+                upload.Send(client, target);
+            }
+
+            return upload;
+        }
+        catch (Exception exception) when (exception is CommandException or RpcClientException)
+        {
+            upload?.Dispose();
+            if (!input.MayBeForOthers || _files.IsSet || exception is RpcClientException { IsAway: true })
+            {
+                throw;
+            }
+
+            input.Drop(exception.Message);
+            return null;
+        }
+    }
+
+    private int Send(
+        CliContext context, RpcClient client, EventRequest request, FileUpload? upload, List<RpcMember> all,
+        Expectation expectation, CommandInput input)
+    {
+        bool isJson = IsJson(_format);
+        ClusterSelection selection = new(context, client, request.Target!);
+        List<RpcMember> members = all.FindAll(selection.Matches);
         bool isLarge = context.IsTerminal && !isJson && !_rollout.IsWanted() && members.Count > UngroupedCountMax;
         OutputPrinter output = new(context, isJson, _group.IsSet ? _group.Value : isLarge);
         using CommandSender sender = new(context, client, () => Connect(context, SendFailure), _sign)
@@ -138,12 +211,20 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
             Output = output,
             Commands = sender,
         };
+        Rollout? rollout = _rollout.IsWanted()
+            ? new(context, ["run", .. input.ResumeFlags, .. Words], _rollout, expectation, selection, batches)
+            : null;
+        if (_dryRun.Value)
+        {
+            return new DryRun(context, isJson, request, _sign.Size) { Files = upload?.Manifest }
+                .Print(selection, rollout);
+        }
+
         bool isCutShort = true;
         try
         {
-            int status = _rollout.IsWanted()
-                ? output.Conclude(
-                    new Rollout(context, ["run", .. Words], _rollout, expectation, selection, batches).Run(client))
+            int status = rollout is not null
+                ? output.Conclude(rollout.Run(client))
                 : RunEverywhere(context, selection, members, batches, expectation);
             isCutShort = false;
             return client.IsInterrupted ? 1 : status;
@@ -186,28 +267,51 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         UnknownTimeout = (_expires.Value + _reserve).Ticks * TimeSpan.NanosecondsPerTick,
     };
 
-    private void CheckFlags(EventTarget target, string text, bool isJson)
+    private void CheckFlags(EventTarget target, bool isJson)
     {
         bool isRollout = _rollout.IsWanted();
-        string? error = _stop.IsSet
-            ? (text.Length > 0 || isRollout || !target.IsEverybody || _files.IsSet
-                ? "-stop cannot be used with a command, -node, -tag, -file or -batch."
-                : EventId.TryParse(_stop.Value, out _) ? null
-                : $"Invalid ID for -stop: '{_stop.Value}'. Example: 1843-52c0a1be77d3f219")
-            : text.Trim().Length == 0 ? "A command must be specified."
-            : _timeout.Value <= TimeSpan.Zero || _timeout.Value > _timeoutMax
-                ? "-timeout must be positive, and at most 8760h."
-            : _expires.Value <= TimeSpan.Zero || _expires.Value > TimeSpan.FromDays(1)
-                ? "-expires must be positive, and at most 24h."
-            : isJson && _group.Value ? "-group cannot be used with -format=json."
-
-            // The command would run on all nodes, or show a secret to them.
-            : Flags.IsMisplaced("node", "tag", "batch", "sign", "rpc-auth", "rpc-addr")
-                ? $"-{Flags.Misplaced} follows the command. Put flags before it, or begin the command with --."
-            : null;
-        if (error is not null)
+        bool hasCommand = string.Concat(Flags.Arguments).Trim().Length > 0;
+        if (_stop.IsSet)
         {
-            throw Misuse(error);
+            if (hasCommand || isRollout || !target.IsEverybody || _files.IsSet)
+            {
+                throw Misuse("-stop cannot be used with a command, -node, -tag, -file or -batch.");
+            }
+
+            if (_dryRun.Value || _input.SendsAll)
+            {
+                throw Misuse("-stop cannot be used with -dry-run or -stdin.");
+            }
+
+            if (!EventId.TryParse(_stop.Value, out _))
+            {
+                throw Misuse($"Invalid ID for -stop: '{_stop.Value}'. Example: 1843-52c0a1be77d3f219");
+            }
+
+            return;
         }
+
+        if (!hasCommand)
+        {
+            throw Misuse("A command must be specified.");
+        }
+
+        if (_timeout.Value <= TimeSpan.Zero || _timeout.Value > _timeoutMax)
+        {
+            throw Misuse("-timeout must be positive, and at most 8760h.");
+        }
+
+        if (_expires.Value <= TimeSpan.Zero || _expires.Value > TimeSpan.FromDays(1))
+        {
+            throw Misuse("-expires must be positive, and at most 24h.");
+        }
+
+        if (isJson && _group.Value)
+        {
+            throw Misuse("-group cannot be used with -format=json.");
+        }
+
+        _input.Check();
+        CommandWords.CheckFlags(Flags);
     }
 }

@@ -71,7 +71,7 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
           $ serf watch -tag=role=web -settle=500ms -keep=50% -- ./write-proxy-config
         """;
 
-    protected override bool TakesProgram => true;
+    public override bool TakesProgram => true;
 
     protected override int Run(CliContext context)
     {

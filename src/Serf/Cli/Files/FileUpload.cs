@@ -36,13 +36,20 @@ internal sealed class FileUpload : IDisposable
 
     /// <param name="client">Is asked what the agent and the members can take. Nothing is uploaded yet.</param>
     /// <param name="isCommand">The files are for <c>serf run</c>.</param>
+    /// <param name="input">One more file, which stays the caller's; null for none.</param>
     /// <exception cref="CommandException">A file cannot be sent.</exception>
-    public FileUpload(List<string> paths, CliContext context, RpcClient client, bool isCommand)
+    public FileUpload(
+        List<string> paths, CliContext context, RpcClient client, bool isCommand, SpooledFile? input = null)
     {
         _context = context;
         try
         {
             paths.ForEach(path => Open(SigningKey.ExpandHome(path, context)));
+            if (input is not null)
+            {
+                Add(input.Name, Libc.DescriptorControl(input.Descriptor, Libc.DescriptorDuplicateCloseOnExec, 0));
+            }
+
             long? storeSize = StoreSizeOf(client);
             ThrowIfAbove(storeSize ?? long.MaxValue);
             List<RpcMember> members =
@@ -64,15 +71,20 @@ internal sealed class FileUpload : IDisposable
 
     public ByteString Id { get; }
 
-    /// <summary>Returns when the agent has synced the files.</summary>
-    /// <param name="target">Of the event. If the agent would refuse it, nothing is uploaded.</param>
-    public void Send(RpcClient client, EventTarget target)
+    /// <exception cref="CommandException">The agent or a selected member cannot take these files.</exception>
+    public void Check(EventTarget target)
     {
         if (_readers.Refusal(Manifest, target) is { } refusal)
         {
             throw Error(refusal.Name, refusal.Reason);
         }
+    }
 
+    /// <summary>Returns when the agent has synced the files.</summary>
+    /// <param name="target">Of the event. If the agent would refuse it, nothing is uploaded.</param>
+    public void Send(RpcClient client, EventTarget target)
+    {
+        Check(target);
         try
         {
             _files.ForEach(ThrowIfChanged);
@@ -140,6 +152,11 @@ internal sealed class FileUpload : IDisposable
             throw Error(path, Errno.Text(-descriptor));
         }
 
+        Add(path, descriptor);
+    }
+
+    private void Add(string path, int descriptor)
+    {
         _ = Libc.TryStat(descriptor, out FileStat stat);
         _files.Add((path, descriptor, stat));
         string name = Path.GetFileName(path);

@@ -25,6 +25,9 @@ internal sealed class FlagSet
     /// </summary>
     public string? Misplaced => _misplaced.Count > 0 ? _misplaced[0] : null;
 
+    /// <summary>The arguments follow <c>--</c>, so the user has said that none of them is meant for serf.</summary>
+    public bool HasSeparator { get; private set; }
+
     /// <summary>
     /// Prints the help and then the error to stderr. The error comes last because the help may be longer than
     /// the screen.
@@ -108,13 +111,26 @@ internal sealed class FlagSet
             error = ParseOne(argument, arguments, ref index);
         }
 
+        HasSeparator = isEnded;
         _arguments = arguments[index..].ToArray();
         _misplaced = error is null && !isEnded ? FindFlags(_arguments) : [];
         return error;
     }
 
-    /// <summary>Whether one of these flags follows an argument, as <see cref="Misplaced"/> does.</summary>
-    public bool IsMisplaced(params string[] names) => Array.Exists(names, _misplaced.Contains);
+    /// <summary>The first of these flags that follows an argument, as <see cref="Misplaced"/> does; or null.</summary>
+    public string? FindMisplaced(params string[] names) => _misplaced.Find(name => Array.IndexOf(names, name) >= 0);
+
+    /// <summary>How many of the words are flags and their values. Unknown flags count as having no value.</summary>
+    public int CountFlagWords(ReadOnlySpan<string> words)
+    {
+        int index = 0;
+        while (index < words.Length && words[index] is ['-', _, ..] word and not "--")
+        {
+            index += TakesNext(word.TrimStart('-')) ? 2 : 1;
+        }
+
+        return Math.Min(index, words.Length);
+    }
 
     private List<string> FindFlags(ReadOnlySpan<string> words)
     {

@@ -30,7 +30,7 @@ internal sealed class EventBatches(
     private static readonly TimeSpan _silence = TimeSpan.FromSeconds(5);
 
     // Each batch repeats the tag filters, because a node that is down may come back with other tags.
-    private readonly EventTarget _filters = new([], request.Target?.WireTags ?? Tags.Empty);
+    private readonly EventTarget _filters = request.Target?.WithNodes([]) ?? new([], Tags.Empty);
     private readonly Dictionary<string, string> _idOfNode = [];
     private string _id = "";
     private string? _disorder;
@@ -83,7 +83,7 @@ internal sealed class EventBatches(
     public void Send(List<RpcMember> batch)
     {
         // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
-        EventTarget target = new(batch.ConvertAll(static member => member.Name), _filters.WireTags);
+        EventTarget target = _filters.WithNodes(batch.ConvertAll(static member => member.Name));
         _id = Publish(target, batch);
         batch.ForEach(member => _idOfNode[member.Name.ToString()] = _id);
         Expected = batch.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => one.Name.ToString());

@@ -70,6 +70,14 @@ internal sealed class Rollout(
         return status;
     }
 
+    /// <summary>Plans the rollout as <see cref="Run"/> does, and sends nothing.</summary>
+    /// <returns>The batches.</returns>
+    public List<List<RpcMember>> Preview()
+    {
+        Plan(selection.Select(ByteString.FromText(sender.Name), sender.IsQuery));
+        return Divide(_size).ConvertAll(static batch => batch.Members);
+    }
+
     private static string NameOf(RpcMember member) => member.Name.ToString();
 
     private bool CanRun(RpcMember one) =>

@@ -81,7 +81,11 @@ internal sealed class RolloutFlags(FlagSet flags)
         words.AddRange(isNumber ? [$"-expect={missing}"] : []);
         words.AddRange(after.IsEmpty ? [] : [$"-after={after}", .. also.ConvertAll(one => "-also=" + one)]);
         string[] arguments = [.. flags.Arguments];
-        words.AddRange(Array.Exists(arguments, static word => word.StartsWith('-')) ? ["--"] : []);
+
+        // A "--" among the arguments was understood without one before them.
+        bool needsSeparator = Array.Exists(arguments, static word => word.StartsWith('-'))
+            && Array.IndexOf(arguments, "--") < 0;
+        words.AddRange(flags.HasSeparator || needsSeparator ? ["--"] : []);
         words.AddRange(arguments);
         return string.Join(' ', words.ConvertAll(ShellWord.Of));
     }

@@ -59,7 +59,15 @@ internal sealed class CommandSender : IDisposable
         EventTarget target = request.Target!;
         int room = EventBatches.EventRoom - _sign.Size - request.Name.Length - request.Payload!.Length
             - target.Bytes.Length;
-        RemoteCommand options = target.Command! with { Excluded = KeysOfDown([.. Pruned(target), .. members], room) };
+
+        // An agent before 1.19 counts the names of the nodes, so their room is used only if the rest is too small.
+        int neededSize = ",x".Length
+            + (members.FindAll(static member => member.Status == "failed").Count * RemoteCommand.KeySize);
+        int roomBesideNames = room + target.NodesSize;
+        RemoteCommand options = target.Command! with
+        {
+            Excluded = KeysOfDown([.. Pruned(target), .. members], room < neededSize ? roomBesideNames : room),
+        };
         lock (_lock)
         {
             try
@@ -75,10 +83,12 @@ internal sealed class CommandSender : IDisposable
             catch (RpcClientException exception)
                 when (exception.Message.Contains(" exceeds ", StringComparison.Ordinal))
             {
-                throw new CommandException(
-                    $"Error: the command is too long: it has {request.Payload.Length} bytes, and about "
-                    + $"{Math.Max(request.Payload.Length + room, 0)} fit with these flags. Put it into a script, and "
-                    + "send that along: serf run -file=script.sh -- sh script.sh");
+                throw new CommandException(roomBesideNames >= 0 && target.Nodes.Count > 0
+                    ? $"Error: the names of {target.Nodes.Count} nodes do not fit into one event ({exception.Message})"
+                        + ". Select the nodes with -tag. Agents take longer lists from release 1.19 on"
+                    : $"Error: the command is too long: it has {request.Payload.Length} bytes, and about "
+                        + $"{Math.Max(request.Payload.Length + roomBesideNames, 0)} fit with these flags. Put it into "
+                        + "a script, and send that along: serf run -file=script.sh -- sh script.sh");
             }
             catch (RpcClientException exception) when (exception.IsAway && !_client.IsInterrupted)
             {

@@ -27,8 +27,11 @@ internal sealed class SignFlag(FlagSet flags)
 
     public bool IsSet => _source.IsSet;
 
+    /// <summary>Every request of the command is signed, also without the flag.</summary>
+    public bool IsRequired { get; init; }
+
     /// <summary>The signature's size in a message, including the bytes for the name's length.</summary>
-    public int Size => _source.IsSet || _key is not null ? Signature.SizeInName + 2 : 0;
+    public int Size => _source.IsSet || IsRequired ? Signature.SizeInName + 2 : 0;
 
     /// <summary>Reads the key, and asks for its passphrase.</summary>
     /// <returns>The caller disposes of it; null without the flag.</returns>

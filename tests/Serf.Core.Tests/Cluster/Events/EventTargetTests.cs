@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Queries;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;
@@ -51,6 +53,52 @@ public sealed class EventTargetTests
         userEvent.CheckTarget(_web, Role("web"));
 
         Assert.False(userEvent.IsForThisNode);
+    }
+
+    [Theory]
+    [InlineData("web", true)]
+    [InlineData("www", false)]
+    [InlineData("db", false)]
+    public void Two_filters_on_one_tag_both_apply_and_earlier_releases_can_compile_neither(string role, bool isSelected)
+    {
+        EventTarget sent = EventTarget.Of([], [.. Role("^w").Entries, .. Role("b$").Entries]);
+        EventTarget received = EventTarget.In(sent.AddTo(ByteString.FromText("go")));
+
+        Assert.Equal((isSelected, "role=^w role=b$"), (received.Selects(_web, Role(role)), received.ToString()));
+        Assert.False(QuerySelection.TryCreate([], [.. sent.WireTags.Entries], out _, out _));
+    }
+
+    [Fact]
+    public void Two_hundred_long_names_fit_into_an_event()
+    {
+        List<ByteString> names =
+        [
+            .. Enumerable.Range(0, 200).Select(static number =>
+                ByteString.FromText($"ip-172-31-{number * 7 % 250}-{number}.eu-central-1.compute.internal")),
+        ];
+
+        EventTarget sent = EventTarget.Of(names, []).With(new RemoteCommand(60));
+        EventTarget received = EventTarget.In(sent.AddTo(RemoteCommand.EventName));
+
+        Assert.InRange(sent.Bytes.Length, 1, Limits.UserEventSizeMax / 2);
+        Assert.InRange(sent.Bytes.Length - sent.NodesSize, 1, 20);
+        Assert.Equal(names, received.Nodes);
+        Assert.Equal((true, false), (received.Selects(names[199], Tags.Empty), received.Selects(_web, Tags.Empty)));
+        Assert.Equal([_web], received.WithNodes([_web]).Nodes);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("2E2A")]
+    [InlineData("FF05")]
+    [InlineData("FFFFFFFF0F00")]
+    public void Damaged_packed_filters_select_nobody(string hex)
+    {
+        ByteString value = new(Convert.FromHexString(hex));
+        EventTarget target = new([_web], Tags.From([KeyValuePair.Create(PackedFilters.TagName, value)]));
+
+        Assert.NotNull(target.Error);
+        Assert.False(target.Selects(_web, Tags.Empty));
     }
 
     private static Tags Role(string value) =>

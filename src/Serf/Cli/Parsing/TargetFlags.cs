@@ -1,0 +1,105 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cli.Formatting;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Primitives.RegularExpressions;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Parsing;
+
+/// <summary>The flags <c>-node</c> and <c>-tag</c> of <c>serf run</c> and <c>serf event</c>.</summary>
+internal sealed class TargetFlags(FlagSet flags)
+{
+    private const string Separators = ", \t\r\n";
+
+    private readonly Flag<List<string>> _nodes = flags.AddList("node");
+    private readonly Flag<List<string>> _tags = flags.AddList("tag");
+
+    /// <summary>A value of <c>-node</c> may be several names. Only the member list can tell.</summary>
+    public bool HasLists => _nodes.Value.Exists(static value => value.AsSpan().ContainsAny(Separators));
+
+    /// <param name="members">Null leaves lists of names as they are.</param>
+    /// <exception cref="CommandException">A filter would not select what it seems to.</exception>
+    public EventTarget Read(List<RpcMember>? members = null)
+    {
+        List<KeyValuePair<ByteString, ByteString>> filters = [];
+        foreach ((ByteString tag, ByteString expression) in Command.ReadPairs(_tags))
+        {
+            if (MistakeIn(tag.ToString(), expression.ToString()) is { } mistake)
+            {
+                throw new CommandException(VisibleText.Of($"Error: {mistake}"));
+            }
+
+            if (!filters.Exists(other => other.Key == tag && other.Value == expression))
+            {
+                filters.Add(new(tag, expression));
+            }
+        }
+
+        List<string> names = [];
+        foreach (string value in _nodes.Value)
+        {
+            string[] parts = value.Split(Separators.ToCharArray(), StringSplitOptions.RemoveEmptyEntries);
+
+            // A list without names stays as it is and matches no member: an empty list would select them all.
+            bool isList = parts.Length > 0 && members?.Exists(member => member.Name.ToString() == value) == false;
+            names.AddRange(isList ? parts : [value]);
+        }
+
+        HashSet<string> seen = [];
+        return EventTarget.Of(names.FindAll(seen.Add).ConvertAll(ByteString.FromText), filters);
+    }
+
+    private static string? MistakeIn(string tag, string expression)
+    {
+        string flag = "-tag=" + ShellWord.Of($"{tag}={expression}");
+        string Spelling(string meant) => "-tag=" + ShellWord.Of($"{tag}={meant}");
+
+        if (expression.Length == 0)
+        {
+            return $"{flag} has no expression, and would select every node. Is a variable empty? For the nodes "
+                + $"without that tag, write {Spelling("^$")}";
+        }
+
+        bool isWildcard = expression.AsSpan().ContainsAny('*', '?')
+            && !expression.Contains(".*", StringComparison.Ordinal) && !expression.AsSpan().ContainsAny("^$|()\\+{");
+        if (!Re2Regex.TryCreate(ByteText.ToBytes(expression), anchored: false, out Re2Regex? compiled, out _))
+        {
+            // The target names any other error.
+            return isWildcard
+                ? $"{flag} takes a regular expression, not a shell wildcard. Write {Spelling(FromWildcard(expression))}"
+                : null;
+        }
+
+        if (expression.Trim('^', '$') == ".*" || !MatchesEverything(compiled, expression))
+        {
+            return null;
+        }
+
+        return isWildcard
+            ? $"{flag} is a regular expression that matches every value, not a shell wildcard. "
+                + $"Write {Spelling(FromWildcard(expression))}"
+            : $"{flag} matches every value, and would select every node. Is a variable empty? If that is meant, "
+                + $"write {Spelling(".*")}";
+    }
+
+    // Such an expression matches an empty piece of any value. One that is anchored at both ends, like ^$ or ^[^x]*$,
+    // fails on a value with all kinds of characters.
+    private static bool MatchesEverything(Re2Regex compiled, string expression)
+    {
+        List<byte> mixed = [.. ByteText.ToBytes(expression)];
+        for (byte letter = 0; letter < 0x80; letter++)
+        {
+            mixed.Add(letter);
+        }
+
+        return compiled.Matches([]) && compiled.Matches([.. mixed]);
+    }
+
+    private static string FromWildcard(string wildcard) => "^" + wildcard
+        .Replace(".", "\\.", StringComparison.Ordinal)
+        .Replace("?", ".", StringComparison.Ordinal)
+        .Replace("*", ".*", StringComparison.Ordinal) + "$";
+}

@@ -1,0 +1,115 @@
+using System.Collections.Generic;
+using System.Text;
+using Serf.Agent.Json;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cluster.Files;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Rollouts;
+
+/// <summary>Prints what <c>serf run</c> or <c>serf event</c> would send, and to whom.</summary>
+/// <param name="signatureSize">The bytes that signing would add.</param>
+internal sealed class DryRun(CliContext context, bool isJson, EventRequest request, int signatureSize)
+{
+    /// <summary>The help text for the flag.</summary>
+    public const string Help = """
+          -dry-run                  Print what would be sent, the nodes and the batches,
+                                    and send nothing. Default: false.
+        """;
+
+    /// <summary>Null for none.</summary>
+    public FileManifest? Files { get; init; }
+
+    private bool IsCommand => request.Target?.Command is not null;
+
+    private string Payload => ByteText.FromBytes(request.Payload);
+
+    /// <param name="rollout">Null if all nodes would get it at once.</param>
+    /// <returns>The exit code.</returns>
+    /// <exception cref="CommandException">The real command would be refused.</exception>
+    public int Print(ClusterSelection selection, Rollout? rollout)
+    {
+        selection.Check(selection.All());
+        List<List<RpcMember>> batches = rollout?.Preview() ?? [Everywhere(selection)];
+        string StatusOf(RpcMember member) =>
+            ClusterSelection.IsAlive(member) && !IsCommand && !selection.MayHaveHandler(member)
+                ? "no handler"
+                : member.Status;
+
+        List<List<(string Name, string Status)>> plan =
+            batches.ConvertAll(batch => batch.ConvertAll(member => (member.Name.ToString(), StatusOf(member))));
+        context.Output.Write(isJson ? Json(plan) : Text(plan, isRollout: rollout is not null));
+        int size = signatureSize + request.Name.Length + (request.Payload?.Length ?? 0)
+            + (request.Target is { } target ? target.Bytes.Length - target.NodesSize : 0);
+        if (size > EventBatches.EventRoom)
+        {
+            Hint.Write(context, "this is too long for an agent with the default user_event_size_limit");
+        }
+
+        context.Error.Write("Dry run: nothing was sent\n");
+        return 0;
+    }
+
+    private List<RpcMember> Everywhere(ClusterSelection selection)
+    {
+        List<RpcMember> members = selection.Select(request.Name, isQuery: false);
+        selection.WarnOfPartialMatches(members);
+        selection.MentionLeft(members);
+        members = members.FindAll(selection.IsRequired);
+        members.Sort(static (one, other) => one.Name.CompareTo(other.Name));
+        return members;
+    }
+
+    private string Text(List<List<(string Name, string Status)>> plan, bool isRollout)
+    {
+        List<string> lines = [IsCommand ? $"Command: {Payload}" : $"Event: {request.Name}"];
+        if (!IsCommand && request.Payload is not null)
+        {
+            lines.Add($"Payload: {Payload}");
+        }
+
+        Files?.Files.ForEach(file => lines.Add($"File: {file.Name} ({FileManifest.SizeText(file.Size)})"));
+        for (int index = 0; index < plan.Count; index++)
+        {
+            List<string> names = plan[index].ConvertAll(
+                static node => node.Status == "alive" ? node.Name : $"{node.Name} ({node.Status})");
+            lines.Add((isRollout ? $"Batch {index + 1} of {plan.Count}: " : "Nodes: ") + string.Join(", ", names));
+        }
+
+        return string.Concat(lines.ConvertAll(static line => VisibleText.Of(line) + "\n"));
+    }
+
+    private string Json(List<List<(string Name, string Status)>> plan)
+    {
+        using JsonWriter json = new();
+        json.BeginObject();
+        if (IsCommand)
+        {
+            json.Text("command"u8, request.Payload);
+        }
+        else
+        {
+            json.Text("event"u8, request.Name.Span).Text("payload"u8, request.Payload);
+        }
+
+        json.Key("files"u8).BeginArray();
+        foreach (ManifestEntry file in Files?.Files ?? [])
+        {
+            json.BeginObject().Text("name"u8, file.Name).Number("size"u8, file.Size).EndObject();
+        }
+
+        json.EndArray().Key("batches"u8).BeginArray();
+        foreach (List<(string Name, string Status)> batch in plan)
+        {
+            json.BeginArray();
+            batch.ForEach(
+                node => json.BeginObject().Text("node"u8, node.Name).Text("status"u8, node.Status).EndObject());
+            json.EndArray();
+        }
+
+        json.EndArray().EndObject();
+        return Encoding.UTF8.GetString(json.Written) + "\n";
+    }
+}

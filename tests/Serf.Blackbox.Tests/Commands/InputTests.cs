@@ -1,0 +1,93 @@
+using System;
+using System.IO;
+using System.Linq;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Commands;
+
+/// <summary>What <c>serf run</c> does with its stdin.</summary>
+public sealed class InputTests : CommandCluster
+{
+    private const string Keep = "'cat >$D/$SERF_SELF_NAME.in; ls'";
+
+    [Theory]
+    [InlineData("run -stdin -- KEEP <app.tar")]
+    [InlineData("{ sleep 1.5; cat app.tar; } | run -stdin -batch=1 -- KEEP")]
+    [InlineData("run -- KEEP <app.tar")]
+    [InlineData("head -c 3000 app.tar >small; mv small app.tar; cat app.tar | run -- KEEP")]
+    public void All_bytes_arrive_on_each_node_and_leave_no_file_in_the_directory(string script)
+    {
+        Agent[] webs = Webs(2);
+        Archive();
+
+        CliResult result = Shell(webs[0], script.Replace("KEEP", Keep, StringComparison.Ordinal));
+
+        AssertEnds(0, script.Contains("-stdin", StringComparison.Ordinal) ? "2 of 2" : "that wait on stdin", result);
+        Assert.Equal("", result.Output);
+        Assert.All(webs, web => Assert.Equal(File.ReadAllBytes(PathOf("app.tar")), File.ReadAllBytes(PathOf($"{web.Name}.in"))));
+    }
+
+    [Theory]
+    [InlineData("cat names | while read -r name; do run -node=$name -- \"$MARK\" || exit; done")]
+    [InlineData("while read -r name; do run -node=$name -- \"$MARK\" || exit; done <names")]
+    [InlineData("while read -r name; do run -node=$name -- \"$MARK #$(printf %0230d 0)\" || exit; done <names")]
+    [InlineData("{ cat names; until [ -e end ]; do sleep 0.1; done; } | "
+        + "{ while read -r name; do run -node=$name -- \"$MARK\" || exit; [ $name != web2 ] || touch end; done; }")]
+    public void A_loop_that_reads_the_same_input_reaches_every_node(string script)
+    {
+        Agent[] webs = Webs(2);
+        Write("names", "web1\nweb2\n");
+
+        AssertEnds(0, "-stdin.* -n ", Shell(webs[0], $"MARK='echo $SERF_SELF_NAME >>$D/runs'; {script}"));
+
+        Assert.Equal(["web1", "web2"], Recorded("runs"));
+    }
+
+    [Fact]
+    public void Input_that_is_not_sent_is_never_dropped_silently()
+    {
+        Agent web = Webs(1)[0];
+        const string Idle = "until [ -e web1.in ]; do sleep 0.1; done";
+
+        // More than a pipe holds.
+        AssertEnds(1, "nothing was sent. Add -stdin.* -n ", Shell(web, $"head -c 3000000 /dev/zero | run -- {Keep}"));
+        Assert.False(File.Exists(PathOf("web1.in")));
+
+        AssertEnds(
+            1,
+            "arrived after the start",
+            Shell(web, $"{{ {Idle}; echo late; touch sent; }} | run -- {Keep} '; until [ -e $D/sent ]; do sleep 0.1; done'"));
+    }
+
+    [Fact]
+    public void An_idle_pipe_does_not_block_and_neither_a_key_nor_declined_input_is_sent()
+    {
+        Agent web = Webs(1)[0];
+        const string Idle = "{ until [ -e end ]; do sleep 0.1; done; }";
+
+        CliResult inherited = Shell(web, $"{Idle} | {{ run -- cat; status=$?; touch end; exit $status; }}");
+        CliResult declined = Shell(web, "echo text | run -n -- cat");
+        CliResult key = Shell(web, "run -sign=/dev/stdin -- cat <anna");
+
+        Assert.All([inherited, declined, key], result => Assert.Matches(@"^1 of 1 nodes succeeded \S+\n$", result.Output + result.Error));
+    }
+
+    [Fact]
+    public void The_command_that_resumes_a_rollout_asks_for_the_input_again()
+    {
+        Agent[] webs = Webs(2);
+
+        CliResult result = Shell(webs[0], "echo 'exit 3' | run -batch=1 -- sh");
+
+        AssertEnds(1, "exit status 3", result);
+        Assert.StartsWith("  serf run -stdin ", result.Error.Split('\n').Last(line => line.Length > 0));
+    }
+
+    // An alias, unlike a function, leaves serf as the direct child of the shell that reads or builds the pipeline.
+    private CliResult Shell(Agent agent, string script) => CliResult.Of(
+        "sh",
+        "-c",
+        $"cd {Folder}; alias run='{Binaries.Ours} run -rpc-addr={agent.Rpc} -sign=anna'\n"
+            + script.Replace("$D", Folder, StringComparison.Ordinal));
+}
