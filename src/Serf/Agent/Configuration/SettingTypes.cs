@@ -1,4 +1,5 @@
 using System;
+using System.Buffers;
 using System.Collections.Generic;
 using System.Globalization;
 using Serf.Agent.Json;
@@ -155,6 +156,8 @@ internal sealed class SizeSetting(string key, string topic)
 {
     private const double SizeMin = 1000;
 
+    private static readonly SearchValues<char> _numberLetters = SearchValues.Create("0123456789.");
+
     private static readonly (string Unit, long Bytes)[] _units =
     [
         ("KiB", 1L << 10), ("MiB", 1L << 20), ("GiB", 1L << 30),
@@ -200,7 +203,7 @@ internal sealed class SizeSetting(string key, string topic)
     private static double BytesOf(string given)
     {
         string text = given.Trim();
-        int end = text.AsSpan().IndexOfAnyExcept("0123456789.") is >= 0 and int index ? index : text.Length;
+        int end = text.AsSpan().IndexOfAnyExcept(_numberLetters) is >= 0 and int index ? index : text.Length;
         if (!double.TryParse(
             text.AsSpan(0, end), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double count))
         {

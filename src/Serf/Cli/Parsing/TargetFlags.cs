@@ -1,4 +1,5 @@
 using System;
+using System.Buffers;
 using System.Collections.Generic;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
@@ -13,6 +14,9 @@ namespace Serf.Cli.Parsing;
 internal sealed class TargetFlags(FlagSet flags)
 {
     private const string Separators = ", \t\r\n";
+
+    // No shell wildcard has these.
+    private static readonly SearchValues<char> _operators = SearchValues.Create("^$|()\\+{");
 
     private readonly Flag<List<string>> _nodes = flags.AddList("node");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
@@ -64,7 +68,7 @@ internal sealed class TargetFlags(FlagSet flags)
         }
 
         bool isWildcard = expression.AsSpan().ContainsAny('*', '?')
-            && !expression.Contains(".*", StringComparison.Ordinal) && !expression.AsSpan().ContainsAny("^$|()\\+{");
+            && !expression.Contains(".*", StringComparison.Ordinal) && !expression.AsSpan().ContainsAny(_operators);
         if (!Re2Regex.TryCreate(ByteText.ToBytes(expression), anchored: false, out Re2Regex? compiled, out _))
         {
             // The target names any other error.
