@@ -23,7 +23,8 @@ internal static class ExitText
         }
 
         return failure.StartsWith(Prefix, StringComparison.Ordinal)
-            && int.TryParse(failure.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int code)
+            && int.TryParse(
+                failure.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int code)
             ? code
             : null;
     }
