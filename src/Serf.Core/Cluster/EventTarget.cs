@@ -81,7 +81,8 @@ internal sealed class EventTarget
     /// <summary>The bytes that the names of the nodes take. They do not count toward the size of an event.</summary>
     public int NodesSize => _nodes.Count == 0 ? 0 : Math.Max(Bytes.Length - WithNodes([]).Bytes.Length, 0);
 
-    private bool IsPacked { get; }
+    /// <summary>Some filters travel in <see cref="PackedFilters"/>.</summary>
+    public bool IsPacked { get; }
 
     /// <summary>Null for none.</summary>
     public EventFiles? Files { get; }

@@ -89,6 +89,12 @@ internal static class CommandTable
         }
 
         Command command = entry.Create(new FlagSet());
+        if (wantsHelp && command.TakesProgram && arguments.Length > words.Length)
+        {
+            // pssh names its hosts with -h.
+            return FlagSet.Reject("The command did not run, because -h prints the help.", command.Help, context);
+        }
+
         if (wantsHelp)
         {
             context.Output.Write(command.Help + "\n");

@@ -52,6 +52,9 @@ public sealed class InputTests : CommandCluster
 
         // More than a pipe holds.
         AssertEnds(1, "nothing was sent. Add -stdin.* -n ", Shell(web, $"head -c 3000000 /dev/zero | run -- {Keep}"));
+        AssertEnds(1, "nothing was sent", Shell(web, $"head -c 3000000 /dev/zero | limited run -- {Keep}"));
+        AssertEnds(1, "stdin is empty", Shell(web, $"run -stdin -- {Keep} </dev/null"));
+        AssertEnds(1, "stdin is empty", Shell(web, $"false | run -stdin -- {Keep}"));
         Assert.False(File.Exists(PathOf("web1.in")));
 
         AssertEnds(
@@ -88,6 +91,6 @@ public sealed class InputTests : CommandCluster
     private CliResult Shell(Agent agent, string script) => CliResult.Of(
         "sh",
         "-c",
-        $"cd {Folder}; alias run='{Binaries.Ours} run -rpc-addr={agent.Rpc} -sign=anna'\n"
+        $"cd {Folder}; alias run='{Binaries.Ours} run -rpc-addr={agent.Rpc} -sign=anna' limited='timeout 600 '\n"
             + script.Replace("$D", Folder, StringComparison.Ordinal));
 }

@@ -134,6 +134,17 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
         }
     }
 
+    /// <exception cref="CommandException">The agent cannot read the target.</exception>
+    public void RequireReadableTarget(List<RpcMember> members)
+    {
+        if (target.IsPacked && client.OwnName() is { } own && members.Exists(
+            member => member.Name.ToString() == own && !ProgramRelease.Parse(member.Release ?? "").ReadsPackedFilters))
+        {
+            throw new CommandException(
+                "Error: two filters on one tag, or a list of nodes this long, need an agent of Serf.Native 1.19");
+        }
+    }
+
     /// <summary>Otherwise "2 of 2 nodes succeeded" would hide a third node that is shut down.</summary>
     public void MentionLeft(List<RpcMember> members)
     {
@@ -149,6 +160,12 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     {
         foreach ((ByteString key, ByteString pattern) in target.Filters)
         {
+            if (pattern.Span.SequenceEqual(".*"u8) && members.Exists(one => one.Tags[key.Span].IsEmpty))
+            {
+                Hint.Write(context, VisibleText.Of(
+                    $"-tag='{key}=.*' also selects nodes without that tag; to require it, use -tag='{key}=.+'"));
+            }
+
             if (pattern.IsEmpty || pattern.Span.IndexOfAny("^$"u8) >= 0
                 || !Re2Regex.TryCreate(pattern.Span, anchored: true, out Re2Regex? whole, out _))
             {

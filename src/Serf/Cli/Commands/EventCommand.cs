@@ -107,6 +107,12 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     {
         bool isRetry = _retry.IsSet;
         ReadArguments();
+        if (_payload is ['-', '-', _, ..] or ['-', >= 'a' and <= 'z', _, ..] && Flags.Misplaced is null
+            && !Flags.HasSeparator && !Flags.Arguments.Contains("--"))
+        {
+            Hint.Write(context, "the word after the event's name is sent as its payload; put flags before the name");
+        }
+
         bool isJson = IsJson(_format);
         if (_expires.Value < TimeSpan.Zero)
         {
@@ -139,14 +145,16 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-expect needs -wait.");
         }
 
-        if (!_target.HasLists && !_files.IsSet && !_dryRun.Value)
+        if (!_target.HasLists && !target.IsPacked && !_files.IsSet && !_dryRun.Value)
         {
             return waits ? SendAndWait(context, target, null, expectation, timeout, isJson) : Send(context, target);
         }
 
         using RpcClient client = Connect(context, "Error sending event: ");
         ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
-        target = _target.HasLists ? _target.Read(new ClusterSelection(context, client, target).All()) : target;
+        List<RpcMember> members = new ClusterSelection(context, client, target).All();
+        target = _target.Read(members);
+        new ClusterSelection(context, client, target).RequireReadableTarget(members);
         if (_files.IsSet)
         {
             RefuseFileAsName(new ClusterSelection(context, client, target));

@@ -113,9 +113,11 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         using RpcClient client = Connect(context, SendFailure);
         ClusterSelection.AwaitJoin(context, client, _joinTimeout, PollInterval);
         List<RpcMember> members = new ClusterSelection(context, client, target).All();
-        CommandWords.CheckFirstWord(Flags, members, _files.IsSet);
+        CommandWords.CheckFirstWord(Flags, members, _files.Value, context);
         target = _target.Read(members).With(new RemoteCommand((int)Math.Ceiling(_timeout.Value.TotalSeconds)));
-        new ClusterSelection(context, client, target).RequireLiveOutput(members, "serf run");
+        ClusterSelection selection = new(context, client, target);
+        selection.RequireLiveOutput(members, "serf run");
+        selection.RequireReadableTarget(members);
         using CommandInput input = _input.Open(context, Words.AsSpan(0, Words.Length - Flags.Arguments.Length));
         using FileUpload? upload = PrepareFiles(context, client, target, text, input);
         target = upload is null ? target : target.With(new EventFiles(upload.Id, IsFetchOnly: false));

@@ -26,6 +26,7 @@ internal sealed class FileUpload : IDisposable
 
     // Pieces that are sent before the first is confirmed, so that a long round trip does not limit the rate.
     private const int WindowCount = 8;
+    private const uint OwnerMayRun = 0b001_000_000;
     private const int ProgressMilliseconds = 200;
 
     private readonly CliContext _context;
@@ -56,6 +57,13 @@ internal sealed class FileUpload : IDisposable
                 client.FilterMembers(new(Tags.Empty, default, default, Release: true, Unseen: true), out _);
             _readers = new ManifestReaders(members, isAgentOld: storeSize is null, isCommand);
             bool omitsModes = _readers.OmitsModes(_files.ConvertAll(static file => EntryOf(file, omitsMode: false)));
+            if (omitsModes && _files.Exists(static file => (file.Stat.Permissions & OwnerMayRun) != 0))
+            {
+                Hint.Write(
+                    context,
+                    "files lose their modes while a member runs a release before 1.19; start a script with sh");
+            }
+
             Manifest = FileManifest.Read(
                 FileManifest.Encode(_files.ConvertAll(file => (EntryOf(file, omitsModes), HashesOf(file)))))!;
             Id = new(Sodium.Hash(Manifest.Bytes));

@@ -26,6 +26,8 @@ internal static class Hint
         {
             "config" or "conf" => "config-file",
             "json" => "format",
+            "l" or "limit" or "H" or "host" or "hosts" when Array.IndexOf([.. known], "dry-run") >= 0 => "node",
+            "i" => "sign",
             _ => Settings.Find(given)?.FlagName,
         };
         return Meant(other is not null && Array.IndexOf([.. known], other) >= 0 ? other : given, known, "-");

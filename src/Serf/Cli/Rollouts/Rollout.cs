@@ -92,6 +92,12 @@ internal sealed class Rollout(
                 $"Error: '{unknown}' is not among the selected members; to skip it, remove it from -also"));
         }
 
+        if (!_after.IsEmpty && !members.Exists(one => one.Name == _after))
+        {
+            Hint.Write(context, VisibleText.Of(
+                $"'{_after}' is not among the selected members; the rollout takes the names that sort after it"));
+        }
+
         _rest = members.FindAll(member => member.Name > _after || flags.Also.Contains(NameOf(member)));
         _rest.Sort(static (one, other) => one.Name.CompareTo(other.Name));
         if (!_rest.Exists(ClusterSelection.IsAlive))

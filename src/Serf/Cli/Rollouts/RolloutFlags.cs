@@ -37,6 +37,11 @@ internal sealed class RolloutFlags(FlagSet flags)
     /// <exception cref="CommandException">The flags conflict.</exception>
     public bool IsWanted()
     {
+        if (_after.IsSet && _after.Value.Length == 0)
+        {
+            throw new CommandException("-after needs a node name. Is a variable empty?", isUsage: true);
+        }
+
         bool needsBatch = _failures.IsSet || _after.IsSet || _also.IsSet;
         string? error = !_batch.IsSet ? (needsBatch ? "-failures, -after and -also need -batch." : null)
             : _also.IsSet && !_after.IsSet ? "-also needs -after."

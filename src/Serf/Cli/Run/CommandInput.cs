@@ -38,7 +38,7 @@ internal sealed class CommandInput(CliContext context) : IDisposable
     public string[] ResumeFlags => File is not null && _isImplicit ? ["-stdin"] : [];
 
     /// <summary>Reads the input to its end.</summary>
-    /// <exception cref="CommandException">It cannot be read or kept.</exception>
+    /// <exception cref="CommandException">It cannot be read or kept, or is missing.</exception>
     public void ReadAll()
     {
         if (Libc.IsTerminal(_input.Descriptor))
@@ -47,6 +47,12 @@ internal sealed class CommandInput(CliContext context) : IDisposable
         }
 
         File = SpooledFile.Of(FileName, _input.Descriptor, _input.IsFile, context);
+        if (File is null && !_input.IsFile)
+        {
+            // After a failed download, or in a resumed rollout, "cat >file" would empty that file everywhere.
+            throw new CommandException(
+                "Error: stdin is empty, and nothing was sent. Redirect the input, or replace -stdin with -n");
+        }
     }
 
     /// <summary>Takes the input if all of it is there. It never blocks for long, and consumes nothing shared.</summary>

@@ -1,9 +1,11 @@
 using System;
+using System.Buffers;
 using System.Collections.Generic;
 using System.IO;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -17,6 +19,8 @@ internal static class CommandWords
 
     // A shorter word is too often a program, such as rm beside a member vm.
     private const int MistypedSizeMin = 4;
+
+    private static readonly SearchValues<char> _shellLetters = SearchValues.Create(" \t\n/=$'\"`({;|&<>");
 
     /// <summary>Joins the words with spaces, as ssh does. The node's shell splits them again.</summary>
     public static string Join(ReadOnlySpan<string> arguments, CliContext context)
@@ -76,7 +80,7 @@ internal static class CommandWords
     }
 
     /// <exception cref="CommandException">The first word selects nodes as for ssh or Ansible, or is a file.</exception>
-    public static void CheckFirstWord(FlagSet flags, List<RpcMember> members, bool hasFiles)
+    public static void CheckFirstWord(FlagSet flags, List<RpcMember> members, List<string> files, CliContext context)
     {
         if (flags.HasSeparator)
         {
@@ -84,23 +88,13 @@ internal static class CommandWords
         }
 
         string word = flags.Arguments[0];
-        List<string> names = members.ConvertAll(static member => member.Name.ToString());
-        string? meant = NodesIn(word, members);
-        if (meant is null && flags.Arguments is [_, "--", ..])
+        if (SelectionAdvice(flags.Arguments, members, context) is { } advice)
         {
-            meant = GroupIn(word, members)
-                ?? (word.Length >= MistypedSizeMin && NearestName.Of(word, names) is { } near ? NodeFlag(near) : null);
-        }
-
-        if (meant is not null)
-        {
-            string advice = meant.Length == 0 ? "Without -node or -tag, a command runs on all nodes" : $"Write {meant}";
             throw new CommandException(VisibleText.Of(
                 $"Error: '{word}' would run as a program, and selects no node. {advice}. {Remedy}"));
         }
 
-        if (hasFiles && flags.Arguments.Contains("--") && Libc.TryStat(word, out FileStat stat) && stat.IsRegular
-            && !word.StartsWith("./", StringComparison.Ordinal) && Libc.CheckAccess(word, Libc.AccessRun) != 0)
+        if (files.Count > 0 && IsFurtherFile(flags.Arguments, files))
         {
             throw new CommandException(VisibleText.Of(
                 $"Error: '{word}' would run as a program, and is not sent. Write -file={ShellWord.Of(word)}. "
@@ -108,11 +102,77 @@ internal static class CommandWords
         }
     }
 
+    /// <returns>Null if the first word does not seem to select nodes.</returns>
+    private static string? SelectionAdvice(ReadOnlySpan<string> words, List<RpcMember> members, CliContext context)
+    {
+        string word = words[0];
+        if (word.Trim().Length == 0)
+        {
+            return "Is a variable empty? Write -node=NODE";
+        }
+
+        if (NodesIn(word, members) is { } nodes)
+        {
+            return $"Write {nodes}";
+        }
+
+        // The shell would report that there is no such program, and then run the rest of the list on all nodes.
+        bool hasSeparator = words is [_, "--", ..];
+        bool isBeforeList = words[(hasSeparator ? 2 : 1)..] is [string next, ..]
+            && next.Trim().AsSpan().ContainsAny(" \n") && next.AsSpan().ContainsAny(";|&\n")
+            && !MayBeProgram(word, context);
+        if (!hasSeparator && !isBeforeList)
+        {
+            return null;
+        }
+
+        if (word == "all")
+        {
+            return "Without -node or -tag, a command runs on all nodes";
+        }
+
+        if (GroupIn(word, members) is { } group)
+        {
+            return $"Write {group}";
+        }
+
+        List<string> names = members.ConvertAll(static member => member.Name.ToString());
+        if (word.Length >= MistypedSizeMin && NearestName.Of(word, names) is { } near)
+        {
+            return $"No member has that name; a similar one is {NodeFlag(near)}";
+        }
+
+        return isBeforeList ? "Select nodes with -node or -tag" : null;
+    }
+
+    // A host or a group has none of the shell's characters.
+    private static bool MayBeProgram(string word, CliContext context) =>
+        word.AsSpan().ContainsAny(_shellLetters)
+        || word is "cd" or "set" or "export" or "exec" or "eval" or "trap" or "if" or "for" or "while" or "." or "!"
+        || ForegroundProgram.Check(word, context.Environment("PATH"), out _) is null;
+
+    // After "-file *.conf" or "-file=a b", the second file has become the first word.
+    private static bool IsFurtherFile(ReadOnlySpan<string> words, List<string> files)
+    {
+        string word = words[0];
+        if (!Libc.TryStat(word, out FileStat stat) || !stat.IsRegular
+            || files.Exists(file => Path.GetFileName(file) == Path.GetFileName(word)))
+        {
+            return false;
+        }
+
+        // A relative path would be looked up in the command's new directory, or in the nodes' PATH.
+        bool isRunnable = Libc.CheckAccess(word, Libc.AccessRun) == 0;
+        bool isSibling = Path.GetDirectoryName(word) == Path.GetDirectoryName(files[^1])
+            && (word.Contains('/', StringComparison.Ordinal) || Path.HasExtension(word));
+        return words.Length > 1 && (isSibling || (words.Contains("--") && !isRunnable));
+    }
+
     private static bool IsShell(string word) => Path.GetFileName(word) is "sh" or "bash" or "dash" or "ash" or "zsh";
 
     private static string NodeFlag(string names) => "-node=" + ShellWord.Of(names);
 
-    // web1, root@web1, web1:, 10.0.0.5 or web1,web2.
+    // web1, root@web1, web1:/srv, 10.0.0.5 or web1,web2.
     private static string? NodesIn(string word, List<RpcMember> members)
     {
         if (word.AsSpan().ContainsAny(" \t\n") && !members.Exists(member => member.Name.ToString() == word))
@@ -123,7 +183,7 @@ internal static class CommandWords
         List<string> found = [];
         foreach (string part in (string[])[word, .. word.Split(',')])
         {
-            string host = part[(part.IndexOf('@') + 1)..].TrimEnd(':');
+            string host = part[(part.IndexOf('@') + 1)..].Split(":/")[0].TrimEnd(':');
             int index = members.FindIndex(member => member.Name.ToString() == part || member.Name.ToString() == host
                 || member.Address.ToString().StartsWith(host + ":", StringComparison.Ordinal));
             if (index >= 0 && !found.Contains(members[index].Name.ToString()))
@@ -135,7 +195,6 @@ internal static class CommandWords
         return found.Count == 0 ? null : NodeFlag(string.Join(',', found));
     }
 
-    /// <returns>Empty for all nodes.</returns>
     private static string? GroupIn(string word, List<RpcMember> members)
     {
         foreach (RpcMember member in members)
@@ -149,6 +208,6 @@ internal static class CommandWords
             }
         }
 
-        return word == "all" ? "" : null;
+        return null;
     }
 }

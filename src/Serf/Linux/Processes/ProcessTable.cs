@@ -11,6 +11,7 @@ namespace Serf.Linux.Processes;
 /// <summary>Finds processes that are not children of this one, in <c>/proc</c>.</summary>
 internal static partial class ProcessTable
 {
+    private const int ParentField = 1;
     private const int StartField = 19;
     private const int EnvironmentSizeMax = 1 << 20;
 
@@ -26,6 +27,9 @@ internal static partial class ProcessTable
     /// </summary>
     /// <returns>0 if it has ended, or if /proc is not mounted.</returns>
     public static ulong StartOf(int process) => FieldOf(process, StartField);
+
+    /// <returns>0 if the process has ended, or if /proc is not mounted.</returns>
+    public static int ParentOf(int process) => (int)FieldOf(process, ParentField);
 
     /// <summary>Whether the process leads a process group.</summary>
     public static bool LeadsGroup(int process) => Libc.GroupOf(process) == process && StartOf(process) != 0;

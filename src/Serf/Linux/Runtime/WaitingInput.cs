@@ -1,5 +1,6 @@
 using System;
 using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 
 namespace Serf.Linux.Runtime;
 
@@ -32,15 +33,22 @@ internal sealed class WaitingInput
         Descriptor = descriptor;
         _ = Libc.TryStat(descriptor, out _stat);
 
-        // A parent that cannot be inspected, such as sudo, has most likely passed on its own.
-        IsInherited = !Libc.TryStat($"/proc/{Libc.ParentProcess()}/fd/0", out FileStat parent)
+        // These programs only start another one, and never read the input themselves.
+        int caller = Libc.ParentProcess();
+        while (ProcessTable.NameOf(caller) is "timeout" or "time" or "flock" or "sudo" or "runuser")
+        {
+            caller = ProcessTable.ParentOf(caller);
+        }
+
+        // A caller that cannot be inspected has most likely passed on its own.
+        IsInherited = !Libc.TryStat($"/proc/{caller}/fd/0", out FileStat parent)
             || (parent.Device, parent.Inode) == (_stat.Device, _stat.Inode);
     }
 
     public int Descriptor { get; }
 
     /// <summary>
-    /// It is the stdin of the parent process too, as in a <c>while read</c> loop. Otherwise somebody has connected it
+    /// It is the stdin of the calling process too, as in a <c>while read</c> loop. Otherwise somebody has connected it
     /// to this process alone.
     /// </summary>
     public bool IsInherited { get; }
