@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Globalization;
 using Serf.Simulation.Commands;
 using Serf.Simulation.Failures;
@@ -121,8 +122,10 @@ internal static class Program
             _ = Conclude(result);
         });
         Console.Write(campaign.Total);
+        List<string> overused = campaign.Total.Excuses.Overused();
+        overused.ForEach(Console.WriteLine);
         Console.WriteLine($"{campaign.Failures.Count} seeds failed");
-        return campaign.Failures.Count == 0 ? 0 : 1;
+        return campaign.Failures.Count + overused.Count == 0 ? 0 : 1;
     }
 
     private static int Conclude(SimResult result)

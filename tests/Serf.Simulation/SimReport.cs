@@ -37,6 +37,8 @@ internal sealed class SimReport
     /// <summary>Those of them whom gossip did not bring it.</summary>
     public long MissedCount { get; set; }
 
+    public ExcuseTally Excuses { get; } = new();
+
     public long this[CoveragePoint sight] => _counts[(int)sight];
 
     public void See(CoveragePoint sight) => _counts[(int)sight]++;
@@ -56,6 +58,7 @@ internal sealed class SimReport
         RestShareMax = Math.Max(RestShareMax, other.RestShareMax);
         AskedCount += other.AskedCount;
         MissedCount += other.MissedCount;
+        Excuses.Add(other.Excuses);
         for (int index = 0; index < _counts.Length; index++)
         {
             _counts[index] += other._counts[index];
@@ -89,6 +92,6 @@ internal sealed class SimReport
             text.AppendLine(CultureInfo.InvariantCulture, $"  {sight,-28} {this[sight],12}");
         }
 
-        return text.ToString();
+        return text.Append(Excuses).ToString();
     }
 }

@@ -1,0 +1,53 @@
+using System;
+using System.IO;
+using System.Linq;
+using System.Reflection;
+using Serf.Core.Tests.Tidy;
+using Serf.Simulation;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+public sealed class ExcuseTests
+{
+    private static readonly Excuse _rare = new("Rare", "README.md", "Serf", "jobs", 0.01);
+
+    [Fact]
+    public void Each_excuse_quotes_the_manual()
+    {
+        Excuse[] excuses = [.. typeof(Excuse).Assembly.GetTypes()
+            .SelectMany(static type => type.GetFields(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic))
+            .Where(static field => field.FieldType == typeof(Excuse))
+            .Select(static field => (Excuse)field.GetValue(null)!)];
+
+        Assert.All(excuses, static excuse =>
+        {
+            string page = File.ReadAllText(Path.Combine(SourceFile.RepositoryRoot, excuse.Page));
+            Assert.True(Words(page).Contains(Words(excuse.Promise), StringComparison.Ordinal), $"{excuse}");
+        });
+    }
+
+    [Theory]
+    [InlineData(10_000, 130, false)]
+    [InlineData(10_000, 131, true)]
+    [InlineData(1, 1, false)]
+    [InlineData(0, 1, true)]
+    public void A_campaign_may_use_an_excuse_up_to_its_rate(int jobCount, int useCount, bool isOverused)
+    {
+        SimReport world = new();
+        SimReport total = new();
+        world.Excuses.Count("jobs", jobCount);
+        world.Excuses.Count("queries", 1_000_000);
+        for (int use = 0; use < useCount; use++)
+        {
+            world.Excuses.Use(_rare);
+        }
+
+        total.Add(world);
+
+        Assert.Equal(isOverused ? 1 : 0, total.Excuses.Overused().Count);
+    }
+
+    private static string Words(string text) =>
+        string.Join(' ', text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+}
