@@ -192,8 +192,14 @@ internal sealed class EventTarget
 
     /// <summary>Checks that the members support an event with this target.</summary>
     /// <returns>Null, or the reason why the event must not be sent.</returns>
-    public string? Check(IReadOnlyList<MemberInfo> members)
+    public string? Check(IReadOnlyList<MemberInfo> members) => Check(members, out _);
+
+    /// <param name="lacksMember">The reason is a name or a filter that no member has.</param>
+    /// <inheritdoc cref="Check(IReadOnlyList{MemberInfo})"/>
+    public string? Check(IReadOnlyList<MemberInfo> members, out bool lacksMember)
     {
+        lacksMember = false;
+
         // A member that has left counts only if it is named. It runs the event when it comes back.
         List<MemberInfo> known = new List<MemberInfo>(members).FindAll(member =>
             member.Status is MemberStatus.Alive or MemberStatus.Leaving or MemberStatus.Failed
@@ -204,6 +210,7 @@ internal sealed class EventTarget
             {
                 string? meant =
                     NearestName.Of(node.ToString(), known.ConvertAll(static one => one.Name.ToString()));
+                lacksMember = true;
                 return $"no member is named '{node}'" + (meant is null ? "" : $"; did you mean '{meant}'?");
             }
         }
@@ -223,15 +230,15 @@ internal sealed class EventTarget
                 + $"members, and '{old.Name}' runs {old.Release}";
         }
 
+        lacksMember = Error is null && others.Count == 0 && !known.Exists(member => (IsEverybody && HasOptions)
+            || Selects(member.Name, member.Tags) || (member.HasUnknownTags && Names(member.Name)));
         string more = others.Count > 1 ? $" and {others.Count - 1} more do" : " does";
         return Error ?? (others.Count > 0
             ? (Command is null ? "an event for some nodes only" : "a command")
                 + " needs Serf.Native 1.11 or later on all members, and "
                 + $"'{others[0].Name}'{more} not show that version"
                 + (Command is null ? ". A query has no such limit" : "")
-            : known.Exists(member => (IsEverybody && HasOptions) || Selects(member.Name, member.Tags)
-                || (member.HasUnknownTags && Names(member.Name))) ? null
-            : $"no member matches {this}");
+            : lacksMember ? $"no member matches {this}" : null);
     }
 
     /// <returns><c>web1,web2 role=web</c>.</returns>

@@ -147,6 +147,8 @@ internal sealed class UserEvent : SerfEvent
     /// </summary>
     public ulong Position { get; internal set; } = EventStore.NoPosition;
 
+    public bool IsStored => Position != EventStore.NoPosition;
+
     /// <summary>A later event of the same name is delivered instead of this one.</summary>
     public bool IsSuperseded { get; internal set; }
 

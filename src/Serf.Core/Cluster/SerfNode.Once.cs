@@ -11,7 +11,7 @@ internal sealed partial class SerfNode
 {
     /// <summary>Asks the voters which call may start the command of a key.</summary>
     /// <returns>Null, or the reason why the call was refused. The client gets no result then.</returns>
-    public string? BeginOnce(in OnceParameters parameters, OnceClient client, Instant now) =>
+    public EventRejection? BeginOnce(in OnceParameters parameters, OnceClient client, Instant now) =>
         _once.Begin(parameters, client, now);
 
     /// <summary>A client tells what has become of the command of a call that has won.</summary>

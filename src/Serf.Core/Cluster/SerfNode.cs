@@ -417,6 +417,9 @@ internal sealed partial class SerfNode
     /// </summary>
     public void OnMembersListed() => _dispatcher.OnMembersListed();
 
+    /// <inheritdoc cref="EventDispatcher.ReviewStored"/>
+    public void ReviewStored(UserEvent userEvent) => _dispatcher.ReviewStored(userEvent);
+
     /// <returns>A copy of the node's own coordinate; null if coordinates are off.</returns>
     public Coordinate? GetCoordinate() => _coordinates?.Find(Name.Span);
 

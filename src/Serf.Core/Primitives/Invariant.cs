@@ -38,6 +38,9 @@ internal sealed class SerfException(string text) : Exception(text)
     /// </summary>
     public string? Hint { get; init; }
 
+    /// <summary>The input has a word that does not exist, so a hint may suggest a similar one.</summary>
+    public bool IsUnknownWord { get; init; }
+
     /// <summary>The key of the setting that caused the error; empty if no setting did.</summary>
     public string Setting { get; init; } = "";
 }

@@ -13,38 +13,21 @@ internal static class AgentErrors
     // Room for the header of a request.
     private const int BodySizeMax = Limits.RpcRequestSizeMax - 64;
 
-    private static readonly string[] _overloads =
-    [
-        "event queue is full", "event buffer is full", "no room in work queue", "too many queries are open",
-        "too many calls wait for votes", RpcNames.NotJoined,
-    ];
-
-    private static readonly string[] _missingFeatures =
-    [
-        RpcNames.UnsupportedCommand, "Feature not supported", "the agent has nowhere to store votes",
-        "the agent cannot vote", "an event for some nodes only needs",
-    ];
-
     /// <returns>The reply, if it is no error.</returns>
     public static RpcResponse Check(RpcResponse reply) => reply.Error switch
     {
         "" => reply,
         RpcNames.AuthenticationRequired or RpcNames.InvalidToken or RpcNames.ReadOnlyToken =>
             throw Refused(ClusterError.WrongToken, reply),
-        _ => throw Refused(
-            BeginsWithAny(reply, _missingFeatures) ? ClusterError.Unsupported : ClusterError.Rejected, reply),
+        _ when Is(reply, RpcErrorKind.MissingFeature) => throw Refused(ClusterError.Unsupported, reply),
+        _ => throw Refused(ClusterError.Rejected, reply),
     };
 
-    /// <summary>The agent has not executed the call, and may accept it later.</summary>
-    public static bool IsOverload(RpcResponse reply) => BeginsWithAny(reply, _overloads);
+    public static bool IsOverload(RpcResponse reply) => Is(reply, RpcErrorKind.Overload);
 
-    /// <summary>The error names a limit of size.</summary>
-    public static bool IsTooLarge(RpcResponse reply) =>
-        reply.Error.Contains(" exceeds ", StringComparison.Ordinal)
-        && reply.Error.Contains(" limit of ", StringComparison.Ordinal);
+    public static bool IsTooLarge(RpcResponse reply) => Is(reply, RpcErrorKind.TooLarge);
 
-    public static bool IsBadTarget(RpcResponse reply) =>
-        BeginsWithAny(reply, "no member is named", "no member matches");
+    public static bool IsBadTarget(RpcResponse reply) => Is(reply, RpcErrorKind.BadTarget);
 
     /// <summary>Refuses a request for which the agent would close the connection.</summary>
     public static void CheckSize<TRequest>(RpcCommand command, in TRequest request)
@@ -89,7 +72,5 @@ internal static class AgentErrors
     private static ClusterException Refused(ClusterError error, RpcResponse reply) =>
         new(error, "The agent has refused the call: " + reply.Error);
 
-    private static bool BeginsWithAny(RpcResponse reply, params string[] prefixes) =>
-        reply.Error.Length > 0
-        && Array.Exists(prefixes, prefix => reply.Error.StartsWith(prefix, StringComparison.Ordinal));
+    private static bool Is(RpcResponse reply, RpcErrorKind kind) => RpcErrors.KindOf(reply.Error) == kind;
 }

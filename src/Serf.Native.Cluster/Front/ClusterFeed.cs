@@ -107,7 +107,7 @@ internal sealed class ClusterFeed(ClusterHooks hooks)
         int handlerCount = 0;
         foreach (EventQueue queue in _queues)
         {
-            if (queue.Name is null || queue.Name == clusterEvent.Name)
+            if (queue.Takes(clusterEvent.Name))
             {
                 handlerCount += queue.Label is null ? 0 : 1;
                 queue.Add(clusterEvent, queue.Label is null ? null : ended);
@@ -179,12 +179,21 @@ internal sealed class ClusterFeed(ClusterHooks hooks)
     {
         lock (_lock)
         {
+            // Readers keep one result for each name, so a success must not hide the failure of a namesake.
+            for (int number = 2; queue.Label is not null && Array.Exists(_queues, IsNamesake); number++)
+            {
+                queue.ResultName = $"{queue.Label} ({number})";
+            }
+
             _queues = [.. _queues, queue];
             if (_state == ClusterState.Stopped)
             {
                 queue.Close(_failure);
             }
         }
+
+        bool IsNamesake(EventQueue other) =>
+            other.ResultName == queue.ResultName && (queue.Name is null || other.Takes(queue.Name));
     }
 
     public void Remove(EventQueue queue)

@@ -33,8 +33,13 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
 
     public string? Label => label;
 
+    /// <summary>The label, with a number if another handler of the same events has it too.</summary>
+    public string ResultName { get; set; } = label ?? "";
+
     /// <summary>The handler runs, or has events to run for.</summary>
     public bool IsBusy => label is not null && Volatile.Read(ref _unfinishedCount) > 0 && !_handling.IsCompleted;
+
+    public bool Takes(string eventName) => name is null || name == eventName;
 
     /// <param name="ended">For a handler: called once on any thread, perhaps before this returns.</param>
     public void Add(ClusterEvent clusterEvent, Action<HandlerRun>? ended)

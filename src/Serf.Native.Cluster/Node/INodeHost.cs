@@ -1,18 +1,14 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Results;
 using Serf.Primitives;
 
 namespace Serf.Native.Node;
 
 /// <summary>The thread, clock and name service of a node: real ones, or those of a cluster in memory.</summary>
-internal interface INodeHost
+internal interface INodeHost : IHostClock
 {
-    Instant Now { get; }
-
-    /// <summary>Milliseconds since 1970.</summary>
-    long WallTime { get; }
-
     IEntropy Entropy { get; }
 
     /// <summary>Runs work on the node's thread later, in the order of the calls. Any thread; never waits.</summary>

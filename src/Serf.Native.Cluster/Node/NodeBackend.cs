@@ -144,11 +144,11 @@ internal abstract class NodeBackend : IClusterBackend
 
     private bool TryPublish(Call call, OutgoingEvent outgoing, Instant now)
     {
-        if (outgoing.Target?.Check(Runner.Node.MembersOfCluster(now)) is { } error)
+        if (outgoing.Target is { } target
+            && target.Check(Runner.Node.MembersOfCluster(now), out bool lacksMember) is { } error)
         {
-            call.End(error.StartsWith("no member", StringComparison.Ordinal)
-                ? new ArgumentException(error)
-                : new ClusterException(ClusterError.Unsupported, error));
+            call.End(
+                lacksMember ? new ArgumentException(error) : new ClusterException(ClusterError.Unsupported, error));
             return true;
         }
 
@@ -193,14 +193,13 @@ internal abstract class NodeBackend : IClusterBackend
                     ? new ClusterException(ClusterError.NoMajority, $"No majority for {claim.Key}: {result.Detail}")
                     : null,
                 result.Outcome == OnceOutcome.Won ? 1 : 0));
-        string? error = Runner.Node.BeginOnce(claim, client, now);
-        bool isOverloaded = error?.StartsWith("too many calls", StringComparison.Ordinal) == true;
-        if (error is not null && !isOverloaded)
+        EventRejection? rejection = Runner.Node.BeginOnce(claim, client, now);
+        if (rejection is { Kind: not EventRejectionKind.Overload })
         {
-            call.End(new ClusterException(ClusterError.Rejected, error));
+            call.End(new ClusterException(ClusterError.Rejected, rejection.Text));
         }
 
-        return !isOverloaded;
+        return rejection is not { Kind: EventRejectionKind.Overload };
     }
 
     private sealed class Call(NodeRunner runner)

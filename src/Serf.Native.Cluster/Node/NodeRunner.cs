@@ -32,16 +32,12 @@ internal sealed class NodeRunner : ISerfEffects
     private readonly ClusterFeed _feed;
     private readonly INodeHost _host;
     private readonly NodeFiles? _files;
-    private readonly HandlerResults _results;
+    private readonly HostedHandlers _handlers;
     private readonly QueryHandlerResponder _responder;
     private readonly EventLossWatch _losses;
     private readonly TaskCompletionSource _joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<(SerfEventKind Kind, MemberInfo Member)> _memberChanges = [];
     private Instant _stopAt = Instant.Never;
-
-    // Events in a burst usually share their name and sender.
-    private (ByteString Bytes, string Text) _lastName = (default, "");
-    private (ByteString Bytes, string Text) _lastSender = (default, "");
 
     /// <param name="swim">With the name and the addresses.</param>
     /// <param name="keyring">Null for no encryption.</param>
@@ -52,7 +48,6 @@ internal sealed class NodeRunner : ISerfEffects
         (_feed, _host, _files) = (feed, host, files);
         Span<byte> seed = stackalloc byte[8];
         host.Entropy.Fill(seed);
-        _results = new HandlerResults(feed, host, id => Node!.OnResultsChanged(id, host.Now));
         swim = swim with { Encryption = keyring is null ? null : new(keyring, host.Entropy, swim.EncryptionVersion) };
 
         // Gossip would drop a query that does not fit into a packet.
@@ -63,6 +58,7 @@ internal sealed class NodeRunner : ISerfEffects
             network,
             BinaryPrimitives.ReadUInt64LittleEndian(seed),
             files?.Snapshot);
+        _handlers = new HostedHandlers(Node, feed, host);
         _responder = new QueryHandlerResponder(Node, feed.Log);
         Joins = new NodeJoins(Node, host, settings.Join, feed.Log);
         files?.KeepMembers(Node);
@@ -95,7 +91,7 @@ internal sealed class NodeRunner : ISerfEffects
 
     public long WallTime => _host.WallTime;
 
-    public IHandlerResultStore? Runs => _results;
+    public IHandlerResultStore? Runs => _handlers.Results;
 
     public VoteStore? Votes => _files?.Votes;
 
@@ -161,12 +157,7 @@ internal sealed class NodeRunner : ISerfEffects
         if (serfEvent is UserEvent userEvent)
         {
             UpdateFeed();
-            string? sender = userEvent.Sender.IsEmpty ? null : TextOf(userEvent.Sender, ref _lastSender);
-            _results.Deliver(
-                userEvent,
-                userEvent is { IsForThisNode: true, Command: null }
-                    ? new ClusterEvent(TextOf(userEvent.Name, ref _lastName), userEvent.Payload, sender, IsGap: false)
-                    : null);
+            _handlers.Deliver(userEvent);
         }
         else if (serfEvent is QueryEvent query)
         {
@@ -179,7 +170,7 @@ internal sealed class NodeRunner : ISerfEffects
         }
     }
 
-    public void Merging(UserEvent userEvent) => _results.Merging(userEvent);
+    public void Merging(UserEvent userEvent) => _handlers.Results.Merging(userEvent);
 
     public void MemberChanged(SerfEventKind kind, MemberInfo member) => _memberChanges.Add((kind, member));
 
@@ -201,9 +192,6 @@ internal sealed class NodeRunner : ISerfEffects
 
     public void NameLost() => Failure = new ClusterException(
         ClusterError.NameConflict, $"The node has stopped, because another member has the name '{Node.Name}'.");
-
-    private static string TextOf(ByteString bytes, ref (ByteString Bytes, string Text) last) =>
-        (last = last.Bytes == bytes ? last : (bytes, bytes.ToString())).Text;
 
     private void Respond(QueryEvent query, QueryAnswer answer, Instant now)
     {

@@ -20,7 +20,6 @@ using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
-using Serf.Cluster.Store;
 using Serf.Cluster.WorkQueue;
 using Serf.Host;
 using Serf.Hosts;
@@ -35,13 +34,12 @@ namespace Serf.Agent;
 /// Passes the node's events to handlers, clients and the history, and the results of handlers back to those
 /// who wait for them. On the node thread.
 /// </summary>
-internal sealed class EventRouter : ISerfEffects
+internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
 {
     private readonly AgentLog _log;
     private readonly AgentNotices _notices;
     private readonly AgentStore? _store;
     private readonly SignatureGate _gate;
-    private readonly HandlerResultStore _results;
     private readonly QueryHandlerResponder _queryResponder;
     private readonly QueryHistory _queryHistory;
     private readonly EventLossWatch _losses;
@@ -76,10 +74,7 @@ internal sealed class EventRouter : ISerfEffects
         Loop.Add(_losses);
         _queryResponder = new QueryHandlerResponder(Node, log);
         _queryHistory = new QueryHistory(log, RecordEntry);
-        _results = new(Handlers, Past, StoredInvocationOf, work => Loop.Post(_ => work()), gate, new(Node))
-        {
-            FirstPosition = store?.Events.End ?? 0,
-        };
+        Link = new HandlerLink(Node, this, Handlers, store, gate, store?.Events.End ?? 0);
     }
 
     public SerfNode Node { get; }
@@ -89,6 +84,8 @@ internal sealed class EventRouter : ISerfEffects
     public AgentJoins Joins { get; }
 
     public HandlerRunner Handlers { get; }
+
+    public HandlerLink Link { get; }
 
     public IPastEvents Past { get; }
 
@@ -111,15 +108,14 @@ internal sealed class EventRouter : ISerfEffects
     /// <summary>Null until the HTTP port is open. Any thread may read it.</summary>
     public HttpServer? Http => _http;
 
-    /// <summary>Whether somebody may be waiting for the end of a run. Any thread may read it.</summary>
-    public bool AreResultsAwaited => History.IsFollowed || _http is not null || _results.IsAsked;
-
     /// <inheritdoc/>
     public long WallTime => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
+    Instant IHostClock.Now => MonotonicClock.Now;
+
     bool ISerfEffects.HasKeyringFile => KeyringWriter is not null;
 
-    IHandlerResultStore? ISerfEffects.Runs => _results;
+    IHandlerResultStore? ISerfEffects.Runs => Link.Results;
 
     IOutputStore? ISerfEffects.Outputs => field ??= new OutputReader(Handlers, Loop);
 
@@ -144,9 +140,7 @@ internal sealed class EventRouter : ISerfEffects
         Instant now = MonotonicClock.Now;
         _losses.Advance(now);
         _log.Write(LogLevel.Info, Describe(serfEvent));
-        int runCount = Handlers.IsEmpty && _store is null && serfEvent is not UserEvent { Command: not null }
-            ? 0
-            : Handlers.Invoke(InvocationOf(serfEvent));
+        (int runCount, bool wasMerging) = Link.Deliver(serfEvent);
         bool isStreamed = false;
 
         // By index, because a session may remove itself during the call.
@@ -155,34 +149,25 @@ internal sealed class EventRouter : ISerfEffects
             isStreamed |= _eventSessions[index].Deliver(serfEvent, now);
         }
 
-        RecordDelivery(serfEvent, runCount, isStreamed);
+        if (!wasMerging)
+        {
+            RecordDelivery(serfEvent, runCount, isStreamed);
+        }
     }
 
     void ISerfEffects.Merging(UserEvent userEvent)
     {
-        if (userEvent.Position != EventStore.NoPosition)
-        {
-            Handlers.Merging(InvocationOf(userEvent));
-        }
-
-        _results.Merging(userEvent);
+        Link.Merging(userEvent);
         RecordEvent(userEvent);
     }
 
-    void ISerfEffects.Refused(UserEvent command)
-    {
-        if (command.IsForThisNode)
-        {
-            _results.Refuse(command);
-            Node.OnResultsChanged(command.Id, MonotonicClock.Now);
-        }
-    }
+    void ISerfEffects.Refused(UserEvent command) => Link.Results.Refuse(command);
 
     void ISerfEffects.JobEnded(HistoryEntry done)
     {
         RecordEntry(done);
         _http?.Feeds.Publish(done);
-        Node.OnResultsChanged(done.Id, MonotonicClock.Now);
+        Link.Results.OnJobEnded(done.Id);
     }
 
     void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member)
@@ -223,10 +208,6 @@ internal sealed class EventRouter : ISerfEffects
         RecordEntry(entry);
     }
 
-    /// <summary>Passes events that were read from the store to the handler that asked for them.</summary>
-    public void OnStoredRead(StoredEventQueue queue, IReadOnlyList<UserEvent> events, ulong next, ulong lostCount) =>
-        Handlers.Fill(queue, new List<UserEvent>(events).ConvertAll(StoredInvocationOf), next, lostCount);
-
     public void OnQueryOutput(QueryEvent query, byte[] output) =>
         _queryResponder.Respond(query, output, MonotonicClock.Now);
 
@@ -240,10 +221,11 @@ internal sealed class EventRouter : ISerfEffects
             query, reason, outcome.IsSuccess ? [] : HandlerText.Describe(outcome), MonotonicClock.Now);
     }
 
-    public void OnEventRunEnded(HandlerInvocation invocation, HandlerResult result, HistoryEntry run)
+    void IHandlerLinkHost.Post(Action<Instant> work, bool canWait) =>
+        Loop.Post(work, canWait && !History.IsFollowed && _http is null);
+
+    void IHandlerLinkHost.RunEnded(HistoryEntry run)
     {
-        _results.Ended(invocation, result);
-        Node.OnResultsChanged(run.Id, MonotonicClock.Now);
         RecordEntry(run);
         _http?.Feeds.Publish(run);
     }
@@ -254,23 +236,6 @@ internal sealed class EventRouter : ISerfEffects
         {
             _eventSessions[index].DeliverGap(now);
         }
-    }
-
-    private HandlerInvocation InvocationOf(SerfEvent serfEvent) =>
-        new(serfEvent, Node.Name, Node.LocalMember.Tags);
-
-    // The node has checked the targets and signatures of live events only.
-    private HandlerInvocation StoredInvocationOf(UserEvent userEvent)
-    {
-        userEvent.CheckTarget(Node.Name, Node.Tags);
-        if (userEvent is { Admission: null, Position: not EventStore.NoPosition })
-        {
-            // A command is admitted only when it arrives.
-            userEvent.Admission =
-                userEvent.Command is null ? _gate.Admit(userEvent, WallTime) : _gate.IdentifyCommand(userEvent);
-        }
-
-        return InvocationOf(userEvent);
     }
 
     private void RecordEvent(UserEvent userEvent)
@@ -290,10 +255,6 @@ internal sealed class EventRouter : ISerfEffects
         }
 
         _http?.Feeds.Publish(userEvent, position);
-        if (Node.AreRunsAwaited)
-        {
-            Node.OnResultsChanged(userEvent.Id, MonotonicClock.Now);
-        }
     }
 
     private void RecordEntry(HistoryEntry entry)
@@ -329,11 +290,7 @@ internal sealed class EventRouter : ISerfEffects
                 _queryResponder.Begin(query, runCount, isStreamed);
                 break;
             case UserEvent user:
-                if (_results.Delivered(user, runCount))
-                {
-                    RecordEvent(user);
-                }
-
+                RecordEvent(user);
                 break;
             case MemberEvent changed:
                 foreach (MemberInfo member in changed.Members)

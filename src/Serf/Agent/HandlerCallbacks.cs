@@ -1,11 +1,11 @@
 using System;
 using Serf.Agent.Lifecycle;
-using Serf.Agent.Results;
 using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -27,7 +27,7 @@ internal sealed class HandlerCallbacks(
     public void Report(LogLevel level, string text) => log.Write(level, text);
 
     public void ReadStored(StoredEventQueue queue, ulong position) =>
-        store!.Read(position, (events, next, lostCount) => router.OnStoredRead(queue, events, next, lostCount));
+        store!.Read(position, (events, next, lostCount) => router.Link.Fill(queue, events, next, lostCount));
 
     public void RunOnDisk(Action work) => runOnDisk(work);
 
@@ -58,35 +58,22 @@ internal sealed class HandlerCallbacks(
     /// <summary>An earlier agent has ended during a command. On the main thread, before the node starts.</summary>
     public void Interrupted(EventId id, string command)
     {
-        string failure = RunOutcome.Interrupted.Failure!;
-        log.Write(LogLevel.Warn, $"agent: Command {id}: {failure}: {GoText.Quote(command)}");
-        HandlerResult result = new(command, 1, failure, default, router.WallTime, [], IsOver: true);
-        store!.Add(id, result with { IsHiddenFromEarlier = true });
+        log.Write(LogLevel.Warn, $"agent: Command {id}: {FailureText.Interrupted}: {GoText.Quote(command)}");
+        store!.Add(id, RunResults.OfInterruptedCommand(command, router.WallTime));
     }
 
-    private void OnEnded(HandlerInvocation invocation, string command, RunOutcome outcome, bool isOver)
+    private void OnEnded(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
     {
-        switch (invocation.Event)
+        if (invocation.Event is QueryEvent query)
         {
-            case QueryEvent query:
-                router.Loop.Post(_ => router.OnQueryRunEnded(
-                    query, HandlerResultStore.ResultOf(invocation, command, outcome, isOver), outcome));
-                break;
-            case UserEvent user:
-                HandlerResult result = HandlerResultStore.ResultOf(invocation, command, outcome, isOver);
-                HistoryEntry run = HistoryEntry.Of(user.Id, result, user.Name.ToString());
-                run = invocation.IsCommand ? run with { IsCommand = true } : run;
-                router.Loop.Post(
-                    _ => router.OnEventRunEnded(invocation, result, run), canWait: !router.AreResultsAwaited);
-                if (invocation.IsStored || invocation.Lease is not null)
-                {
-                    // On this thread, because runs also end after the node's. The store comes last: HandlerResultStore
-                    // leaves out a stored result only if it has the same one already.
-                    bool isHidden = user.Files is not null || (invocation.IsCommand && !result.IsSuccess);
-                    store!.Add(run.Id, isHidden ? result with { IsHiddenFromEarlier = true } : result);
-                }
-
-                break;
+            OnQueryRunEnded(query, RunResults.Of(invocation, command, outcome, isOver, router.WallTime), outcome);
+        }
+        else
+        {
+            router.Link.Ended(invocation, command, outcome, isOver);
         }
     }
+
+    private void OnQueryRunEnded(QueryEvent query, HandlerResult result, RunOutcome outcome) =>
+        router.Loop.Post(_ => router.OnQueryRunEnded(query, result, outcome));
 }

@@ -98,6 +98,24 @@ public sealed class MixedClusterTests
     }
 
     [Fact]
+    public async Task A_hosted_handler_is_retried_unless_that_would_undo_a_newer_event()
+    {
+        using AgentProcess agent = new(AgentProcess.Ours, "agent");
+        await agent.StartAsync();
+        await using TestHost host = await TestHost.StartAsync(
+            "app", static serf => serf.AddEventHandler<Deploy>("deploy"), "Profile=local");
+        await agent.JoinAsync(host.Address);
+        string id = Regex.Match((await agent.RunAsync("event", "-wait=50s", "deploy", "bad")).Output, @"Event (\S+)").Groups[1].Value;
+
+        (int Code, string Output) again = await agent.RunAsync("event", "-wait=50s", "-format=json", "-retry=" + id);
+        await agent.SucceedAsync("event", "-wait=50s", "deploy", "good");
+        (int Code, string Output) late = await agent.RunAsync("event", "-wait=50s", "-retry=" + id);
+
+        Assert.True(again.Code == 1 && again.Output.Contains("\"attempt\":2", StringComparison.Ordinal), $"{again}");
+        Assert.True(late.Code == 1 && late.Output.Contains("app: refused: the newer event", StringComparison.Ordinal), $"{late}");
+    }
+
+    [Fact]
     public async Task A_node_without_handlers_does_not_fail_event_wait()
     {
         using AgentProcess agent = new(AgentProcess.Ours, "agent");

@@ -137,13 +137,20 @@ internal sealed class CommandAgent : ISimAgent, IStoreRunner, IHandlerResultStor
         return null;
     }
 
-    void IHandlerResultStore.Find(EventId id, RetryRequest retry, Action<EventReport> found)
+    void IHandlerResultStore.Stop(EventId id, Signature signature)
     {
-        if (!Machine.IsOld && retry.Stop is { } signature && Gate.AdmitStop(id, signature) is { Signer: { } signer })
+        if (!Machine.IsOld && Gate.AdmitStop(id, signature) is { Signer: { } signer })
         {
             Handlers.Stop(id, signer.Name);
         }
+    }
 
+    void IHandlerResultStore.Retry(EventId id, RetryRequest retry, Action<EventReport> found) => Report(id, found);
+
+    void IHandlerResultStore.Probe(EventId probe, Action<EventReport> found) => Report(probe, found);
+
+    public void Report(EventId id, Action<EventReport> found)
+    {
         RunRecord record = Machine.RecordOf(id);
         bool isCommand = record.Event?.Command is not null;
         if (isCommand && !Machine.IsOld && record is { Event.IsForThisNode: true, Results: [] } && record.Receiver != this)

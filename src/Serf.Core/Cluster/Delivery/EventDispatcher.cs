@@ -102,6 +102,19 @@ internal sealed class EventDispatcher : NodePart
         }
     }
 
+    /// <summary>Checks the target and the signature of an event that was read from the store.</summary>
+    public void ReviewStored(UserEvent userEvent)
+    {
+        userEvent.CheckTarget(Node.Name, Node.Tags);
+        if (userEvent is { Admission: null, IsStored: true } && Node.Effects.Gate is { } gate)
+        {
+            // A command is admitted only when it arrives.
+            userEvent.Admission = userEvent.Command is null
+                ? gate.Admit(userEvent, Node.Effects.WallTime)
+                : gate.IdentifyCommand(userEvent);
+        }
+    }
+
     /// <summary>An event waits for room on the disk. A command must not: its sender is told at once.</summary>
     public void RefuseIfCommand(UserEvent userEvent, string error)
     {

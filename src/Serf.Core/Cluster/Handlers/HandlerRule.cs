@@ -17,9 +17,6 @@ internal sealed record HandlerRule(
     /// <summary>The filter word that sets <see cref="IsOnce"/>.</summary>
     public const string OnceWord = "no-repeat";
 
-    /// <summary>The start of the message about a filter that does not exist.</summary>
-    public const string UnknownEvent = "Invalid event script: Event ";
-
     public HandlerOptions Options { get; init; }
 
     /// <summary>Rules with the same value make one handler.</summary>
@@ -46,7 +43,10 @@ internal sealed record HandlerRule(
         {
             if (!filter.IsValid && !filter.IsForJobs)
             {
-                throw new SerfException($"{UnknownEvent}'{filter}' invoking '{command}'");
+                throw new SerfException($"Invalid event script: Event '{filter}' invoking '{command}'")
+                {
+                    IsUnknownWord = true,
+                };
             }
 
             if (isOnce && filter.IsForJobs)

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -48,16 +49,16 @@ internal sealed partial class HandlerScheduler
     public void StopCommand(EventId id, string signer)
     {
         if (_stopped.Add(id.Hash) && _commands.Find(one => HashOf(one) == id.Hash) is { } queue
-            && !TrySkipFetch(queue, "stopped by " + signer))
+            && !TrySkipFetch(queue, FailureText.StoppedBy(signer)))
         {
-            host.Stop(queue, "stopped by " + signer);
+            host.Stop(queue, FailureText.StoppedBy(signer));
         }
     }
 
     private static ulong HashOf(HandlerQueue command) => ((UserEvent)command.Running!).Id.Hash;
 
     /// <summary>The agent is shutting down, and nobody could enforce the timeouts afterwards.</summary>
-    private void StopCommands() => _commands.ForEach(queue => host.Stop(queue, RunOutcome.Interrupted.Failure!));
+    private void StopCommands() => _commands.ForEach(queue => host.Stop(queue, FailureText.Interrupted));
 
     private void PrepareCommand(HandlerQueue queue, HandlerInvocation invocation)
     {
@@ -77,21 +78,21 @@ internal sealed partial class HandlerScheduler
             }
             else
             {
-                Complete(queue, invocation, new RunOutcome(SignatureGate.Rejected + error));
+                Complete(queue, invocation, RunOutcome.Refused(error));
             }
         });
     }
 
     /// <returns>Null if nothing has happened since its arrival that keeps the command from starting.</returns>
     private RunOutcome? CancellationOf(HandlerQueue queue) => !queue.IsCommand ? null
-        : _stopped.Contains(HashOf(queue)) ? new(SignatureGate.Rejected + "stopped before its start")
-        : LeavesStored || host.IsEnding ? new(SignatureGate.Rejected + ShuttingDown)
+        : _stopped.Contains(HashOf(queue)) ? new(FailureText.StoppedBeforeStart)
+        : LeavesStored || host.IsEnding ? RunOutcome.Refused(ShuttingDown)
         : null;
 
     private void DropCommand(HandlerQueue queue, HandlerInvocation invocation, string reason)
     {
-        LogCommand(queue, invocation, LogLevel.Warn, SignatureGate.Rejected + reason);
-        observer.Dropped(invocation, queue.Command, SignatureGate.Rejected + reason);
+        LogCommand(queue, invocation, LogLevel.Warn, FailureText.Refusal(reason));
+        observer.Dropped(invocation, queue.Command, FailureText.Refusal(reason));
     }
 
     private void LogCommand(HandlerQueue queue, HandlerInvocation invocation, LogLevel level, string state)

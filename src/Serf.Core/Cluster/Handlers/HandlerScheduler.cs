@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Primitives;
@@ -449,8 +450,9 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
                 }
                 else if (error is not null && !invocation.IsInterrupted)
                 {
-                    string prefix = queue.IsCommand ? SignatureGate.Rejected + "cannot save the signature: " : "";
-                    Complete(queue, invocation, new RunOutcome(prefix + error, IsAttempt: false));
+                    string failure =
+                        queue.IsCommand ? FailureText.Refusal("cannot save the signature: " + error) : error;
+                    Complete(queue, invocation, new RunOutcome(failure, IsAttempt: false));
                 }
                 else
                 {
@@ -552,7 +554,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         observer.Report(
             LogLevel.Warn,
             $"agent: Script '{queue.Command}' does not run for {Describe(invocation)}: {reason}");
-        return new RunOutcome(SignatureGate.Rejected + reason) { IsFinal = true };
+        return RunOutcome.Refused(reason) with { IsFinal = true };
     }
 
     private bool IsExpired(HandlerQueue queue, HandlerInvocation invocation)

@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.History;
 
 namespace Serf.Cluster.Handlers;
 
@@ -19,9 +20,14 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
     /// The agent has ended during the run, and nobody knows what the program has done. The run is retried
     /// only at long intervals, because a handler may restart the agent or the machine.
     /// </summary>
-    public static RunOutcome Interrupted => new("the agent ended during the run") { IsInterrupted = true };
+    public static RunOutcome Interrupted => new(FailureText.Interrupted) { IsInterrupted = true };
+
+    /// <summary>The node has decided not to start the program.</summary>
+    public static RunOutcome Refused(string reason) => new(FailureText.Refusal(reason));
 
     public bool IsSuccess => Failure is null;
+
+    public FailureKind Kind => FailureText.KindOf(Failure);
 
     /// <summary>The event is not retried.</summary>
     public bool IsFinal { get; init; }

@@ -20,6 +20,8 @@ internal sealed record HandlerResult(
 
     public bool IsSuccess => Failure.Length == 0;
 
+    public FailureKind Kind => FailureText.KindOf(Failure);
+
     /// <summary>Who signed the retry that caused this run; empty for none.</summary>
     public string RetrySigner { get; init; } = "";
 

@@ -162,14 +162,9 @@ internal sealed class OnceCoordinator : NodePart
     }
 
     /// <returns>Null, or the reason why the call was refused. The client gets no result then.</returns>
-    public string? Begin(in OnceParameters parameters, OnceClient client, Instant now)
+    public EventRejection? Begin(in OnceParameters parameters, OnceClient client, Instant now)
     {
-        string? error = ErrorOf(parameters)
-            ?? (!Node.IsAlive ? "the agent is leaving"
-                : _voting!.Proposer.Count >= CallCountMax ? "too many calls wait for votes"
-                : _voting.Legacy.IsInUse && _voting.Store.Voters.Count >= Limits.OnceVoterCountMax
-                    ? "there are too many voters"
-                : null);
+        EventRejection? error = EventRejection.Invalid(ErrorOf(parameters)) ?? Obstacle();
         if (error is null)
         {
             _voting!.Legacy.Advance(now);
@@ -276,6 +271,23 @@ internal sealed class OnceCoordinator : NodePart
                 part.Advance(now);
             }
         }
+    }
+
+    private EventRejection? Obstacle()
+    {
+        if (!Node.IsAlive)
+        {
+            return EventRejection.Invalid("the agent is leaving");
+        }
+
+        if (_voting!.Proposer.Count >= CallCountMax)
+        {
+            return new(EventRejectionKind.Overload, "too many calls wait for votes");
+        }
+
+        return _voting.Legacy.IsInUse && _voting.Store.Voters.Count >= Limits.OnceVoterCountMax
+            ? EventRejection.Invalid("there are too many voters")
+            : null;
     }
 
     private string? ErrorOf(in OnceParameters parameters) => _voting is null ? NoStore

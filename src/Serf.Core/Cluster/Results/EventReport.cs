@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
-using Serf.Cluster.Signing;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;
@@ -59,14 +58,11 @@ internal enum RunState : byte
 internal sealed record EventReport(
     RunState State, IReadOnlyList<HandlerResult> Results, bool KeepsEvents = false)
 {
-    /// <summary>The failure of a command on a node whose agent has been replaced.</summary>
-    public const string NewAgent = "the agent is new since the signing; the earlier one may have begun the command";
-
     /// <summary>The node does not know the event, and never will: it has come without data, and later.</summary>
     public bool NeverReceives { get; init; }
 
-    /// <inheritdoc cref="NewAgent"/>
-    public bool IsFromNewAgent => Results is [{ Failure: NewAgent }];
+    /// <inheritdoc cref="FailureKind.NewAgent"/>
+    public bool IsFromNewAgent => Results is [{ Kind: FailureKind.NewAgent }];
 
     /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
     public bool IsJob { get; init; }
@@ -156,7 +152,7 @@ internal sealed record EventReport(
     };
 
     /// <summary>The report of a node that does not run a command.</summary>
-    public static EventReport RefusalOfCommand(string reason) => FailureOfCommand(SignatureGate.Rejected + reason);
+    public static EventReport RefusalOfCommand(string reason) => FailureOfCommand(FailureText.Refusal(reason));
 
     /// <summary>The report of a node that has no result of a process.</summary>
     public static EventReport FailureOfCommand(string failure) =>
@@ -180,13 +176,6 @@ internal sealed record EventReport(
     /// <summary>The last run of every handler has succeeded, and in the right order.</summary>
     public bool IsSuccess =>
         State == RunState.Ended && !IsOutOfOrder && LastResults.TrueForAll(static result => result.IsSuccess);
-}
-
-/// <summary>The host's knowledge of how its handlers have ended. Calls come on the node's thread.</summary>
-internal interface IHandlerResultStore
-{
-    /// <param name="found">Called at once or later, on the node's thread.</param>
-    void Find(EventId id, RetryRequest retry, Action<EventReport> found);
 }
 
 /// <summary>Receives the nodes' reports on one event. It must not call the node.</summary>

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
@@ -76,6 +77,28 @@ internal sealed class ResultResponder(
         _due.Clear();
     }
 
+    // One message stands for four requests. A stop is answered with a report.
+    private static void Ask(IHandlerResultStore runs, EventId id, RetryRequest retry, Action<EventReport> found)
+    {
+        if (retry.Stop is { } signature)
+        {
+            runs.Stop(id, signature);
+        }
+
+        if (HandlerProbe.IsProbe(id))
+        {
+            runs.Probe(id, found);
+        }
+        else if (retry.Number != 0)
+        {
+            runs.Retry(id, retry, found);
+        }
+        else
+        {
+            runs.Report(id, found);
+        }
+    }
+
     private void FindAndSend(Requester requester, RetryRequest retry, bool isAsked)
     {
         bool isSelf = requester.Member.Name == Node.Name;
@@ -85,7 +108,7 @@ internal sealed class ResultResponder(
         }
 
         _responseCount++;
-        runs.Find(requester.Id, retry, found => Node.Later(now =>
+        Ask(runs, requester.Id, retry, found => Node.Later(now =>
         {
             bool isNew = found.State == RunState.Unknown && requester.Id.Time < eventState.NewSince;
             bool isMissed = found.State == RunState.Unknown && requester.Id.Time < eventState.EmptyBefore;

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -96,10 +97,9 @@ internal sealed class ResultSelection(
         }
 
         // The replacement of a node has fetched the command. Its refusal would claim that the command has not begun.
-        if (pending.HasBegun(member.Name) && report.Results is [{ Failure: { } failure }]
-            && failure.Contains(SignatureGate.BeforeStart, StringComparison.Ordinal))
+        if (pending.HasBegun(member.Name) && report.Results is [{ Kind: FailureKind.RefusedByNewAgent }])
         {
-            return EventReport.FailureOfCommand(EventReport.NewAgent);
+            return EventReport.FailureOfCommand(FailureText.NewAgent);
         }
 
         // A handler that was waiting for the event has been removed.
@@ -124,7 +124,7 @@ internal sealed class ResultSelection(
 
         // This is no refusal, because the agent before may have started the command.
         return !isNew && pending.IsCommand && (report.NeverReceives || report.State == RunState.JoinedLater)
-            ? EventReport.FailureOfCommand(EventReport.NewAgent)
+            ? EventReport.FailureOfCommand(FailureText.NewAgent)
             : report with { State = isNew ? RunState.JoinedLater : RunState.Unknown };
     }
 

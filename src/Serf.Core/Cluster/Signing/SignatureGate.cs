@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -27,12 +28,6 @@ internal sealed record Admission(Signer? Signer, string? Rejection, long Expires
 /// <param name="file">The file of <paramref name="used"/>.</param>
 internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignatureFile? file)
 {
-    /// <summary>The prefix of the failure message of a refused run.</summary>
-    public const string Rejected = "refused: ";
-
-    /// <summary>Part of the reason why a new agent refuses a command.</summary>
-    public const string BeforeStart = "signed before this agent started";
-
     public const string NoCommands = "run_signers is not set";
 
     private const long LeadMillisecondsMax = 10 * 60 * 1000;
@@ -223,9 +218,9 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         string? rejection = Math.Abs(age) > limit
             ? $"{(age > 0 ? "expired" : "not valid yet")}; by this node's clock it was signed "
                 + $"{GoDuration.ToText(TimeSpan.FromSeconds(Math.Abs(age) / 1000))} {(age > 0 ? "ago" : "from now")}"
-            : signature.SignedAt < Math.Max(used.OpenedAt, used.Floor) ? $"it was {BeforeStart}"
+            : signature.SignedAt < Math.Max(used.OpenedAt, used.Floor) ? FailureText.SignedBeforeStart
             : age < -1000 && wallTime - used.OpenedAt < limit
-                ? $"it may have been {BeforeStart}, because the signer's clock is ahead"
+                ? FailureText.PerhapsSignedBeforeStart + ", because the signer's clock is ahead"
             : null;
         return found with { Rejection = rejection, Number = used.AddedCount };
     }

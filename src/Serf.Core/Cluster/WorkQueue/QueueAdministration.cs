@@ -132,12 +132,12 @@ internal sealed class QueueAdministration(
 
         if (retry.Signature?.SignedAt <= last.Retry.Signature?.SignedAt)
         {
-            return SignatureGate.Rejected + "the signature was used before";
+            return FailureText.Refusal("the signature was used before");
         }
 
         if (Node.Effects.Gate?.AdmitJob(job.Event, retry, Node.Effects.WallTime)?.Rejection is { } rejection)
         {
-            return SignatureGate.Rejected + rejection;
+            return FailureText.Refusal(rejection);
         }
 
         if (EarlierWorkerOf(job) is { } earlier && WorkersOf(job.Queue, now).Count == 0)

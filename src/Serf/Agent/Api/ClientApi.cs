@@ -301,7 +301,7 @@ internal sealed class ClientApi(
     });
 
     string? IClientAgent.Once(in OnceParameters parameters, OnceClient client) =>
-        _node.BeginOnce(parameters, client, MonotonicClock.Now);
+        _node.BeginOnce(parameters, client, MonotonicClock.Now)?.Text;
 
     string? IClientAgent.ReportOnceRun(
         in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>

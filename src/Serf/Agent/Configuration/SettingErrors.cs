@@ -27,9 +27,7 @@ internal static class SettingErrors
         Hint = config.Hint(
             Settings.EventHandlers,
             specification,
-            rejection.Hint ?? (rejection.Message.StartsWith(HandlerRule.UnknownEvent, StringComparison.Ordinal)
-                ? HandlerHint.Of(specification)
-                : null)),
+            rejection.Hint ?? (rejection.IsUnknownWord ? HandlerHint.Of(specification) : null)),
     };
 
     // Does not show the key: one that is nearly right is still a secret.

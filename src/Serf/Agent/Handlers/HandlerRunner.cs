@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Results;
 using Serf.Cluster.Store;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -14,13 +15,12 @@ namespace Serf.Agent.Handlers;
 /// Runs event handlers. One thread owns them all (<see cref="HandlerLoop"/>); this class forwards requests
 /// from other threads to it. No method waits for that thread, except for <see cref="Dispose"/>.
 /// </summary>
-internal sealed class HandlerRunner : IDisposable
+internal sealed class HandlerRunner : IHandlerThread, IDisposable
 {
     private const int StackSize = 256 * 1024;
 
     private readonly IHandlerObserver _observer;
     private readonly HandlerInbox _inbox = new();
-    private HandlerMatcher _matcher = new([], hasStore: false);
     private bool _hasStore;
 
     // The first stored event that came while no handler was configured. Removed handlers may come back.
@@ -50,8 +50,8 @@ internal sealed class HandlerRunner : IDisposable
     /// <summary>The position of the first stored event that some handler still needs.</summary>
     public ulong FirstNeeded => Loop.FirstNeeded;
 
-    /// <summary>No handler is configured. On the node's thread.</summary>
-    public bool IsEmpty => _matcher.IsEmpty;
+    /// <inheritdoc/>
+    public HandlerMatcher Matcher { get; private set; } = new([], hasStore: false);
 
     /// <summary>
     /// Gives each handler a checkpoint in the event store. Before the first <see cref="Configure"/>.
@@ -75,7 +75,7 @@ internal sealed class HandlerRunner : IDisposable
     /// <summary>Replaces the handlers. On the node's thread, or before it starts.</summary>
     public void Configure(IReadOnlyList<HandlerRule> handlers)
     {
-        _matcher = new HandlerMatcher(handlers, _hasStore);
+        Matcher = new HandlerMatcher(handlers, _hasStore);
         ulong end = _inbox.End;
         ulong? unseen = _unseen;
         _unseen = null;
@@ -105,33 +105,6 @@ internal sealed class HandlerRunner : IDisposable
         Loop.TimeoutMilliseconds = (long)Math.Ceiling(timeout.TotalMilliseconds);
         Loop.Scheduler.ProcessCountMax = concurrency;
     });
-
-    /// <summary>Passes an event to all handlers that match. On the node's thread.</summary>
-    /// <returns>The number of its runs. This includes runs that are dropped.</returns>
-    public int Invoke(HandlerInvocation invocation)
-    {
-        int count = _matcher.Count(invocation);
-        if (invocation.Event is UserEvent { Command: not null, IsForThisNode: true })
-        {
-            Do(scheduler => scheduler.BeginCommand(invocation));
-            count = 1;
-        }
-
-        return Pass(new HandlerMessage(Invocation: invocation)) ? count : 0;
-    }
-
-    /// <summary>
-    /// An event of the store is coalesced with other events of the same name before handlers receive it. On
-    /// the node's thread.
-    /// </summary>
-    public void Merging(HandlerInvocation invocation) =>
-        Pass(new HandlerMessage(invocation, IsMerging: true));
-
-    /// <summary>Accepts events that were read for a handler. Any thread.</summary>
-    /// <inheritdoc cref="HandlerScheduler.Fill"/>
-    public void Fill(
-        StoredEventQueue stored, IReadOnlyList<HandlerInvocation> invocations, ulong next, ulong lostCount) =>
-        _inbox.Post(() => Loop.Scheduler.Fill(stored, invocations, next, lostCount));
 
     /// <summary>All configured handlers, as they were up to <see cref="HandlerLoop.ShownMilliseconds"/> ago.
     /// Any thread.</summary>
@@ -195,18 +168,22 @@ internal sealed class HandlerRunner : IDisposable
         _inbox.Dispose();
     }
 
-    /// <returns>False if the agent has ended its handlers.</returns>
-    private bool Pass(in HandlerMessage message)
+    OutputHolder? IHandlerThread.HolderOf(EventId id) => Loop.Holders.Find(id);
+
+    void IHandlerThread.RemoveOutput(EventId id) => Loop.Outputs.Remove(id);
+
+    /// <inheritdoc/>
+    public bool TryPass(HandlerInvocation invocation, bool isMerging)
     {
         if (Loop.IsStopping)
         {
             return false;
         }
 
-        if (_matcher.IsEmpty)
+        if (Matcher.IsEmpty)
         {
             // Nobody wakes the thread for them.
-            if (message.Invocation!.Event is UserEvent { Position: not EventStore.NoPosition } stored)
+            if (invocation.Event is UserEvent { Position: not EventStore.NoPosition } stored)
             {
                 _inbox.End = Math.Max(_inbox.End, stored.Position + 1);
                 _unseen ??= stored.Position;
@@ -215,7 +192,7 @@ internal sealed class HandlerRunner : IDisposable
             return true;
         }
 
-        _inbox.Post(message);
+        _inbox.Post(new HandlerMessage(invocation, isMerging));
         Start();
         return true;
     }

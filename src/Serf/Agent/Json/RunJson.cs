@@ -68,7 +68,7 @@ internal static class RunJson
     /// <summary>Adds the field to the object of a run, if that has exited by itself.</summary>
     public static void AddExitStatus(JsonWriter json, string failure, bool isFetchOnly)
     {
-        if (!isFetchOnly && ExitText.StatusOf(failure) is { } status)
+        if (!isFetchOnly && FailureText.StatusOf(failure) is { } status)
         {
             json.Number("exit_status"u8, status);
         }

@@ -5,6 +5,7 @@ using Serf.Agent.Handlers;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Once;
+using Serf.Cluster.Results;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
@@ -19,7 +20,7 @@ namespace Serf.Agent.Store;
 /// The event store of an agent: its files, the thread that waits for their disk, and the checkpoints of
 /// handlers. The node hands work to the thread and does not wait.
 /// </summary>
-internal sealed class AgentStore : IPastEvents, IStoreRunner
+internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
 {
     private const string Prefix = "Failed to set up the event store: ";
 
@@ -50,8 +51,6 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     public CheckpointDirectory Checkpoints { get; }
 
     public VoteStore Votes { get; }
-
-    public bool IsDurable => true;
 
     /// <summary>Checks whether the directory exists or can be created, without creating it.</summary>
     /// <exception cref="SerfException">With the text of <see cref="Open"/>.</exception>

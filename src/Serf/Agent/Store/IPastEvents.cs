@@ -13,9 +13,6 @@ namespace Serf.Agent.Store;
 /// </summary>
 internal interface IPastEvents
 {
-    /// <summary>The events outlive the agent.</summary>
-    bool IsDurable { get; }
-
     /// <summary>Records a user event that the node delivers.</summary>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <returns>The position of the event.</returns>
@@ -35,10 +32,6 @@ internal interface IPastEvents
 
     /// <param name="found">Receives the position of the event, or null if it is not there.</param>
     void FindPosition(EventId id, Action<ulong?> found);
-
-    /// <summary>Looks for an event and its runs that may be from before the agent's start.</summary>
-    /// <param name="found">Receives null for an event that is not there.</param>
-    void FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found);
 
     /// <param name="place">The default to begin with.</param>
     /// <param name="since">Milliseconds since 1970. Earlier entries may be left out.</param>

@@ -22,8 +22,6 @@ internal sealed class RecentEvents : IPastEvents
     // The position after the newest event.
     private ulong _end;
 
-    public bool IsDurable => false;
-
     public ulong Add(UserEvent userEvent, long now)
     {
         Keep(_events, (userEvent, now));
@@ -81,8 +79,6 @@ internal sealed class RecentEvents : IPastEvents
 
         found(position);
     }
-
-    public void FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found) => found(null, []);
 
     public void ReadHistory(
         HistoryCursor place, long since, Action<List<HistoryEntry>?, HistoryCursor, Instant> read)

@@ -25,6 +25,8 @@ internal sealed class RpcClientException(string text, bool isAway = false)
 {
     public bool IsAway { get; } = isAway;
 
+    public RpcErrorKind Kind { get; } = RpcErrors.KindOf(text);
+
     /// <summary>This user may not open the agent's socket file.</summary>
     public bool IsDenied { get; init; }
 }

@@ -115,8 +115,7 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
             client.Call(RpcCommands.Ready);
             return null;
         }
-        catch (RpcClientException exception)
-            when (exception.Message.StartsWith(RpcNames.NotReady, StringComparison.Ordinal))
+        catch (RpcClientException exception) when (exception.Kind == RpcErrorKind.NotReady)
         {
             return exception.Message;
         }

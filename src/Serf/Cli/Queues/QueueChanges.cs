@@ -89,7 +89,7 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
     }
 
     private static RpcClientException Rejection(string error) => new(
-        error.EndsWith("the retry is not signed", StringComparison.Ordinal) ? error + "; use -sign" : error);
+        RpcErrors.KindOf(error) == RpcErrorKind.UnsignedRetry ? error + "; use -sign" : error);
 
     private static string RunsOf(QueueChange change) =>
         change.Running.Length > 0 ? $"; the run in progress on {change.Running} continues" : "";

@@ -8,7 +8,6 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Run;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
-using Serf.Cluster.Signing;
 using Serf.Linux.Runtime;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -175,10 +174,14 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
 
     /// <returns><c>ok after 2s</c>, <c>failed: REASON after 2s</c> or <c>refused: REASON</c>.</returns>
     public static string Status(string failure, TimeSpan duration, bool isFetchOnly = false) =>
-        failure.StartsWith(SignatureGate.Rejected, StringComparison.Ordinal) ? failure
-        : isFetchOnly ? failure.Length == 0 ? "has fetched the files" : "failed to fetch: " + failure
-        : failure == EventReport.NewAgent ? "failed: " + failure
-        : $"{(failure.Length == 0 ? "ok" : "failed: " + failure)} after {Shown(duration)}";
+        FailureText.KindOf(failure) switch
+        {
+            { IsRefusal: true } => failure,
+            FailureKind.None => isFetchOnly ? "has fetched the files" : $"ok after {Shown(duration)}",
+            _ when isFetchOnly => "failed to fetch: " + failure,
+            FailureKind.NewAgent => "failed: " + failure,
+            _ => $"failed: {failure} after {Shown(duration)}",
+        };
 
     public static string Shown(TimeSpan duration) =>
         GoDuration.ToText(TimeSpan.FromMilliseconds(Math.Round(duration.TotalMilliseconds)));

@@ -8,7 +8,6 @@ using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
-using Serf.Cluster.Signing;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
@@ -200,7 +199,6 @@ internal sealed class EventBatches(
         report.OutOfOrderWith is not null || report.State is RunState.Waiting or RunState.Unknown;
 
     // An event that its signature does not allow changes nothing.
-    private static bool MayRun(EventReport report) => report.IsCounted && !(report.Results.Count > 0
-        && report.LastResults.TrueForAll(
-            static result => result.Failure.StartsWith(SignatureGate.Rejected, StringComparison.Ordinal)));
+    private static bool MayRun(EventReport report) => report.IsCounted
+        && !(report.Results.Count > 0 && report.LastResults.TrueForAll(static result => result.Kind.IsRefusal));
 }

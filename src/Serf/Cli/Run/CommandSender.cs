@@ -80,8 +80,7 @@ internal sealed class CommandSender : IDisposable
                 });
                 return _sent[^1];
             }
-            catch (RpcClientException exception)
-                when (exception.Message.Contains(" exceeds ", StringComparison.Ordinal))
+            catch (RpcClientException exception) when (exception.Kind == RpcErrorKind.TooLarge)
             {
                 throw new CommandException(roomBesideNames >= 0 && target.Nodes.Count > 0
                     ? $"Error: the names of {target.Nodes.Count} nodes do not fit into one event ({exception.Message})"

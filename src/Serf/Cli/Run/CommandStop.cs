@@ -5,6 +5,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -64,9 +65,8 @@ internal sealed class CommandStop : IDisposable
         List<string> replaced = nodes.FindAll(node => outcome.Reports[node].IsFromNewAgent);
         List<string> ended =
             nodes.FindAll(node => outcome.Reports[node].State == RunState.Ended && !replaced.Contains(node));
-        List<string> stopped = ended.FindAll(node => outcome.Reports[node].LastResults.Exists(static result =>
-            result.Failure.StartsWith("stopped by", StringComparison.Ordinal)
-            || result.Failure.StartsWith("refused: stopped", StringComparison.Ordinal)));
+        List<string> stopped = ended.FindAll(
+            node => outcome.Reports[node].LastResults.Exists(static result => result.Kind.IsStop));
         List<string> running = nodes.FindAll(node => outcome.Reports[node].State == RunState.Waiting);
         List<string> unaware = nodes.FindAll(node => outcome.Reports[node].State == RunState.Unknown);
         List<string> unconfirmed = nodes.FindAll(

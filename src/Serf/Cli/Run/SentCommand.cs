@@ -4,8 +4,8 @@ using System.Globalization;
 using Serf.Cli.Formatting;
 using Serf.Cli.Results;
 using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.Results;
-using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -70,9 +70,9 @@ internal sealed class SentCommand(string id, RemoteCommand options, DateTime sta
         return report switch
         {
             { IsSuccess: true } or { IsCounted: false } => null,
-            { State: RunState.Ended, Results: [.., { } last] } =>
-                last.Failure.StartsWith(SignatureGate.Rejected, StringComparison.Ordinal) ? last.Failure
-                : hasDuration && last.Duration > TimeSpan.Zero ? ResultPrinter.Status(last.Failure, last.Duration)
+            { State: RunState.Ended, Results: [.., { Kind.IsRefusal: true } last] } => last.Failure,
+            { State: RunState.Ended, Results: [.., { } last] } => hasDuration && last.Duration > TimeSpan.Zero
+                ? ResultPrinter.Status(last.Failure, last.Duration)
                 : "failed: " + last.Failure,
             { State: RunState.Down } when Excludes(node) => "down, not run",
             { State: RunState.Down } when _begun.Contains(node) => "went down during the command, no result",

@@ -27,7 +27,7 @@ internal readonly partial record struct ExitStatus(int Raw)
 
     /// <summary><c>exit status 3</c> or <c>signal: killed</c>, as the original prints it.</summary>
     public override string ToString() => Signal == 0
-        ? ExitText.Of(Code)
+        ? FailureText.Exit(Code)
         : "signal: " + SignalName(Signal) + ((Raw & CoreFlag) != 0 ? " (core dumped)" : "");
 
     // The original has the texts of the C library, starting in lowercase unless they start with an

@@ -4,7 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
-using Serf.Cluster.Signing;
+using Serf.Core.Tests.Cluster.Results;
 using Serf.Primitives;
 using Serf.Simulation;
 using Xunit;
@@ -181,11 +181,11 @@ public class EventCollisionResolverTests
         return world;
     }
 
-    private sealed class Book : IHandlerResultStore
+    private sealed class Book : IReportingStore
     {
         public HashSet<EventId> Asked { get; } = [];
 
-        public void Find(EventId id, RetryRequest retry, Action<EventReport> found)
+        public void Report(EventId id, Action<EventReport> found)
         {
             Asked.Add(id);
             found(new EventReport(RunState.Waiting, []));

@@ -266,12 +266,21 @@ public sealed class ResultCollectorTests
 
         public int StopCount { get; private set; }
 
-        public void Find(EventId id, RetryRequest retry, Action<EventReport> found)
+        public void Report(EventId id, Action<EventReport> found)
         {
             AskedCount++;
-            Retry = retry.Number;
-            StopCount += retry.Stop is null ? 0 : 1;
+            Retry = 0;
             found(new EventReport(State, []) { Target = Target, Command = Command, HasFiles = HasFiles });
+        }
+
+        public void Probe(EventId probe, Action<EventReport> found) => Report(probe, found);
+
+        public void Stop(EventId id, Signature signature) => StopCount++;
+
+        void IHandlerResultStore.Retry(EventId id, RetryRequest retry, Action<EventReport> found)
+        {
+            Report(id, found);
+            Retry = retry.Number;
         }
     }
 

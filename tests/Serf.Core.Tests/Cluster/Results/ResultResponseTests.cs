@@ -45,7 +45,7 @@ public class ResultResponseTests
     [InlineData("exit status 3 of a child", null)]
     [InlineData("the worker has ended: exit status 3", null)]
     public void Only_the_exact_failure_text_has_an_exit_status(string failure, int? status) =>
-        Assert.Equal(status, ExitText.StatusOf(failure));
+        Assert.Equal(status, FailureText.StatusOf(failure));
 
     [Fact]
     public void A_new_result_is_news_also_if_an_old_one_has_made_room_for_it()

@@ -3,14 +3,13 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
-using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Results;
 
 /// <summary>n0 asks n1 for its results, with and without a link between them.</summary>
-public sealed class ResultRouterTests : IHandlerResultStore, IResultSink
+public sealed class ResultRouterTests : IReportingStore, IResultSink
 {
     private readonly ClusterWorld _world = new(seed: 1);
     private RunState? _state;
@@ -70,7 +69,7 @@ public sealed class ResultRouterTests : IHandlerResultStore, IResultSink
         Assert.Equal(askedCount, _askedCount);
     }
 
-    void IHandlerResultStore.Find(EventId id, RetryRequest retry, Action<EventReport> found)
+    void IHandlerResultStore.Report(EventId id, Action<EventReport> found)
     {
         _askedCount++;
         found(new EventReport(RunState.Ended, []));
@@ -104,8 +103,8 @@ public sealed class ResultRouterTests : IHandlerResultStore, IResultSink
         return _state == RunState.Ended;
     }
 
-    private sealed class NoResults : IHandlerResultStore
+    private sealed class NoResults : IReportingStore
     {
-        public void Find(EventId id, RetryRequest retry, Action<EventReport> found) => found(new(RunState.NoHandler, []));
+        public void Report(EventId id, Action<EventReport> found) => found(new(RunState.NoHandler, []));
     }
 }

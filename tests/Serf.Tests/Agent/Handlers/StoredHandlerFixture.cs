@@ -131,7 +131,7 @@ public abstract class StoredHandlerFixture : IDisposable
             Store.Read(ref position, found);
         }
 
-        Runner.Fill(queue, found.ConvertAll(one => HandlerFixture.Invocation(one)), position, 0);
+        Runner.Do(scheduler => scheduler.Fill(queue, found.ConvertAll(one => HandlerFixture.Invocation(one)), position, 0));
     }
 
     private protected string[] Lines() => File.Exists(Log) ? File.ReadAllLines(Log) : [];

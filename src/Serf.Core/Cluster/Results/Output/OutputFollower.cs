@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Gossip;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -196,7 +195,7 @@ internal sealed class OutputFollower(
     // The result of a run that an earlier agent has begun lacks its output.
     private bool IsWhole(HandlerResult result) =>
         result.Output.Length < Watch.OutputSizeMax && !result.IsShortened
-        && result.Failure != RunOutcome.Interrupted.Failure;
+        && result.Kind != FailureKind.Interrupted;
 
     private bool HasAllOutput(EventReport report) =>
         report.Results.Count < Limits.RunResultCountMax && RunsOf(report).TrueForAll(IsWhole);

@@ -7,14 +7,13 @@ using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
-using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Results.Output;
 
 /// <summary>One node follows the output of another. <c>CommandWorldTests</c> has whole clusters.</summary>
-public sealed class OutputFollowerTests : IHandlerResultStore, IOutputStore
+public sealed class OutputFollowerTests : IReportingStore, IOutputStore
 {
     private static readonly ByteString _other = ByteString.FromText("n1");
 
@@ -101,7 +100,7 @@ public sealed class OutputFollowerTests : IHandlerResultStore, IOutputStore
         Assert.Equal(32, Enumerable.Range(0, 40).Count(_ => Watch(new Sink())));
     }
 
-    void IHandlerResultStore.Find(EventId id, RetryRequest retry, Action<EventReport> found) => found(_report);
+    void IHandlerResultStore.Report(EventId id, Action<EventReport> found) => found(_report);
 
     void IOutputStore.Read(EventId id, long offset, int sizeMax, Action<OutputPiece, Instant> found)
     {

@@ -6,14 +6,13 @@ using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
-using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Results.Output;
 
 /// <summary>How soon output arrives in a large cluster, in virtual time. A packet takes a millisecond.</summary>
-public sealed class OutputPaceTests : IHandlerResultStore, IOutputSink
+public sealed class OutputPaceTests : IReportingStore, IOutputSink
 {
     private const int Count = 160;
 
@@ -57,7 +56,7 @@ public sealed class OutputPaceTests : IHandlerResultStore, IOutputSink
         Assert.InRange(_pieceCount, Count, 2000 + (2 * Count));
     }
 
-    void IHandlerResultStore.Find(EventId id, RetryRequest retry, Action<EventReport> found) => found(new(RunState.Waiting, []));
+    void IHandlerResultStore.Report(EventId id, Action<EventReport> found) => found(new(RunState.Waiting, []));
 
     void IOutputSink.Printed(ByteString node, long skipped, ReadOnlySpan<byte> bytes)
     {

@@ -1,9 +1,8 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
 using Serf.Primitives;
 
-namespace Serf.Hosts;
+namespace Serf.Cluster.Results;
 
 /// <summary>
 /// Finds events of one name that this node's handlers receive out of order
@@ -75,7 +74,7 @@ internal sealed class RunOrder
     {
         public UserEvent Event { get; } = userEvent;
 
-        /// <inheritdoc cref="Cluster.Results.EventReport.OutOfOrderWith"/>
+        /// <inheritdoc cref="EventReport.OutOfOrderWith"/>
         public EventId? OutOfOrderWith { get; set; }
     }
 }

@@ -1,14 +1,12 @@
 using System.Collections.Generic;
-using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
-using Serf.Host;
 
-namespace Serf.Agent.Results;
+namespace Serf.Cluster.Results;
 
 /// <summary>What a node reports about an event that is a job. Node thread only.</summary>
-internal sealed class JobReports(SerfNode node)
+internal sealed class JobReports(SerfNode node, IHostClock clock)
 {
     private IJobQueues Jobs => node.Jobs;
 
@@ -20,13 +18,13 @@ internal sealed class JobReports(SerfNode node)
 
     /// <summary>The job waits, and no live node has a handler that could say so.</summary>
     public bool LacksWorker(EventId id) => Find(id) is { Phase: JobPhase.Waiting } job
-        && Jobs.Summarize(job.Event.Name, MonotonicClock.Now) is { Workers.Count: 0 };
+        && Jobs.Summarize(job.Event.Name, clock.Now) is { Workers.Count: 0 };
 
     /// <summary>Retries the event if it is a failed job. Every node that is asked does that.</summary>
     /// <returns>Null, or the reason for a refusal.</returns>
     public string? Retry(EventId id, RetryRequest retry) =>
-        retry.Number != 0 && Find(id) is { Phase: JobPhase.Failed, HasEarlierWorker: false }
-        ? Jobs.Retry(id, retry, MonotonicClock.Now)
+        Find(id) is { Phase: JobPhase.Failed, HasEarlierWorker: false }
+        ? Jobs.Retry(id, retry, clock.Now)
         : null;
 
     /// <summary>

@@ -1,0 +1,46 @@
+namespace Serf.Cluster.History;
+
+/// <summary>Why a run has failed, as far as any decision depends on that. See <see cref="FailureText"/>.</summary>
+internal enum FailureKind : byte
+{
+    /// <summary>The run has succeeded.</summary>
+    None,
+
+    /// <summary>A signal, a timeout, a missing file, or a failure of a later release.</summary>
+    Other,
+
+    /// <summary>The process has exited by itself, with a status other than 0.</summary>
+    Exited,
+
+    /// <summary>The node has not started the process.</summary>
+    Refused,
+
+    /// <summary>The agent has not started the command, because it is younger than the signature.</summary>
+    RefusedByNewAgent,
+
+    /// <summary>A signer has stopped the command before its process started.</summary>
+    StoppedBeforeStart,
+
+    /// <summary>A signer has stopped the command.</summary>
+    Stopped,
+
+    /// <summary>The agent has ended during the run.</summary>
+    Interrupted,
+
+    /// <summary>The agent has been replaced, and nobody knows whether the earlier one has begun the command.</summary>
+    NewAgent,
+}
+
+/// <summary>Groups of <see cref="FailureKind"/>.</summary>
+internal static class FailureKinds
+{
+    extension(FailureKind kind)
+    {
+        /// <summary>The agent that reports it has started no process.</summary>
+        public bool IsRefusal =>
+            kind is FailureKind.Refused or FailureKind.RefusedByNewAgent or FailureKind.StoppedBeforeStart;
+
+        /// <summary>A request to stop has taken effect.</summary>
+        public bool IsStop => kind is FailureKind.Stopped or FailureKind.StoppedBeforeStart;
+    }
+}

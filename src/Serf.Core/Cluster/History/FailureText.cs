@@ -1,0 +1,76 @@
+using System;
+using System.Globalization;
+
+namespace Serf.Cluster.History;
+
+/// <summary>
+/// Writes and decodes the failures that have a <see cref="FailureKind"/>. Stored results, members and clients of all
+/// releases carry the kind only in these texts, so their wording is a part of the protocol
+/// (<c>docs/protocol/extensions.md#failures</c>). No other code may look into a failure.
+/// </summary>
+internal static class FailureText
+{
+    public const string Interrupted = "the agent ended during the run";
+
+    public const string NewAgent = "the agent is new since the signing; the earlier one may have begun the command";
+
+    public const string StoppedBeforeStart = RefusalPrefix + "stopped before its start";
+
+    /// <summary>The reason for a refusal of the kind <see cref="FailureKind.RefusedByNewAgent"/>.</summary>
+    public const string SignedBeforeStart = "it was signed before this agent started";
+
+    /// <summary>The beginning of another such reason.</summary>
+    public const string PerhapsSignedBeforeStart = "it may have been signed before this agent started";
+
+    private const string RefusalPrefix = "refused: ";
+    private const string StopPrefix = "stopped by ";
+    private const string ExitPrefix = "exit status ";
+
+    // The first match counts.
+    private static readonly (string Prefix, FailureKind Kind)[] _kinds =
+    [
+        (ExitPrefix, FailureKind.Exited),
+        (StoppedBeforeStart, FailureKind.StoppedBeforeStart),
+        (RefusalPrefix + SignedBeforeStart, FailureKind.RefusedByNewAgent),
+        (RefusalPrefix + PerhapsSignedBeforeStart, FailureKind.RefusedByNewAgent),
+        (RefusalPrefix, FailureKind.Refused),
+        (StopPrefix, FailureKind.Stopped),
+        (Interrupted, FailureKind.Interrupted),
+        (NewAgent, FailureKind.NewAgent),
+    ];
+
+    public static string Exit(int status) => $"{ExitPrefix}{status}";
+
+    public static string Refusal(string reason) => RefusalPrefix + reason;
+
+    public static string StoppedBy(string signer) => StopPrefix + signer;
+
+    /// <param name="failure">That of a run; null or empty for success.</param>
+    public static FailureKind KindOf(string? failure)
+    {
+        if (string.IsNullOrEmpty(failure))
+        {
+            return FailureKind.None;
+        }
+
+        foreach ((string prefix, FailureKind kind) in _kinds)
+        {
+            if (failure.StartsWith(prefix, StringComparison.Ordinal))
+            {
+                return kind;
+            }
+        }
+
+        return FailureKind.Other;
+    }
+
+    /// <param name="failure">That of a run; empty for success.</param>
+    /// <returns>Null if the run has ended in another way, for example by a signal, or has not begun.</returns>
+    public static int? StatusOf(string failure) => KindOf(failure) switch
+    {
+        FailureKind.None => 0,
+        FailureKind.Exited when int.TryParse(
+            failure.AsSpan(ExitPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int code) => code,
+        _ => null,
+    };
+}

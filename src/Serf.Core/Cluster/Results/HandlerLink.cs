@@ -1,0 +1,150 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Signing;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// Connects a node with a <see cref="HandlerScheduler"/> on another thread: events go to the scheduler, and the ends
+/// of runs to the result store and the event store. Node thread only, unless a comment says otherwise.
+/// </summary>
+internal sealed class HandlerLink : ILocalHandlers
+{
+    private readonly SerfNode _node;
+    private readonly IHandlerLinkHost _host;
+    private readonly IHandlerThread _thread;
+    private readonly IStoredResults? _stored;
+
+    /// <param name="stored">Null without an event store.</param>
+    /// <param name="firstPosition">See <see cref="HandlerResultStore.FirstPosition"/>.</param>
+    public HandlerLink(
+        SerfNode node, IHandlerLinkHost host, IHandlerThread thread, IStoredResults? stored, SignatureGate gate,
+        ulong firstPosition)
+    {
+        (_node, _host, _thread, _stored) = (node, host, thread, stored);
+        Results = new HandlerResultStore(node, host, this, stored, gate) { FirstPosition = firstPosition };
+    }
+
+    public HandlerResultStore Results { get; }
+
+    bool ILocalHandlers.IsEmpty => _thread.Matcher.IsEmpty;
+
+    /// <summary>Passes an event to all handlers that match, or begins a command.</summary>
+    /// <returns>The number of runs, with those that are dropped, and whether <see cref="Merging"/> had it.</returns>
+    public (int RunCount, bool WasMerging) Deliver(SerfEvent serfEvent)
+    {
+        int runCount = Invoke(serfEvent);
+        return (runCount, serfEvent is UserEvent userEvent && !Results.Delivered(userEvent, runCount));
+    }
+
+    /// <inheritdoc cref="ISerfEffects.Merging"/>
+    public void Merging(UserEvent userEvent)
+    {
+        if (userEvent.IsStored)
+        {
+            _thread.TryPass(InvocationOf(userEvent), isMerging: true);
+        }
+
+        Results.Merging(userEvent);
+    }
+
+    /// <summary>Passes events that were read from the store to the handler that asked for them.</summary>
+    /// <inheritdoc cref="HandlerScheduler.Fill" path="/param"/>
+    public void Fill(StoredEventQueue queue, IReadOnlyList<UserEvent> events, ulong next, ulong lostCount)
+    {
+        List<HandlerInvocation> invocations = new List<UserEvent>(events).ConvertAll(StoredInvocationOf);
+        _thread.Do(scheduler => scheduler.Fill(queue, invocations, next, lostCount));
+    }
+
+    /// <summary>Records the end of a run, if it was for a user event. On the handler thread.</summary>
+    public void Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
+    {
+        if (invocation.Event is not UserEvent user)
+        {
+            return;
+        }
+
+        HandlerResult result = RunResults.Of(invocation, command, outcome, isOver, _host.WallTime);
+        HistoryEntry run = HistoryEntry.Of(user.Id, result, user.Name.ToString());
+        run = invocation.IsCommand ? run with { IsCommand = true } : run;
+        _host.Post(
+            _ =>
+            {
+                Results.Ended(user, result, invocation.IsRepeat);
+                _host.RunEnded(run);
+            },
+            canWait: !Results.IsAsked);
+        if (invocation.IsStored || invocation.Lease is not null)
+        {
+            // On this thread, because runs also end after the node's. The store comes last: HandlerResultStore
+            // leaves out a stored result only if it has the same one already.
+            bool isHidden = user.Files is not null || (invocation.IsCommand && !result.IsSuccess);
+            _stored!.Add(run.Id, isHidden ? result with { IsHiddenFromEarlier = true } : result);
+        }
+    }
+
+    void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found) =>
+        Ask(scheduler => scheduler.Table.Describe(userEvent), found);
+
+    void ILocalHandlers.HasHandler(EventId probe, Action<bool> found) =>
+        Ask(scheduler => scheduler.Table.HasHandler(probe), found);
+
+    void ILocalHandlers.Repeat(UserEvent userEvent, List<HandlerResult> failures, Admission? admission, Action missing)
+    {
+        HandlerInvocation again = StoredInvocationOf(userEvent) with { IsRepeat = true, Retry = admission };
+        _thread.Do(scheduler =>
+        {
+            _thread.RemoveOutput(userEvent.Id);
+            foreach (HandlerResult failure in failures)
+            {
+                HandlerInvocation next = again with { Attempt = failure.Attempt + 1 };
+                if (!scheduler.Repeat(next, command => RunResults.NameOf(command) == failure.Command))
+                {
+                    _host.Post(_ => missing(), canWait: false);
+                }
+            }
+        });
+    }
+
+    void ILocalHandlers.Stop(EventId id, string signer) => _thread.Do(scheduler => scheduler.StopCommand(id, signer));
+
+    OutputHolder? ILocalHandlers.HolderOf(EventId id) => _thread.HolderOf(id);
+
+    private int Invoke(SerfEvent serfEvent)
+    {
+        bool isCommand = serfEvent is UserEvent { Command: not null, IsForThisNode: true };
+        if (!isCommand && _stored is null && _thread.Matcher.IsEmpty)
+        {
+            return 0;
+        }
+
+        HandlerInvocation invocation = InvocationOf(serfEvent);
+        if (isCommand)
+        {
+            BeginCommand(invocation);
+        }
+
+        int count = isCommand ? 1 : _thread.Matcher.Count(invocation);
+        return _thread.TryPass(invocation, isMerging: false) ? count : 0;
+    }
+
+    // Unlike an event, work is never dropped on its way to the handler thread.
+    private void BeginCommand(HandlerInvocation invocation) =>
+        _thread.Do(scheduler => scheduler.BeginCommand(invocation));
+
+    private void Ask<T>(Func<HandlerScheduler, T> question, Action<T> answered) => _thread.Do(scheduler =>
+    {
+        T answer = question(scheduler);
+        _host.Post(_ => answered(answer), canWait: false);
+    });
+
+    private HandlerInvocation InvocationOf(SerfEvent serfEvent) => new(serfEvent, _node.Name, _node.LocalMember.Tags);
+
+    private HandlerInvocation StoredInvocationOf(UserEvent userEvent)
+    {
+        _node.ReviewStored(userEvent);
+        return InvocationOf(userEvent);
+    }
+}

@@ -1,0 +1,180 @@
+using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+
+namespace Serf.Cluster.Results;
+
+// Decides this node's report on an event. The sender's exit code follows from the reports of all nodes.
+internal sealed partial class HandlerResultStore
+{
+    private readonly JobReports _jobs = new(node, clock);
+
+    /// <summary>Earlier events were stored before the agent's start.</summary>
+    public ulong FirstPosition { get; init; }
+
+    private bool IsDurable => stored is not null;
+
+    // A node that was down receives the event later, if events are durable.
+    private RunState StateOfUnseen => handlers.IsEmpty && !IsDurable ? RunState.NoHandler : RunState.Unknown;
+
+    private static bool IsOfJob(HandlerResult result, EventHandling handling) =>
+        handling.JobCommands?.Exists(command => RunResults.NameOf(command) == result.Command) == true;
+
+    // A job is never replaced, so the newer event counts only for the other handlers.
+    private static EventReport WithReplacement(
+        EventRuns entry, EventReport own, EventReport newer, EventHandling handling) => newer with
+        {
+            ReplacedBy = entry.ReplacedBy,
+            Target = own.Target,
+            HasFiles = own.HasFiles || newer.HasFiles,
+            HasRunJob = own.HasRunJob,
+            Results =
+            [
+                .. own.Results,
+                .. new List<HandlerResult>(newer.Results).FindAll(result => !IsOfJob(result, handling)),
+            ],
+        };
+
+    private EventReport ReportOfHandlers(EventRuns entry, EventHandling handling) =>
+        Publish(entry, DescribeHandlers(entry, handling)) with
+        {
+            HasFiles = entry.Event.Files is not null,
+            Nearest = RunResults.NameOf(handling.Nearest ?? ""),
+        };
+
+    private EventReport ReportOfCommand(EventRuns entry) => Publish(entry, DescribeCommand(entry)) with
+    {
+        Command = entry.Event.Command,
+        StartsUntil = entry.Event.Signature?.ExpiresAt ?? 0,
+    };
+
+    // Adds what all reports have. The entry is kept, because the member will ask again.
+    private EventReport Publish(EventRuns entry, EventReport report)
+    {
+        entry.AwaitedUntil = clock.Now + _askInterval;
+        return report with
+        {
+            KeepsEvents = IsDurable,
+            Target = entry.Event.Target,
+            Signer = entry.Event.Admission?.Signer?.Name ?? "",
+            Holder = report.Outcome == NodeOutcome.Unfinished ? handlers.HolderOf(entry.Event.Id) : null,
+        };
+    }
+
+    // A command has one result.
+    private EventReport DescribeCommand(EventRuns entry)
+    {
+        if (entry.Results.Count > 0)
+        {
+            return new(RunState.Ended, [.. entry.Results]);
+        }
+
+        if (entry.Refusal is { } reason)
+        {
+            return EventReport.RefusalOfCommand(reason);
+        }
+
+        if (entry is not { RunCount: null, Event.IsForThisNode: true })
+        {
+            return new(entry.RunCount > 0 ? RunState.Waiting : RunState.NoHandler, []);
+        }
+
+        // A node that was killed may have no result, and must not claim that it has not started the command.
+        return entry.Event.Position < FirstPosition
+            ? EventReport.FailureOfCommand(FailureText.Interrupted)
+            : new(RunState.Unknown, []);
+    }
+
+    private EventReport DescribeHandlers(EventRuns entry, EventHandling handling)
+    {
+        EventId id = entry.Event.Id;
+        bool isWaiting = IsWaiting(entry, handling);
+        List<HandlerResult>? jobRuns = handling.JobCommands is [{ } command, ..]
+            ? _jobs.DecisiveRuns(
+                id, entry.Results.FindAll(result => IsOfJob(result, handling)), RunResults.NameOf(command))
+            : null;
+        if (handling.JobCount == handling.Count && (handling.Count > 0 || _jobs.LacksWorker(id)))
+        {
+            RunState job = StateOfJob(entry, isWaiting || handling.Count == 0, hasRun: jobRuns is not null);
+            return new EventReport(job, jobRuns ?? [.. entry.Results]) { IsJob = true };
+        }
+
+        RunState state = StateOf(entry, handling, isWaiting);
+        EventId? disorder = state == RunState.Ended ? entry.Place?.OutOfOrderWith : null;
+        List<HandlerResult> others = entry.Results.FindAll(result => !IsOfJob(result, handling));
+        EventReport report = new(state, [.. others, .. jobRuns ?? []])
+        {
+            HasRunJob = jobRuns is not null,
+            OutOfOrderWith = disorder,
+            AllowsAnyOrder = disorder is not null && !entry.Event.Coalesce,
+        };
+        if (state != RunState.Merged || handling.JobCount == 0)
+        {
+            return report;
+        }
+
+        // The job of a replaced event is waited for, and its failure stands.
+        if (isWaiting)
+        {
+            return report with { State = RunState.Waiting };
+        }
+
+        return report.LastResults.Exists(static run => !run.IsSuccess)
+            ? report with { State = RunState.Ended }
+            : report;
+    }
+
+    private bool IsWaiting(EventRuns entry, EventHandling handling)
+    {
+        if (entry.RepeatCount > 0 || (handling.JobCount > 0 && _jobs.MayBeOpen(entry.Event.Id)))
+        {
+            return true;
+        }
+
+        return entry.IsStored || handling.JobCount > 0
+            ? handling.IsPending
+            : entry.OverCount < (entry.RunCount ?? int.MaxValue);
+    }
+
+    private RunState StateOfJob(EventRuns entry, bool isOpen, bool hasRun)
+    {
+        if (_jobs.Find(entry.Event.Id)?.IsHeldHere == true || entry.RepeatCount > 0)
+        {
+            return RunState.Taken;
+        }
+
+        if (isOpen)
+        {
+            return RunState.Queued;
+        }
+
+        return hasRun ? RunState.Ended : RunState.Elsewhere;
+    }
+
+    private RunState StateOf(EventRuns entry, EventHandling handling, bool isWaiting)
+    {
+        if (entry.State != RunState.Unknown)
+        {
+            // There is no need to wait for an event to be coalesced if no handler will receive it.
+            return handling.Count == 0 ? RunState.NoHandler : entry.State;
+        }
+
+        if (entry.Results.Count > 0)
+        {
+            return isWaiting ? RunState.Waiting : RunState.Ended;
+        }
+
+        if (entry is { IsStored: false, RunCount: null })
+        {
+            // The node has only fetched it as a job. The event itself may come later, or never.
+            return StateOfUnseen;
+        }
+
+        if ((entry.IsStored ? handling.Count : entry.RunCount) == 0)
+        {
+            return RunState.NoHandler;
+        }
+
+        return isWaiting ? RunState.Waiting : RunState.NotRun;
+    }
+}

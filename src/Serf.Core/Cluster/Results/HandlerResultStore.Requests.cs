@@ -1,0 +1,181 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Results;
+
+// The four requests of members.
+internal sealed partial class HandlerResultStore : IHandlerResultStore
+{
+    // A node that waits for results asks about once a second, and some of its packets get lost.
+    private static readonly TimeSpan _askInterval = TimeSpan.FromSeconds(10);
+
+    // In seconds, which another thread can read in one step.
+    private volatile int _awaitedUntil = int.MinValue;
+
+    /// <summary>Somebody may be waiting for the end of a run. Any thread.</summary>
+    public bool IsAsked => _awaitedUntil > SecondsOf(clock.Now);
+
+    public void Report(EventId id, Action<EventReport> found) => Find(id, found, entry =>
+    {
+        if (entry.Event.Command is not null)
+        {
+            found(ReportOfCommand(entry));
+            return;
+        }
+
+        handlers.Describe(entry.Event, handling =>
+        {
+            EventReport report = ReportOfHandlers(entry, handling);
+            if (report.State == RunState.Merged)
+            {
+                Report(entry.ReplacedBy, newer => found(WithReplacement(entry, report, newer, handling)));
+            }
+            else
+            {
+                found(report);
+            }
+        });
+    });
+
+    public void Retry(EventId id, RetryRequest retry, Action<EventReport> found) => Find(id, found, entry =>
+    {
+        if (entry.Event.Command is not null)
+        {
+            found(Rejected(ReportOfCommand(entry), FailureText.Refusal("a command is never repeated")));
+        }
+        else
+        {
+            handlers.Describe(entry.Event, handling => RetryHandlers(entry, handling, retry, found));
+        }
+    });
+
+    public void Stop(EventId id, Signature signature)
+    {
+        if (gate?.AdmitStop(id, signature) is { Signer: { } signer })
+        {
+            handlers.Stop(id, signer.Name);
+        }
+    }
+
+    public void Probe(EventId probe, Action<EventReport> found)
+    {
+        NoteRequest();
+        handlers.HasHandler(
+            probe, exists => found(new EventReport(exists ? RunState.NotRun : RunState.NoHandler, [], IsDurable)));
+    }
+
+    // This is sent only to the member that asked. The results stay as they are.
+    private static EventReport Rejected(EventReport report, string rejection) => report with
+    {
+        Results = report.LastResults.ConvertAll(
+            result => result.IsSuccess ? result : result with { Failure = rejection, Output = [] }),
+    };
+
+    private static int SecondsOf(Instant at) => (int)(at.Nanoseconds / 1_000_000_000);
+
+    private void NoteRequest() => _awaitedUntil = SecondsOf(clock.Now + _askInterval);
+
+    /// <param name="unseen">Receives the report on an event that this node does not know.</param>
+    private void Find(EventId id, Action<EventReport> unseen, Action<EventRuns> found)
+    {
+        NoteRequest();
+        if (_entries.TryGetValue(id, out EventRuns? entry) && entry.IsWhole)
+        {
+            found(entry);
+        }
+        else if (stored is null)
+        {
+            OnSearched(null, []);
+        }
+        else
+        {
+            stored.FindRuns(id, OnSearched);
+        }
+
+        void OnSearched(UserEvent? userEvent, List<HandlerResult> results)
+        {
+            // A job that this node has fetched is not in its store, and may have ended during the search.
+            userEvent ??= (_entries.GetValueOrDefault(id) ?? entry)?.Event ?? _jobs.Find(id)?.Event;
+            if (userEvent is null)
+            {
+                unseen(new EventReport(StateOfUnseen, [], IsDurable));
+                return;
+            }
+
+            node.ReviewStored(userEvent);
+            EventRuns known = Add(userEvent);
+            known.Complete(results);
+            Settle(known);
+            found(known);
+        }
+    }
+
+    private void RetryHandlers(EventRuns entry, EventHandling handling, RetryRequest retry, Action<EventReport> found)
+    {
+        string? jobRejection = _jobs.Retry(entry.Event.Id, retry);
+        EventReport report = ReportOfHandlers(entry, handling);
+        if (report.State == RunState.Merged)
+        {
+            RetryReplacement(entry, handling, retry, newer => found(WithReplacement(entry, report, newer, handling)));
+            return;
+        }
+
+        bool isJob = _jobs.Find(entry.Event.Id) is not null;
+        List<HandlerResult> failures =
+            report.LastResults.FindAll(result => !result.IsSuccess && !(isJob && IsOfJob(result, handling)));
+        if (retry.Number == entry.LastRetry || report.State != RunState.Ended || failures.Count == 0)
+        {
+            found(jobRejection is null ? report : Rejected(report, jobRejection));
+            return;
+        }
+
+        long now = clock.WallTime;
+        Admission? admission = gate?.AdmitRetry(entry.Event, retry.Signature, now);
+        if ((admission?.Rejection ?? Outdated(entry.Event)) is { } rejection)
+        {
+            found(Rejected(report, FailureText.Refusal(rejection)));
+            return;
+        }
+
+        if (entry.Event.Admission is { Rejection: not null })
+        {
+            // The key may have been added since, or the clock may have caught up.
+            entry.Event.Admission = gate!.Admit(entry.Event, now);
+        }
+
+        entry.LastRetry = retry.Number;
+        entry.RepeatCount += failures.Count;
+        handlers.Repeat(entry.Event, failures, admission, missing: () =>
+        {
+            entry.RepeatCount--;
+            Settle(entry);
+        });
+
+        // The number is used up, so this only reports.
+        handlers.Describe(entry.Event, later => RetryHandlers(entry, later, retry, found));
+    }
+
+    // A job is never replaced, so a retry of it must not reach the job of the newer event.
+    private void RetryReplacement(
+        EventRuns entry, EventHandling handling, RetryRequest retry, Action<EventReport> found)
+    {
+        if (handling.JobCount == 0)
+        {
+            Retry(entry.ReplacedBy, retry, found);
+        }
+        else
+        {
+            Report(entry.ReplacedBy, found);
+        }
+    }
+
+    // The retry would undo the newer event on this node alone.
+    private string? Outdated(UserEvent userEvent) =>
+        userEvent.Coalesce && _order.NewerThan(userEvent) is [.., { } newest]
+            ? $"the newer event {newest.Event.Id} has run here; to go back, send this one again"
+            : null;
+}

@@ -1,0 +1,191 @@
+using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// How the handlers of this node have run for user events: for all unfinished events, and for the most recent
+/// finished events. The agent, the library and the simulator all use it. Node thread only, unless a comment says
+/// otherwise.
+/// </summary>
+/// <param name="stored">Null without an event store.</param>
+/// <param name="gate">Null if the host checks no signatures.</param>
+internal sealed partial class HandlerResultStore(
+    SerfNode node, IHostClock clock, ILocalHandlers handlers, IStoredResults? stored, SignatureGate? gate)
+{
+    /// <summary>
+    /// Events whose results are kept in memory: those that wait for a handler, and the last ones that have
+    /// ended.
+    /// </summary>
+    public const int EventCountMax = Limits.HandlerQueueDepthMax + Limits.HistoryCountMax;
+
+    private readonly Dictionary<EventId, EventRuns> _entries = [];
+
+    // The events that may be forgotten, oldest first.
+    private readonly Queue<EventRuns> _ended = new();
+
+    // Events that may be coalesced with other events of the same name.
+    private readonly Dictionary<ByteString, List<EventRuns>> _merging = new(ByteString.Comparer);
+
+    private readonly RunOrder _order = new();
+
+    /// <summary>An event may be coalesced with other events of the same name.</summary>
+    public void Merging(UserEvent userEvent)
+    {
+        EventRuns entry = Add(userEvent);
+        entry.IsWhole = true;
+        entry.State = RunState.Waiting;
+        if (!handlers.IsEmpty && MayRun(userEvent))
+        {
+            _order.MarkNewer(userEvent);
+        }
+
+        if (!_merging.TryGetValue(userEvent.MergeName, out List<EventRuns>? same))
+        {
+            _merging.Add(userEvent.MergeName, same = []);
+        }
+
+        same.Add(entry);
+        Announce(userEvent);
+    }
+
+    /// <summary>Handlers have received an event.</summary>
+    /// <param name="runCount">The number of runs that it will trigger.</param>
+    /// <returns>False if it was <see cref="Merging"/> before.</returns>
+    public bool Delivered(UserEvent userEvent, int runCount)
+    {
+        Announce(userEvent);
+        if (runCount == 0 && !userEvent.Coalesce && handlers.IsEmpty && userEvent.Target is null)
+        {
+            return true;
+        }
+
+        EventRuns entry = Add(userEvent);
+        entry.IsWhole = true;
+        entry.RunCount = runCount;
+        entry.Place ??= runCount > 0 && MayRun(userEvent) ? _order.Add(userEvent) : null;
+        bool isNew = !_merging.TryGetValue(userEvent.MergeName, out List<EventRuns>? same) || !EndMerging(entry, same);
+        Settle(entry);
+        return isNew;
+    }
+
+    /// <inheritdoc cref="ISerfEffects.Refused"/>
+    public void Refuse(UserEvent command)
+    {
+        if (command.IsForThisNode)
+        {
+            EventRuns entry = Add(command);
+            (entry.IsWhole, entry.Refusal) = (true, command.Admission!.Rejection);
+            Settle(entry);
+            Announce(command);
+        }
+    }
+
+    /// <summary>A handler has run for a user event.</summary>
+    /// <param name="isRepeat">The run is one of <see cref="ILocalHandlers.Repeat"/>.</param>
+    public void Ended(UserEvent userEvent, HandlerResult result, bool isRepeat)
+    {
+        EventRuns entry = Add(userEvent);
+        entry.RepeatCount -= isRepeat ? 1 : 0;
+
+        // One slow handler can keep the results of many events here that other handlers have finished.
+        bool dropsOutput = _entries.Count > 2 * Limits.HistoryCountMax && !IsAwaited(entry);
+        entry.Add(dropsOutput ? result with { Output = [] } : result);
+        Settle(entry);
+        Announce(userEvent);
+    }
+
+    /// <inheritdoc cref="ISerfEffects.JobEnded"/>
+    public void OnJobEnded(EventId id) => node.OnResultsChanged(id, clock.Now);
+
+    // The ID of an event is computed only when it is needed.
+    private void Announce(UserEvent userEvent)
+    {
+        if (node.AreRunsAwaited)
+        {
+            node.OnResultsChanged(userEvent.Id, clock.Now);
+        }
+    }
+
+    private bool MayRun(UserEvent userEvent) =>
+        userEvent is { IsForThisNode: true, Admission: null or { Rejection: null }, Files: not { IsFetchOnly: true } }
+        && userEvent.Command is null
+        && (userEvent.ExpiresAt == long.MaxValue || clock.WallTime <= userEvent.ExpiresAt);
+
+    private bool EndMerging(EventRuns entry, List<EventRuns> same)
+    {
+        UserEvent userEvent = entry.Event;
+        if (same.RemoveAll(other => other.Event.Id == userEvent.Id) == 0)
+        {
+            return false;
+        }
+
+        entry.State = RunState.Unknown;
+        foreach (EventRuns older in same.FindAll(other => other.Event.LamportTime < userEvent.LamportTime))
+        {
+            older.State = RunState.Merged;
+            older.ReplacedBy = userEvent.Id;
+            same.Remove(older);
+            Settle(older);
+            Announce(older.Event);
+        }
+
+        if (same.Count == 0)
+        {
+            _merging.Remove(userEvent.MergeName);
+        }
+
+        return true;
+    }
+
+    // If too many handlers are behind, the event is not kept, and nobody learns of a success.
+    private EventRuns Add(UserEvent userEvent)
+    {
+        if (!_entries.TryGetValue(userEvent.Id, out EventRuns? entry))
+        {
+            entry = new EventRuns(userEvent);
+            if (_entries.Count < EventCountMax)
+            {
+                _entries.Add(userEvent.Id, entry);
+            }
+        }
+
+        return entry;
+    }
+
+    // An event whose handlers have ended may be forgotten from now on, unless somebody waits for the
+    // results.
+    private void Settle(EventRuns entry)
+    {
+        if (entry.IsOpen || entry.IsSettled)
+        {
+            return;
+        }
+
+        entry.IsSettled = true;
+        _ended.Enqueue(entry);
+        for (int turn = 0; turn < Limits.RunWatchCountMax && _ended.Count > Limits.HistoryCountMax; turn++)
+        {
+            EventRuns oldest = _ended.Dequeue();
+            if (oldest.IsOpen)
+            {
+                // It runs again on request, and returns at the end.
+                oldest.IsSettled = false;
+            }
+            else if (IsAwaited(oldest))
+            {
+                _ended.Enqueue(oldest);
+            }
+            else
+            {
+                _entries.Remove(oldest.Event.Id);
+                _order.Forget(oldest.Place);
+            }
+        }
+    }
+
+    // Nobody has asked for most events, and they cost no reading of the clock.
+    private bool IsAwaited(EventRuns entry) => entry.AwaitedUntil != Instant.LongAgo && entry.AwaitedUntil > clock.Now;
+}

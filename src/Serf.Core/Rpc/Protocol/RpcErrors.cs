@@ -1,0 +1,78 @@
+using System;
+
+namespace Serf.Rpc.Protocol;
+
+/// <summary>What a client can conclude from the error of a call.</summary>
+internal enum RpcErrorKind : byte
+{
+    None,
+    Other,
+
+    /// <summary>The agent has not executed the call, and may accept it later.</summary>
+    Overload,
+
+    /// <summary>The agent or a member lacks what the call needs.</summary>
+    MissingFeature,
+
+    /// <summary>The target of an event selects no member.</summary>
+    BadTarget,
+
+    /// <summary>The error names a limit of size.</summary>
+    TooLarge,
+
+    /// <summary>The answer to <c>ready</c> of an agent that is not.</summary>
+    NotReady,
+
+    UnsignedRetry,
+}
+
+/// <summary>
+/// Decodes the errors of agents (<c>docs/protocol/rpc.md#error-texts</c>). The protocol has only a text for an error,
+/// in HashiCorp Serf and in all releases, so these parts of the texts are fixed. No client looks for them itself.
+/// </summary>
+internal static class RpcErrors
+{
+    private static readonly (string Prefix, RpcErrorKind Kind)[] _kinds =
+    [
+        ("event queue is full", RpcErrorKind.Overload),
+        ("event buffer is full", RpcErrorKind.Overload),
+        ("no room in work queue", RpcErrorKind.Overload),
+        ("too many queries are open", RpcErrorKind.Overload),
+        ("too many calls wait for votes", RpcErrorKind.Overload),
+        (RpcNames.NotJoined, RpcErrorKind.Overload),
+        (RpcNames.UnsupportedCommand, RpcErrorKind.MissingFeature),
+        ("Feature not supported", RpcErrorKind.MissingFeature),
+        ("the agent has nowhere to store votes", RpcErrorKind.MissingFeature),
+        ("the agent cannot vote", RpcErrorKind.MissingFeature),
+        ("an event for some nodes only needs", RpcErrorKind.MissingFeature),
+        ("no member is named", RpcErrorKind.BadTarget),
+        ("no member matches", RpcErrorKind.BadTarget),
+        (RpcNames.NotReady, RpcErrorKind.NotReady),
+    ];
+
+    public static RpcErrorKind KindOf(string error)
+    {
+        if (error.Length == 0)
+        {
+            return RpcErrorKind.None;
+        }
+
+        foreach ((string prefix, RpcErrorKind kind) in _kinds)
+        {
+            if (error.StartsWith(prefix, StringComparison.Ordinal))
+            {
+                return kind;
+            }
+        }
+
+        if (error.Contains(" exceeds ", StringComparison.Ordinal)
+            && error.Contains(" limit of ", StringComparison.Ordinal))
+        {
+            return RpcErrorKind.TooLarge;
+        }
+
+        return error.EndsWith("the retry is not signed", StringComparison.Ordinal)
+            ? RpcErrorKind.UnsignedRetry
+            : RpcErrorKind.Other;
+    }
+}

@@ -1,0 +1,137 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Native.Front;
+using Serf.Primitives;
+
+namespace Serf.Native.Node;
+
+/// <summary>
+/// Delivers events to the feed, and passes the ends of its handlers to the result store. A subscription is no
+/// handler, because the node does not learn what its reader does. Node thread only.
+/// </summary>
+internal sealed class HostedHandlers : ILocalHandlers
+{
+    private readonly ClusterFeed _feed;
+    private readonly INodeHost _host;
+
+    // Events in a burst usually share their name and sender.
+    private (ByteString Bytes, string Text) _lastName = (default, "");
+    private (ByteString Bytes, string Text) _lastSender = (default, "");
+
+    public HostedHandlers(SerfNode node, ClusterFeed feed, INodeHost host)
+    {
+        (_feed, _host) = (feed, host);
+        Results = new HandlerResultStore(node, host, this, stored: null, gate: null);
+    }
+
+    public HandlerResultStore Results { get; }
+
+    public bool IsEmpty
+    {
+        get
+        {
+            foreach (EventQueue queue in _feed.Queues)
+            {
+                if (queue.Label is not null)
+                {
+                    return false;
+                }
+            }
+
+            return true;
+        }
+    }
+
+    public void Deliver(UserEvent userEvent)
+    {
+        if (!Reaches(userEvent))
+        {
+            Results.Delivered(userEvent, runCount: 0);
+        }
+        else if (userEvent.Files is null)
+        {
+            Results.Delivered(userEvent, _feed.Deliver(EventOf(userEvent), Recorder(userEvent, attempt: 1)));
+        }
+        else
+        {
+            FailForFiles(userEvent);
+        }
+    }
+
+    void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found) =>
+        found(new EventHandling(HandlersOf(userEvent).Count, JobCount: 0, IsPending: false));
+
+    void ILocalHandlers.HasHandler(EventId probe, Action<bool> found) => found(
+        _feed.Queues.ToArray().Any(queue => queue.Label is not null
+            && HandlerProbe.Matches(new EventFilter("user", ByteString.FromText(queue.Name ?? "")), probe))
+        || _feed.Interests.QueryNames.Any(name => HandlerProbe.For(ByteString.FromText(name), isQuery: true) == probe));
+
+    void ILocalHandlers.Repeat(UserEvent userEvent, List<HandlerResult> failures, Admission? admission, Action missing)
+    {
+        List<EventQueue> handlers = userEvent.Files is null ? HandlersOf(userEvent) : [];
+        foreach (HandlerResult failure in failures)
+        {
+            if (handlers.Find(one => RunResults.NameOf(one.ResultName) == failure.Command) is { } handler)
+            {
+                handler.Add(EventOf(userEvent), Recorder(userEvent, failure.Attempt + 1));
+            }
+            else
+            {
+                missing();
+            }
+        }
+    }
+
+    // An embedded node starts no commands.
+    void ILocalHandlers.Stop(EventId id, string signer)
+    {
+    }
+
+    OutputHolder? ILocalHandlers.HolderOf(EventId id) => null;
+
+    private static bool Reaches(UserEvent userEvent) => userEvent is { IsForThisNode: true, Command: null };
+
+    private static string TextOf(ByteString bytes, ref (ByteString Bytes, string Text) last) =>
+        (last = last.Bytes == bytes ? last : (bytes, bytes.ToString())).Text;
+
+    private ClusterEvent EventOf(UserEvent userEvent) => new(
+        TextOf(userEvent.Name, ref _lastName),
+        userEvent.Payload,
+        userEvent.Sender.IsEmpty ? null : TextOf(userEvent.Sender, ref _lastSender),
+        IsGap: false);
+
+    private List<EventQueue> HandlersOf(UserEvent userEvent)
+    {
+        string name = userEvent.Name.ToString();
+        return Reaches(userEvent)
+            ? [.. _feed.Queues.ToArray().Where(queue => queue.Label is not null && queue.Takes(name))]
+            : [];
+    }
+
+    // A handler must not run without the files of its event.
+    private void FailForFiles(UserEvent userEvent)
+    {
+        bool hasHandler = HandlersOf(userEvent).Count > 0;
+        Results.Delivered(userEvent, hasHandler ? 1 : 0);
+        if (hasHandler)
+        {
+            HandlerResult failure = new(
+                "embedded node", 1, "an embedded node cannot receive files", default, _host.WallTime, [], IsOver: true);
+            Results.Ended(userEvent, failure, isRepeat: false);
+        }
+    }
+
+    private Action<HandlerRun> Recorder(UserEvent userEvent, int attempt) => run => _host.Post(_ =>
+    {
+        HandlerResult result = new(
+            RunResults.NameOf(run.Handler.ResultName), attempt, RunResults.NameOf(run.Failure ?? ""), run.Duration,
+            _host.WallTime, [], IsOver: true);
+        Results.Ended(userEvent, result, isRepeat: attempt > 1);
+    });
+}

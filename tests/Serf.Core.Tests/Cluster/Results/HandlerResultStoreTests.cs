@@ -1,0 +1,223 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Results;
+
+public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock
+{
+    private const string Failure = "exit status 1";
+
+    private readonly HandlerResultStore _store;
+    private readonly List<string> _repeated = [];
+    private ulong _time;
+
+    public HandlerResultStoreTests() =>
+        _store = new(new ClusterWorld(seed: 1).Add("n0", ClusterWorld.Plain).Serf, this, this, stored: null, gate: null);
+
+    bool ILocalHandlers.IsEmpty => false;
+
+    Instant IHostClock.Now => Now;
+
+    long IHostClock.WallTime => 1;
+
+    private Instant Now { get; set; }
+
+    [Fact]
+    public void After_hundreds_of_failed_runs_the_last_result_of_each_handler_counts()
+    {
+        UserEvent deploy = Deliver("deploy", runCount: 2);
+        End(deploy, "quick");
+        for (int attempt = 1; attempt <= 2 * Limits.RunResultCountMax; attempt++)
+        {
+            End(deploy, "stubborn", Failure, isOver: false);
+        }
+
+        Assert.Equal(RunState.Waiting, Report(deploy).State);
+        End(deploy, "stubborn");
+        EventReport report = Report(deploy);
+        Assert.Equal((RunState.Ended, true), (report.State, report.IsSuccess));
+        Assert.Equal("quick", report.Results[0].Command);
+        Assert.Equal(Limits.RunResultCountMax, report.Results.Count);
+    }
+
+    [Fact]
+    public void An_event_with_more_runs_than_kept_results_ends()
+    {
+        int count = Limits.RunResultCountMax + 1;
+        UserEvent deploy = Deliver("deploy", count);
+        foreach (int number in Enumerable.Range(0, count))
+        {
+            End(deploy, $"handler {number}");
+        }
+
+        Assert.Equal(RunState.Ended, Report(deploy).State);
+    }
+
+    [Fact]
+    public void A_run_in_progress_is_not_forgotten_however_many_events_follow()
+    {
+        UserEvent deploy = Deliver("deploy", runCount: 2);
+        End(deploy, "quick");
+        PassOthers(3 * Limits.HistoryCountMax);
+        Assert.Equal(RunState.Waiting, Report(deploy).State);
+
+        End(deploy, "slow", Failure);
+        EventReport report = Report(deploy);
+        Assert.Equal((RunState.Ended, false), (report.State, report.IsSuccess));
+        Assert.Equal(["quick", "slow"], report.Results.Select(result => result.Command));
+    }
+
+    [Fact]
+    public void Results_are_kept_while_somebody_waits_for_them_and_no_longer()
+    {
+        (UserEvent deploy, UserEvent backup) = (Deliver("deploy", runCount: 1), Deliver("backup", runCount: 1));
+        Assert.False(_store.IsAsked);
+        Assert.Equal(RunState.Waiting, Report(deploy).State);
+        End(deploy, "script");
+        End(backup, "script");
+
+        Now += TimeSpan.FromSeconds(9);
+        PassOthers(3 * Limits.HistoryCountMax);
+        Assert.True(_store.IsAsked);
+        Assert.Equal((RunState.Ended, RunState.Unknown), (Report(deploy).State, Report(backup).State));
+
+        Now += TimeSpan.FromSeconds(11);
+        PassOthers(3 * Limits.HistoryCountMax);
+        Assert.False(_store.IsAsked);
+        Assert.Equal(RunState.Unknown, Report(deploy).State);
+    }
+
+    [Fact]
+    public void An_event_that_finds_no_room_is_never_a_success()
+    {
+        UserEvent first = Deliver("first", runCount: 1);
+        for (int number = 1; number < HandlerResultStore.EventCountMax; number++)
+        {
+            Deliver($"waiting {number}", runCount: 1);
+        }
+
+        UserEvent late = Deliver("deploy", runCount: 2);
+        Assert.Equal(RunState.Unknown, Report(late).State);
+
+        // There is room again when one of its two handlers ends.
+        End(first, "script");
+        PassOthers(2 * Limits.HistoryCountMax);
+        End(late, "quick");
+        Assert.False(Report(late).IsFinal);
+    }
+
+    [Fact]
+    public void A_request_to_run_a_failed_handler_again_has_no_effect_twice()
+    {
+        UserEvent deploy = Deliver("deploy", runCount: 3);
+        End(deploy, "true");
+        End(deploy, "false", Failure);
+        End(deploy, "removed", Failure);
+        Assert.Equal(RunState.Ended, Report(deploy).State);
+        Assert.Empty(_repeated);
+
+        Assert.Equal(RunState.Waiting, Retry(deploy, 7).State);
+        Assert.Equal(RunState.Waiting, Retry(deploy, 7).State);
+        End(deploy, "false", Failure, isRepeat: true);
+        Assert.Equal(RunState.Ended, Retry(deploy, 7).State);
+        Assert.Equal(["deploy: false"], _repeated);
+    }
+
+    [Fact]
+    public void A_retry_that_would_undo_a_newer_event_is_refused_with_the_reason()
+    {
+        UserEvent older = Deliver("deploy", runCount: 1, coalesce: true);
+        End(older, "script", Failure);
+        UserEvent newer = Deliver("deploy", runCount: 1, coalesce: true);
+        End(newer, "script");
+
+        HandlerResult refusal = Assert.Single(Retry(older, 7).Results);
+
+        Assert.Equal(FailureKind.Refused, refusal.Kind);
+        Assert.Contains(newer.Id.ToString(), refusal.Failure, StringComparison.Ordinal);
+        Assert.Equal(Failure, Assert.Single(Report(older).Results).Failure);
+        Assert.Empty(_repeated);
+    }
+
+    [Fact]
+    public void The_report_and_the_retry_of_a_replaced_event_are_those_of_the_newer_one()
+    {
+        (UserEvent older, UserEvent newer) = (Event("old", coalesce: true), Event("old", coalesce: true));
+        _store.Merging(older);
+        _store.Merging(newer);
+        Assert.Equal(RunState.Waiting, Report(older).State);
+        Assert.False(_store.Delivered(newer, runCount: 1));
+        End(newer, "script", Failure);
+
+        Assert.Equal((newer.Id, NodeOutcome.Failed), (Report(older).ReplacedBy, Report(older).Outcome));
+        Assert.Equal(RunState.Waiting, Retry(older, 7).State);
+        End(newer, "script", isRepeat: true);
+        Assert.True(Report(older).IsSuccess);
+    }
+
+    void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found) => found(new(1, 0, IsPending: false));
+
+    void ILocalHandlers.HasHandler(EventId probe, Action<bool> found) => found(true);
+
+    void ILocalHandlers.Repeat(UserEvent userEvent, List<HandlerResult> failures, Admission? admission, Action missing)
+    {
+        foreach (HandlerResult failure in failures)
+        {
+            if (failure.Command == "removed")
+            {
+                missing();
+            }
+            else
+            {
+                _repeated.Add($"{userEvent.Name}: {failure.Command}");
+            }
+        }
+    }
+
+    void ILocalHandlers.Stop(EventId id, string signer) => Assert.Fail("Nobody has asked for a stop.");
+
+    OutputHolder? ILocalHandlers.HolderOf(EventId id) => null;
+
+    private UserEvent Event(string name, bool coalesce) =>
+        new(++_time, ByteString.FromText(name), BitConverter.GetBytes(_time), coalesce);
+
+    private UserEvent Deliver(string name, int runCount, bool coalesce = false)
+    {
+        UserEvent userEvent = Event(name, coalesce);
+        _store.Delivered(userEvent, runCount);
+        return userEvent;
+    }
+
+    private void End(UserEvent userEvent, string command, string failure = "", bool isOver = true, bool isRepeat = false) =>
+        _store.Ended(userEvent, new HandlerResult(command, 1, failure, default, 0, [], isOver), isRepeat);
+
+    private void PassOthers(int count)
+    {
+        for (int number = 0; number < count; number++)
+        {
+            End(Deliver($"other {number}", runCount: 1), "script");
+        }
+    }
+
+    private EventReport Report(UserEvent userEvent)
+    {
+        List<EventReport> reports = [];
+        _store.Report(userEvent.Id, reports.Add);
+        return Assert.Single(reports);
+    }
+
+    private EventReport Retry(UserEvent userEvent, ulong number)
+    {
+        List<EventReport> reports = [];
+        _store.Retry(userEvent.Id, new RetryRequest(number), reports.Add);
+        return Assert.Single(reports);
+    }
+}
