@@ -1,5 +1,5 @@
 #!/bin/sh
-# version.sh [time]: prints the version of the program that this tree builds, such as 1.13.0.220406400. With `time`, it
+# version.sh [time]: prints the version of the program that this tree builds, such as 1.18.0.220406400. With `time`, it
 # prints the time of the source's last change, in seconds since 1970.
 #
 # The first three numbers are the release: the Version property in Directory.Build.props, in every copy of the source.
@@ -45,7 +45,7 @@ fi
 
 release=$(sed -n 's:.*<Version>\([0-9]\{1,\}\.[0-9]\{1,\}\.[0-9]\{1,\}\)</Version>.*:\1:p' Directory.Build.props)
 if [ -z "$release" ]; then
-    echo "Version in Directory.Build.props must be three numbers, such as 1.13.0." >&2
+    echo "Version in Directory.Build.props must be three numbers, such as 1.18.0." >&2
     exit 1
 fi
 build=$((changed - year_2020))

@@ -61,7 +61,7 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             Tags = tags,
             ExpectsPeers = slot != 0 || world.Now > SimWorld.Origin,
             ReplaysOnJoin = !options.IgnoresOld,
-            Release = new SimRandom(seed ^ EarlierSalt).Happens(options.Earlier) ? default : options.Serf.Release,
+            Release = new SimRandom(seed ^ EarlierSalt).Happens(options.Earlier) ? Releases.First : options.Serf.Release,
         };
         Serf = new SerfNode(
             agent?.Adjust(serf) ?? serf,

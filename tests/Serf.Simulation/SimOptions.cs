@@ -2,7 +2,6 @@ using System;
 using System.Globalization;
 using System.Numerics;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 using Serf.Simulation.Jobs;
@@ -227,7 +226,6 @@ internal sealed class SimOptions
             Serf = (partition is null ? DrawSerf(random) : partition.Shorten(DrawSerf(random))) with
             {
                 HasSeeds = hasSeeds,
-                Release = new ProgramRelease(1, 1, 0),
             },
             Keys = SimKeys.Draw(seed),
             Stores = stores,

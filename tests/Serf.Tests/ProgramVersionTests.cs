@@ -1,3 +1,4 @@
+using Serf.Cluster;
 using Serf.Cluster.Members;
 using Xunit;
 
@@ -6,10 +7,9 @@ namespace Serf.Tests;
 public sealed class ProgramVersionTests
 {
     [Fact]
-    public void The_program_announces_a_release_that_members_send_every_message_to()
+    public void The_program_announces_the_release_that_it_prints()
     {
-        ProgramRelease release = ProgramRelease.Parse(ProgramVersion.Text);
-
-        Assert.True(release is { IsKnown: true, SharesWork: true, KnowsSignatures: true }, ProgramVersion.Text);
+        Assert.Equal(ProgramRelease.Parse(ProgramVersion.Text), new SerfOptions().Release);
+        Assert.True(ProgramRelease.Current.IsAtLeast119, ProgramVersion.Text);
     }
 }

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Serf.Bench.Swim;
 using Serf.Bench.Wire;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim;
@@ -28,7 +27,7 @@ internal sealed class LinkedSerf : ISerfEffects, ISwimEffects, IEntropy, ILog
         _work = work;
         SerfOptions options = new()
         {
-            CoalescePeriod = TimeSpan.Zero, UserCoalescePeriod = TimeSpan.Zero, Release = new ProgramRelease(1, 1, 0),
+            CoalescePeriod = TimeSpan.Zero, UserCoalescePeriod = TimeSpan.Zero,
         };
         SwimOptions swim = SwimOptions.Lan with
         {

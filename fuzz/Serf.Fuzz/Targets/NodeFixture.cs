@@ -88,7 +88,6 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
             UserCoalescePeriod = TimeSpan.Zero,
             UserEventSizeMax = Limits.UserEventSizeMax,
             HasSeeds = true,
-            Release = new ProgramRelease(1, 14, 0),
             ReapInterval = TimeSpan.FromSeconds(2),
             ReconnectInterval = TimeSpan.FromSeconds(3),
             ReconnectTimeout = TimeSpan.FromSeconds(8),

@@ -217,13 +217,13 @@ internal sealed class EventTarget
 
         // Nothing is known about the program of a member that failed before this node's start.
         List<MemberInfo> others = known.FindAll(static member =>
-            !member.Release.SharesWork && member.Versions != default && member.Status != MemberStatus.Left);
+            !member.Release.IsAtLeast112 && member.Versions != default && member.Status != MemberStatus.Left);
         if (Files is not null && FilesError(known, others) is { } unable)
         {
             return unable;
         }
 
-        if (IsPacked && known.FindAll(member => member.Release is { IsKnown: true, ReadsPackedFilters: false }
+        if (IsPacked && known.FindAll(member => member.Release is { IsKnown: true, IsAtLeast119: false }
             && Selects(member.Name, member.Tags)) is [{ } old, ..])
         {
             return "two filters on one tag, or a list of nodes this long, need Serf.Native 1.19 on the selected "
@@ -235,7 +235,7 @@ internal sealed class EventTarget
         string more = others.Count > 1 ? $" and {others.Count - 1} more do" : " does";
         return Error ?? (others.Count > 0
             ? (Command is null ? "an event for some nodes only" : "a command")
-                + " needs Serf.Native 1.11 or later on all members, and "
+                + " needs Serf.Native 1.12 or later on all members, and "
                 + $"'{others[0].Name}'{more} not show that version"
                 + (Command is null ? ". A query has no such limit" : "")
             : lacksMember ? $"no member matches {this}" : null);
@@ -258,12 +258,12 @@ internal sealed class EventTarget
     {
         const int NameCountMax = 10;
         List<MemberInfo> unable = known.FindAll(member => foreign.Contains(member)
-            || (member.Release is { IsKnown: true, KnowsFiles: false }
+            || (member.Release is { IsKnown: true, IsAtLeast118: false }
                 && (IsEverybody || Selects(member.Name, member.Tags))));
         List<string> names = unable[..Math.Min(unable.Count, NameCountMax)].ConvertAll(static member =>
             $"{member.Name} ({(member.Release.IsKnown ? member.Release.ToString() : "HashiCorp Serf")})");
         return unable.Count == 0 ? null
-            : $"these members cannot receive files, which needs Serf.Native 1.16 or later: {string.Join(", ", names)}"
+            : $"these members cannot receive files, which needs Serf.Native 1.18 or later: {string.Join(", ", names)}"
                 + (unable.Count > NameCountMax ? $" and {unable.Count - NameCountMax} more" : "");
     }
 

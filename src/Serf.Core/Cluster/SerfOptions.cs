@@ -15,8 +15,10 @@ internal sealed record SerfOptions
 
     public int ProtocolVersion { get; init; } = ProtocolVersionMax;
 
-    /// <summary>The release of this program, which other nodes show. The default is an unknown one.</summary>
-    public ProgramRelease Release { get; init; }
+    /// <summary>
+    /// The release that the node announces. Only tests change it, for a node that stands for an earlier release.
+    /// </summary>
+    public ProgramRelease Release { get; init; } = ProgramRelease.Current;
 
     /// <summary>Longest wait for leave, force-leave and tag announcements.</summary>
     public TimeSpan BroadcastTimeout { get; init; } = TimeSpan.FromSeconds(5);

@@ -49,7 +49,6 @@ internal sealed class NodeSettings
         Cluster = new SerfOptions
         {
             Tags = TagsError(tags) is { } tooLarge ? throw tooLarge : tags,
-            Release = ProgramRelease.Parse(LibraryVersion.Text),
             CoalescePeriod = TimeSpan.Zero,
             UserEventSizeMax = options.EventSizeLimit,
             QuerySizeMax = options.QuerySizeLimit,

@@ -8,7 +8,7 @@ namespace Serf.Blackbox.Platform;
 /// <summary>build/version.sh in different copies of the source.</summary>
 public sealed class SourceVersionTests : BlackboxTest
 {
-    // Creates a source tree of release 1.13.0. The times are seconds since 2020.
+    // Creates a source tree of release 1.18.0. The times are seconds since 2020.
     private const string Prelude = """
         export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_SYSTEM=/dev/null
         at() { echo "@$((1577836800 + $1))"; }
@@ -22,7 +22,7 @@ public sealed class SourceVersionTests : BlackboxTest
         cd source
         cp "$1/build/version.sh" build
         touch src/file dist/file rd.xml Makefile Directory.Build.targets Directory.Packages.props
-        release 1.13.0
+        release 1.18.0
         find . -type f -exec touch -d "$(at 50)" {} +
         """;
 
@@ -51,7 +51,7 @@ public sealed class SourceVersionTests : BlackboxTest
             version
             """);
 
-        Assert.Equal([.. Enumerable.Repeat("1.13.0.200", 6), "1.13.0.300"], versions);
+        Assert.Equal([.. Enumerable.Repeat("1.18.0.200", 6), "1.18.0.300"], versions);
     }
 
     [ToolFact("git")]
@@ -71,13 +71,13 @@ public sealed class SourceVersionTests : BlackboxTest
             version
             commit 1000
             version
-            release 1.13.1
+            release 1.19.0
             commit 10
             version
             """);
 
         Assert.Equal(
-            ["1.13.0.50", "1.13.0.100", "1.13.0.101", "1.13.0.160", "1.13.0.170", "1.13.0.1000", "1.13.1.10"],
+            ["1.18.0.50", "1.18.0.100", "1.18.0.101", "1.18.0.160", "1.18.0.170", "1.18.0.1000", "1.19.0.10"],
             versions);
     }
 
@@ -106,7 +106,7 @@ public sealed class SourceVersionTests : BlackboxTest
     [Fact]
     public void A_release_that_is_not_three_numbers_is_an_error()
     {
-        CliResult result = Run("release 1.14\nversion");
+        CliResult result = Run("release 1.19\nversion");
 
         Assert.Equal((1, string.Empty), (result.ExitCode, result.Output));
         Assert.Contains("must be three numbers", result.Error, StringComparison.Ordinal);

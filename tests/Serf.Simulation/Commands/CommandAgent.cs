@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
-using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
@@ -166,7 +165,7 @@ internal sealed class CommandAgent : ISimAgent, IStoreRunner, IHandlerResultStor
         found(new EventReport(state, [.. record.Results], KeepsEvents: true) { Target = record.Event?.Target, Command = record.Event?.Command });
     }
 
-    SerfOptions ISimAgent.Adjust(SerfOptions options) => options with { Release = new ProgramRelease(1, (byte)(Machine.IsOld ? 16 : 18), 0) };
+    SerfOptions ISimAgent.Adjust(SerfOptions options) => Machine.IsOld ? options with { Release = Releases.V1_12 } : options;
 
     (EventStore Store, IStoreRunner Runner)? ISimAgent.OpenStore(SimHost host) =>
         (_store = StoreLoader.Open(Machine.Store, new StoreOptions { Node = host.Name }, host), this);

@@ -191,7 +191,7 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         _cluster.Restart(machine.Agent!, isOrderly: false, 0.5);
         (machine.IsOld, machine.IsRolledBack) = (true, true);
         _cluster.RunUntil(() => follow!.IsOpen ? $"{follow} is open" : null, seconds: 200);
-        Require(follow!.Reports[machine.Slot].Results is [{ Failure: "rolled back to release 1.16.0; no result" }]
+        Require(follow!.Reports[machine.Slot].Results is [{ Failure: "rolled back to release 1.12.33; no result" }]
             ? null
             : $"{follow} does not say that {machine} was rolled back");
     }

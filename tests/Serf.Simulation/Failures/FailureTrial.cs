@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Swim;
 using Serf.Wire.Messages;
@@ -34,7 +33,7 @@ internal sealed class FailureTrial
         {
             NodeCount = nodeCount,
             Swim = swim ?? SwimOptions.Lan,
-            Serf = new SerfOptions { Release = new ProgramRelease(1, 1, 0) },
+            Serf = new SerfOptions(),
             Chaos = TimeSpan.Zero,
             LatencyMin = TimeSpan.FromMilliseconds(0.1),
             LatencyMax = TimeSpan.FromMilliseconds(2),

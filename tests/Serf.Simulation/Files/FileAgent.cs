@@ -5,7 +5,6 @@ using System.Security.Cryptography;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.History;
-using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
@@ -129,7 +128,7 @@ internal sealed class FileAgent : ISimAgent, IStoreRunner, IFileHost
         }
     });
 
-    SerfOptions ISimAgent.Adjust(SerfOptions options) => options with { Release = new ProgramRelease(1, 16, 0) };
+    SerfOptions ISimAgent.Adjust(SerfOptions options) => options;
 
     (EventStore Store, IStoreRunner Runner)? ISimAgent.OpenStore(SimHost host) =>
         (_store = StoreLoader.Open(Machine.Store, new StoreOptions { Node = host.Name }, host), this);

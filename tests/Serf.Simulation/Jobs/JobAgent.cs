@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
-using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
@@ -179,7 +178,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     SerfOptions ISimAgent.Adjust(SerfOptions options) => options with
     {
         ExpectsPeers = _expectsPeers,
-        Release = Machine.SharesWork ? options.Release : new ProgramRelease(1, 1, 0),
+        Release = Machine.SharesWork ? options.Release : Releases.V1_1,
     };
 
     (EventStore Store, IStoreRunner Runner)? ISimAgent.OpenStore(SimHost host)

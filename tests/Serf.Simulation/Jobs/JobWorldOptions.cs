@@ -1,7 +1,6 @@
 using System;
 using System.Globalization;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Swim;
 
 namespace Serf.Simulation.Jobs;
@@ -81,7 +80,7 @@ internal sealed record JobWorldOptions
         {
             NodeCount = originalCount * generationCount,
             Swim = SwimOptions.Lan with { Compression = false },
-            Serf = new SerfOptions { Release = new ProgramRelease(1, 15, 0), HasSeeds = true },
+            Serf = new SerfOptions { HasSeeds = true },
             Chaos = TimeSpan.FromSeconds(random.Between(20, 45)),
             LatencyMin = TimeSpan.FromSeconds(latency),
             LatencyMax = TimeSpan.FromSeconds(latency + random.Between(0, 0.005)),

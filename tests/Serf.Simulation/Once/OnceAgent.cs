@@ -1,7 +1,6 @@
 using System;
 using Serf.Cluster;
 using Serf.Cluster.History;
-using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
@@ -44,10 +43,14 @@ internal sealed class OnceAgent : ISimAgent
 
     SerfOptions ISimAgent.Adjust(SerfOptions options)
     {
-        byte minor = _machine.Kind switch { OnceMachineKind.EarlierRelease => 10, OnceMachineKind.LegacyVoter => 12, _ => 15 };
         return options with
         {
-            Release = new ProgramRelease(1, minor, 0),
+            Release = _machine.Kind switch
+            {
+                OnceMachineKind.EarlierRelease => Releases.V1_1,
+                OnceMachineKind.LegacyVoter => Releases.V1_12,
+                _ => options.Release,
+            },
             ExpectsPeers = _cluster.Machines.Count > 1,
             ReconnectTimeout = _machine.ReapTime,
         };

@@ -30,7 +30,7 @@ internal interface IWorkQueue
     /// <summary>The handler is gone. It still releases the jobs that it is given.</summary>
     void Remove(IJobHandler handler, Instant now);
 
-    /// <summary>Takes over the jobs that a handler has left open under a release before 1.14.</summary>
+    /// <summary>Takes over the jobs that a handler has left open under a release before 1.18.</summary>
     /// <param name="first">The position of its first open event in the event store.</param>
     /// <param name="isOpen">Tests a position. May be called from any thread.</param>
     void Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen, Instant now);

@@ -21,6 +21,15 @@ internal sealed class ClusterMember(ByteString name)
 
     public ProgramRelease Release { get; private set; }
 
+    /// <summary>It takes part in the work queue and in the votes of <c>serf once</c>.</summary>
+    public bool SharesWork => Release.IsAtLeast112;
+
+    /// <summary>It shares work, has a job table, and tells its handlers.</summary>
+    public bool HasJobTable => SharesWork && Release.IsAtLeast118;
+
+    /// <summary>It shares work, and knows an agreed set of voters.</summary>
+    public bool AgreesOnVoters => SharesWork && Release.IsAtLeast118;
+
     public MemberStatus Status { get; private set; }
 
     /// <summary>

@@ -19,46 +19,28 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     private const byte NumberMax = 0x7F;
     private const int TagDepthMax = 4;
 
+    /// <summary>The release of this source: <c>Version</c> in <c>Directory.Build.props</c>.</summary>
+    public static ProgramRelease Current => new(SourceRelease.Major, SourceRelease.Minor, SourceRelease.Patch);
+
     /// <summary>False for the original, and for a node whose tags leave no room.</summary>
     public bool IsKnown => this != default;
 
-    /// <summary>The node reads version 2 of the manifest of files, with modes and any names.</summary>
-    public bool KnowsFileModes => (Major, Minor) is ( > 1, _) or (1, >= 19);
+    /// <summary>
+    /// The node knows targets, signatures, <c>one:</c> handlers and <c>serf once</c>. Release 1.12.33 announces
+    /// 1.11.68 if it was built without its Git history.
+    /// </summary>
+    public bool IsAtLeast112 => (Major, Minor) is ( > 1, _) or (1, >= 11);
 
-    /// <summary>The node reads which process keeps the output of a run open.</summary>
-    public bool KnowsOutputHolders => (Major, Minor) is ( > 1, _) or (1, >= 19);
+    /// <summary>
+    /// The node knows job tables, agreed voters, files, commands, live output, indirect requests, and the results
+    /// of replaced events.
+    /// </summary>
+    public bool IsAtLeast118 => (Major, Minor) is ( > 1, _) or (1, >= 18);
 
-    /// <summary>The node reads <see cref="PackedFilters"/>.</summary>
-    public bool ReadsPackedFilters => KnowsFileModes;
+    /// <summary>The node knows all that <c>docs/protocol</c> describes.</summary>
+    public bool IsAtLeast119 => (Major, Minor) is ( > 1, _) or (1, >= 19);
 
-    /// <summary>The node reads and forwards indirect messages about results and output.</summary>
-    public bool RelaysResults => (Major, Minor) is ( > 1, _) or (1, >= 18);
-
-    /// <summary>The node knows the commands of <c>serf run</c>, and serves the output of handlers.</summary>
-    public bool RunsCommands => (Major, Minor) is ( > 1, _) or (1, >= 17);
-
-    /// <summary>The node fetches and serves the files of events.</summary>
-    public bool KnowsFiles => (Major, Minor) is ( > 1, _) or (1, >= 16);
-
-    /// <summary>The node has a job table, and tells its handlers.</summary>
-    public bool ReplicatesJobs => (Major, Minor) is ( > 1, _) or (1, >= 14);
-
-    /// <summary>The node knows an agreed set of voters for <c>serf once</c>.</summary>
-    public bool AgreesOnVoters => (Major, Minor) is ( > 1, _) or (1, >= 15);
-
-    /// <summary>The node reads results of a replacing event, and of nodes that joined later.</summary>
-    public bool KnowsReplacements => (Major, Minor) is ( > 1, _) or (1, >= 13);
-
-    /// <summary>The node knows the messages of <c>one:</c> handlers and of <c>serf once</c>.</summary>
-    public bool SharesWork => (Major, Minor) is ( > 1, _) or (1, >= 11);
-
-    /// <summary>The node reads signers in results, and signatures in retries.</summary>
-    public bool KnowsSignatures => (Major, Minor, Patch) is ( > 1, _, _) or (1, > 11, _) or (1, 11, >= 68);
-
-    /// <summary>The node reads the signer of a retry in results.</summary>
-    public bool KnowsRetrySigners => (Major, Minor) is ( > 1, _) or (1, >= 13);
-
-    /// <param name="version">Such as <c>1.8.51</c>. Only the first three numbers count.</param>
+    /// <param name="version">Such as <c>1.18.0.220617870</c>. Only the first three numbers count.</param>
     public static ProgramRelease Parse(string version)
     {
         return Version.TryParse(version, out Version? release)

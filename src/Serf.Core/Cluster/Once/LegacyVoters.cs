@@ -8,7 +8,7 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Cluster.Once;
 
 /// <summary>
-/// The voters of releases before 1.15, which agree on no set: all members that have an event store
+/// The voters of releases before 1.18, which agree on no set: all members that have an event store
 /// (<c>docs/protocol/once.md#earlier-releases</c>). They vote while any has such a release. Their names
 /// are stored on disk, because a node that has restarted, or has reaped the other side of a partition, must
 /// not assume that the members it sees are the whole cluster.
@@ -23,7 +23,7 @@ internal sealed class LegacyVoters(
     private Instant _startedAt = Instant.Never;
 
     /// <summary>Calls go to these voters, because the calls of some members may do so.</summary>
-    public bool IsInUse => store.HasEarlierVoters || !Node.Options.Release.AgreesOnVoters
+    public bool IsInUse => store.HasEarlierVoters || !Node.Options.Release.IsAtLeast118
         || store is { Set: null, IsInherited: true };
 
     /// <summary>A member has changed. This is first called for the node itself, at its start.</summary>
@@ -36,10 +36,10 @@ internal sealed class LegacyVoters(
         }
         else if (member.Status != MemberStatus.Failed)
         {
-            bool isEarlier = member.Release is { SharesWork: true, AgreesOnVoters: false };
+            bool isEarlier = member is { SharesWork: true, AgreesOnVoters: false };
             bool hasLeft = isReaped || member.Status == MemberStatus.Left;
             if (isEarlier && hasLeft && store.Set is null && store.Voters.Contains(member.Name)
-                && Node.Options.Release.AgreesOnVoters)
+                && Node.Options.Release.IsAtLeast118)
             {
                 Node.Log.Write(
                     LogLevel.Info,
@@ -48,7 +48,7 @@ internal sealed class LegacyVoters(
             }
 
             store.IsInherited |= store.Set is null && isEarlier;
-            store.SetVoter(member.Name, member.Release.SharesWork && !hasLeft, isEarlier);
+            store.SetVoter(member.Name, member.SharesWork && !hasLeft, isEarlier);
         }
         else if (isReaped)
         {
@@ -82,7 +82,7 @@ internal sealed class LegacyVoters(
     {
         if (member.Name != Node.Name && member.Status == MemberStatus.Alive)
         {
-            store.SetVoter(member.Name, isVoter, isEarlier: !member.Release.AgreesOnVoters);
+            store.SetVoter(member.Name, isVoter, isEarlier: !member.AgreesOnVoters);
         }
     }
 
@@ -136,7 +136,7 @@ internal sealed class LegacyVoters(
     }
 
     private static bool IsAsked(ClusterMember member) =>
-        member.Release.SharesWork && member.Status is (MemberStatus.Alive or MemberStatus.Leaving);
+        member.SharesWork && member.Status is (MemberStatus.Alive or MemberStatus.Leaving);
 
     private int KnownCountOf(PaxosProposal call) =>
         Math.Max(

@@ -84,7 +84,7 @@ internal sealed class OnceCoordinator : NodePart
     }
 
     // Other members see the release only in this node's metadata.
-    private bool Agrees => _peers.Find(Node.Name) is { Release.AgreesOnVoters: true };
+    private bool Agrees => _peers.Find(Node.Name) is { AgreesOnVoters: true };
 
     /// <summary>The section <c>once</c> of <c>serf info</c>; empty if there is nothing to say.</summary>
     public List<KeyValuePair<string, string>> Stats()
@@ -217,7 +217,7 @@ internal sealed class OnceCoordinator : NodePart
         // Only members get answers. Otherwise a forged request could direct them at a victim.
         OnceMessage? message = OnceMessage.Read(body, out ReadOnlySpan<byte> name);
         if (message is not null && Agrees && !Node.Name.Equals(name)
-            && _peers.Find(ByteString.Copy(name)) is { Release.AgreesOnVoters: true } from)
+            && _peers.Find(ByteString.Copy(name)) is { AgreesOnVoters: true } from)
         {
             Dispatch(message, from, now);
         }
@@ -291,7 +291,7 @@ internal sealed class OnceCoordinator : NodePart
     }
 
     private string? ErrorOf(in OnceParameters parameters) => _voting is null ? NoStore
-        : !_peers.Find(Node.Name)!.Release.SharesWork
+        : !_peers.Find(Node.Name)!.SharesWork
             ? "the agent cannot vote: disable_eager_gossip is set, or its tags are too long"
         : parameters.Key.Length is 0 or > Limits.OnceKeySizeMax ? $"a key has 1 to {Limits.OnceKeySizeMax} bytes"
         : parameters.NameSize < 0 || parameters.NameSize > parameters.Key.Length ? "the name is not a part of the key"

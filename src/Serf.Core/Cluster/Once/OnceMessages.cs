@@ -7,7 +7,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Once;
 
 /// <summary>
-/// A message of <c>serf once</c> between members of release 1.15 or later
+/// A message of <c>serf once</c> between members of release 1.18 or later
 /// (<c>docs/protocol/once.md#messages</c>).
 /// </summary>
 internal abstract record OnceMessage : IMemberMessage

@@ -21,7 +21,7 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
     public int MemberCount => members.Count;
 
     public static bool IsLive(ClusterMember? member) =>
-        member is { Status: MemberStatus.Alive or MemberStatus.Leaving, Release.AgreesOnVoters: true };
+        member is { Status: MemberStatus.Alive or MemberStatus.Leaving, AgreesOnVoters: true };
 
     public ClusterMember? Find(ByteString name) => members.Find(name.Span);
 
@@ -53,7 +53,7 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
     /// <param name="isStreamed">Uses TCP even if the message fits into a packet.</param>
     public void Send(ByteString name, OnceMessage message, Instant now, bool isStreamed = false)
     {
-        if (Find(name) is { Release.AgreesOnVoters: true } member)
+        if (Find(name) is { AgreesOnVoters: true } member)
         {
             sender.Send(member, message, now, isStreamed);
         }

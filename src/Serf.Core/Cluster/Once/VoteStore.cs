@@ -279,7 +279,7 @@ internal sealed class VoteStore
         }
     }
 
-    // Releases before 1.15 read only up to the time on the wall clock.
+    // Releases before 1.18 read only up to the time on the wall clock.
     private void WriteVote(ByteString key, KeptVote kept, ByteBuffer output)
     {
         int start = StoreRecord.Begin(VoteKind, output);

@@ -203,7 +203,7 @@ internal sealed class VoterReconfiguration(
         {
             null => now < _metAt + _arrivalTime ? Standing.Alive : Standing.Failed,
             { Status: MemberStatus.Failed } => Standing.Failed,
-            { Status: MemberStatus.Left } or { Release.AgreesOnVoters: false } => Standing.Gone,
+            { Status: MemberStatus.Left } or { AgreesOnVoters: false } => Standing.Gone,
             { Status: MemberStatus.Leaving } => Standing.Leaving,
             _ when status is not null && status.Id != voter.Id => Standing.Gone,
             _ => status?.Has(VoterTraits.Fit) == false ? Standing.Failed : Standing.Alive,

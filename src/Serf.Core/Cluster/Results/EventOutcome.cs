@@ -118,7 +118,7 @@ internal sealed class EventOutcome(Expectation expectation)
     public List<string> Nodes(Predicate<NodeOutcome> isWanted) =>
         new List<string>(_reports.Keys).FindAll(node => isWanted(Of(node)));
 
-    // The success of other handlers says nothing about the job. Agents before 1.13 do not mark the report
+    // The success of other handlers says nothing about the job. Agents before 1.18 do not mark the report
     // of the node that ran it.
     private OutcomeVerdict? JobVerdict(List<EventReport> living)
     {

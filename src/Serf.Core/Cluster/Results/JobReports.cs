@@ -36,7 +36,7 @@ internal sealed class JobReports(SerfNode node, IHostClock clock)
     {
         if (Find(id) is not { } job)
         {
-            // Without an end, a release before 1.14 has given up the job, and only this node retries it.
+            // Without an end, a release before 1.18 has given up the job, and only this node retries it.
             bool isOwn = runs is [.., { IsOver: true } last]
                 && (last.IsSuccess || Jobs.FindEnd(id) is null or { Outcome: JobOutcome.Expired });
             return isOwn ? runs : null;

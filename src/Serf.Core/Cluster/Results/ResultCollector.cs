@@ -222,7 +222,7 @@ internal sealed class ResultCollector(
                 stop.Postpone(now);
                 foreach (ByteString name in stop.Nodes.ToArray())
                 {
-                    if (members.Find(name.Span) is { Status: not MemberStatus.Left, Release.RunsCommands: true } member)
+                    if (members.Find(name.Span) is { Status: not MemberStatus.Left, Release.IsAtLeast118: true } member)
                     {
                         Ask(stop.Watch, member, now);
                     }
@@ -281,11 +281,7 @@ internal sealed class ResultCollector(
         {
             Token = pending.Token,
             Id = pending.Id,
-
-            // Release 1.16 has stored its failed runs where earlier ones find them.
-            Retry = pending.NeedsFiles && !member.Release.KnowsFiles ? default
-                : member.Release.KnowsSignatures ? pending.Retry
-                : new(pending.Retry.Number),
+            Retry = member.Release.IsAtLeast112 ? pending.Retry : new(pending.Retry.Number),
             OutputSizeMax = pending.OutputSizeMax,
         };
         router.Request(member, request, now);

@@ -115,8 +115,7 @@ internal sealed class ResultResponder(
             EventReport report = isNew ? found with { State = RunState.JoinedLater }
                 : isMissed ? found with { NeverReceives = true }
                 : Review(found, requester.Id);
-            if (requester.Member.Release.KnowsFiles && !report.IsFinal
-                && files.FetchedOf(report.ReplacedBy ?? requester.Id) is { } fetched)
+            if (!report.IsFinal && files.FetchedOf(report.ReplacedBy ?? requester.Id) is { } fetched)
             {
                 report = report with { Fetched = fetched };
             }
@@ -147,16 +146,7 @@ internal sealed class ResultResponder(
 
     private void Send(Requester requester, EventReport report, Instant now)
     {
-        report = requester.Member.Release.KnowsReplacements ? report : report.WithoutReplacement;
-        report = requester.Member.Release.SharesWork ? report : report.ForEarlierRelease;
-        report = requester.Member.Release.KnowsSignatures ? report : report with { Signer = "" };
-        report = requester.Member.Release.KnowsOutputHolders ? report : report with { Holder = null };
-        report = requester.Member.Release.KnowsRetrySigners ? report : report with
-        {
-            Results = new List<HandlerResult>(report.Results).ConvertAll(
-                static result => result with { RetrySigner = "" }),
-        };
-        ResultResponse response = new(requester.Token, report, requester.OutputSizeMax);
+        ResultResponse response = new(requester.Token, report.For(requester.Member.Release), requester.OutputSizeMax);
         if (router.TryRespond(requester.Member, requester.Relay, response, Node.Options.QueryResponseSizeMax))
         {
             return;

@@ -82,7 +82,7 @@ internal sealed class ResultRouter(NodeContext node, IMemberView members, Member
     }
 
     private static bool CanTakePart(ClusterMember member) =>
-        member is { Status: MemberStatus.Alive, Release.RelaysResults: true };
+        member is { Status: MemberStatus.Alive, Release.IsAtLeast118: true };
 
     private void Search(ClusterMember to, IMemberMessage request)
     {

@@ -74,26 +74,26 @@ internal sealed class ResultSelection(
     {
         // To an earlier release, a command is an event for other nodes. A node without a store has no handler for it.
         if (pending.IsCommand && report.State == RunState.NoHandler
-            && !(member.Release.RunsCommands && report.KeepsEvents)
+            && !(member.Release.IsAtLeast118 && report.KeepsEvents)
             && pending.Target?.Selects(member.Name, member.Tags) != false)
         {
             // A refusal would claim that the command has not begun.
-            if (!member.Release.RunsCommands && pending.LastOf(member.Name) is { State: RunState.Waiting })
+            if (!member.Release.IsAtLeast118 && pending.LastOf(member.Name) is { State: RunState.Waiting })
             {
                 return EventReport.FailureOfCommand($"rolled back to release {member.Release}; no result");
             }
 
-            return EventReport.RefusalOfCommand(member.Release.RunsCommands
+            return EventReport.RefusalOfCommand(member.Release.IsAtLeast118
                 ? SignatureGate.NoCommands
-                : $"not supported by release {member.Release}; it needs 1.17");
+                : $"not supported by release {member.Release}; it needs 1.18");
         }
 
         // So is an event with files, whatever handlers the node has.
         if (pending is { NeedsFiles: true, IsJob: false } && report.State == RunState.NoHandler
-            && member.Release is { IsKnown: true, KnowsFiles: false }
+            && member.Release is { IsKnown: true, IsAtLeast118: false }
             && pending.Target?.Selects(member.Name, member.Tags) != false)
         {
-            return EventReport.FailureOfCommand($"files are not supported by release {member.Release}; they need 1.16");
+            return EventReport.FailureOfCommand($"files are not supported by release {member.Release}; they need 1.18");
         }
 
         // The replacement of a node has fetched the command. Its refusal would claim that the command has not begun.

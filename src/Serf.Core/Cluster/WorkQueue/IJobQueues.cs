@@ -124,7 +124,7 @@ internal sealed record JobInfo(
     /// <summary>A handler of this node has the job.</summary>
     public bool IsHeldHere { get; init; }
 
-    /// <summary>It has failed on a live member with a release before 1.14, which retries it itself.</summary>
+    /// <summary>It has failed on a live member with a release before 1.18, which retries it itself.</summary>
     public bool HasEarlierWorker { get; init; }
 
     /// <summary>The runs that have begun.</summary>

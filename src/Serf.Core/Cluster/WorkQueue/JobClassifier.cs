@@ -100,7 +100,7 @@ internal sealed class JobClassifier(
     }
 
     /// <summary>
-    /// A member with a release before 1.14 has ended an event as a job, so its name is a queue from then on.
+    /// A member with a release before 1.18 has ended an event as a job, so its name is a queue from then on.
     /// </summary>
     /// <returns>Null if the name has ceased to be a queue since.</returns>
     public JobQueue? DeclareFrom(UserEvent ended, Instant now)

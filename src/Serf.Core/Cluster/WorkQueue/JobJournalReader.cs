@@ -20,7 +20,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
 
     public JournalProgress Progress { get; } = new() { Position = store.Start };
 
-    /// <summary>The store has no journal: it is new, or a release before 1.14 has written it.</summary>
+    /// <summary>The store has no journal: it is new, or a release before 1.18 has written it.</summary>
     public bool IsMissing { get; private set; }
 
     /// <returns>The size of the file; null if it must be written anew.</returns>
@@ -141,7 +141,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
         {
             known.Event = userEvent;
         }
-        else if (userEvent.Command is null // Releases before 1.17 record a command like any other event.
+        else if (userEvent.Command is null // Releases before 1.18 record a command like any other event.
             && !table.Completions.Contains(id) && table.QueueOf(userEvent.Name) is { } queue)
         {
             table.Restore(new Job(id, userEvent, queue)

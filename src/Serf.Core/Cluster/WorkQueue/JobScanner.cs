@@ -12,7 +12,7 @@ namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
 /// Looks for jobs in the event store: among the events that the journal lacks after a crash, among the
-/// earlier events of a new queue, and among those that a release before 1.14 has left open.
+/// earlier events of a new queue, and among those that a release before 1.18 has left open.
 /// </summary>
 /// <param name="onFound">Runs when a scan has added jobs, which other members may lack.</param>
 internal sealed class JobScanner(
@@ -51,7 +51,7 @@ internal sealed class JobScanner(
     }
 
     /// <summary>
-    /// A member with a release before 1.14 has ended jobs. It does not tell its handlers, so this node may
+    /// A member with a release before 1.18 has ended jobs. It does not tell its handlers, so this node may
     /// not know that their name is a queue.
     /// </summary>
     public void RecordEarlierCompletions(List<JobCompletion> completions)

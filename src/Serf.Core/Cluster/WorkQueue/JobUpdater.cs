@@ -137,7 +137,7 @@ internal sealed class JobUpdater(
     }
 
     /// <summary>
-    /// Gives up a job that has a failed completion. Releases before 1.14 send a completion instead of a state, and do
+    /// Gives up a job that has a failed completion. Releases before 1.18 send a completion instead of a state, and do
     /// not know that a job can be retried afterwards.
     /// </summary>
     public void ApplyEarlierFailure(Job job, Instant now)

@@ -129,7 +129,7 @@ internal sealed class MinorityGuard(
     // A node that has announced its end runs no jobs behind a partition.
     private static bool IsLost(QueuePeer peer, Instant now) => peer.IsAlive
         ? peer.IsUnresponsive(now)
-        : peer.Member is { Status: MemberStatus.Failed, Release.SharesWork: true }
+        : peer.Member is { Status: MemberStatus.Failed, SharesWork: true }
             && now < peer.Member.LeaveTime + _waitTime && peer.Hello?.Has(HelloTraits.Stopping) != true;
 
     private bool IsMinority(List<QueuePeer> lost)

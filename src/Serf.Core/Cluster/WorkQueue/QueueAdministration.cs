@@ -38,7 +38,7 @@ internal sealed class QueueAdministration(
     public List<ByteString> FailedMembers => peers.All
         .FindAll(static peer => peer.Member is
         {
-            Status: MemberStatus.Failed, IsErased: false, Release.SharesWork: true, LacksStore: false,
+            Status: MemberStatus.Failed, IsErased: false, SharesWork: true, LacksStore: false,
         })
         .ConvertAll(static peer => peer.Member.Name);
 

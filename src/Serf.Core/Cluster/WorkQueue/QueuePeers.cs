@@ -39,7 +39,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>A member that is leaving may still have jobs, and knows completions.</summary>
     public bool IsAlive => Member is
     {
-        Status: MemberStatus.Alive or MemberStatus.Leaving, IsErased: false, Release.SharesWork: true,
+        Status: MemberStatus.Alive or MemberStatus.Leaving, IsErased: false, SharesWork: true,
     };
 
     /// <summary>
@@ -50,8 +50,8 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>When this node first dealt with the member.</summary>
     public Instant MetAt { get; } = metAt;
 
-    /// <summary>The member and this node have job tables, and know the messages of release 1.14.</summary>
-    public bool ReplicatesJobs => Member.Release.ReplicatesJobs && node.Options.Release.ReplicatesJobs;
+    /// <summary>The member and this node have job tables, and know the messages of release 1.18.</summary>
+    public bool ReplicatesJobs => Member.HasJobTable && node.Options.Release.IsAtLeast118;
 
     /// <summary>The member's latest hello; null before the first, and for this node itself.</summary>
     public JobHello? Hello
@@ -181,7 +181,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
 
     /// <returns>Null for a non-member and a failed member. One that has left may still run.</returns>
     public QueuePeer? FindUnfailed(ReadOnlySpan<byte> name) =>
-        members.Find(name) is { IsErased: false, Release.SharesWork: true } member
+        members.Find(name) is { IsErased: false, SharesWork: true } member
         && member.Status != MemberStatus.Failed
             ? Of(member)
             : null;

@@ -210,7 +210,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <summary>The node has accepted an event. Handlers have not received it yet.</summary>
     public void Accept(UserEvent userEvent, Instant now)
     {
-        if (Node.Options.Release.SharesWork)
+        if (Node.Options.Release.IsAtLeast112)
         {
             _classifier.Accept(userEvent, now);
             _scanner?.RecordLive(userEvent.Position);
@@ -298,7 +298,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _table.Find(id) is { Queue.IsDeclared: true, State.Phase: not JobPhase.Failed };
 
     /// <summary>
-    /// A member has reported a successful run. A release before 1.14 sends no completion when a requested retry
+    /// A member has reported a successful run. A release before 1.18 sends no completion when a requested retry
     /// succeeds.
     /// </summary>
     public void RecordSuccess(EventId id, ClusterMember member, Instant now)

@@ -62,7 +62,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
 
     public void Activate(Instant now)
     {
-        if (!IsActive && Node.Options.Release.ReplicatesJobs)
+        if (!IsActive && Node.Options.Release.IsAtLeast118)
         {
             (IsActive, _session) = (true, (Node.Random.NextUInt64() >> 16) + 1);
             OnChanged(now);
@@ -149,7 +149,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
 
     /// <summary>Whether another member that has not left has a <c>one:</c> handler, or may have.</summary>
     public bool MayHaveWorker(ByteString name) => peers.All.Exists(peer =>
-        peer != peers.Self && peer.Member is { Status: not MemberStatus.Left, Release.SharesWork: true }
+        peer != peers.Self && peer.Member is { Status: not MemberStatus.Left, SharesWork: true }
         && (peer.Hello is not { } hello || hello.Find(name) is not null));
 
     /// <returns>The other live members that have a <c>one:</c> handler for a name.</returns>
@@ -251,7 +251,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
             if (member.Status != MemberStatus.Left && member.Name != Node.Name)
             {
                 JobHello? hello = peers.Existing(member)?.Hello;
-                isAll |= !member.Release.ReplicatesJobs || hello?.Has(HelloTraits.HandlesAll) == true;
+                isAll |= !member.HasJobTable || hello?.Has(HelloTraits.HandlesAll) == true;
                 names.UnionWith(hello?.Handled ?? []);
             }
         }

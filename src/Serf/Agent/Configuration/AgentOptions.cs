@@ -148,7 +148,6 @@ internal sealed record AgentOptions
     {
         Tags = Tags,
         ProtocolVersion = Get(Settings.Protocol),
-        Release = ProgramRelease.Parse(ProgramVersion.Text),
         BroadcastTimeout = Get(Settings.BroadcastTimeout),
         ReconnectInterval = Get(Settings.ReconnectInterval),
         ReconnectTimeout = Get(Settings.ReconnectTimeout),
@@ -292,7 +291,7 @@ internal sealed record AgentOptions
         }
 
         byte[] meta = TagsCodec.Encode(Tags, Get(Settings.Protocol));
-        if (!TagsCodec.HasMap(meta) || ProgramRelease.Parse(ProgramVersion.Text).AddTo(meta) == meta)
+        if (!TagsCodec.HasMap(meta) || ProgramRelease.Current.AddTo(meta) == meta)
         {
             throw new SerfException(
                 Start + "needs protocol version 3 or later and at most 507 bytes of tags");

@@ -112,12 +112,12 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     public void WarnOfOldAgent(List<RpcMember> members)
     {
         List<RpcMember> old = members.FindAll(static member =>
-            ProgramRelease.Parse(member.Release ?? "") is { IsKnown: true, KnowsReplacements: false });
+            ProgramRelease.Parse(member.Release ?? "") is { IsKnown: true, IsAtLeast118: false });
         if (old.Count > 0 && client.OwnName() is { } own && old.Exists(one => one.Name.ToString() == own))
         {
             Hint.Write(
                 context,
-                "the agent runs a release before 1.13, so members that were down before its start may not be "
+                "the agent runs a release before 1.18, so members that were down before its start may not be "
                 + "counted. Restart it with this release");
         }
     }
@@ -127,10 +127,10 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     public void RequireLiveOutput(List<RpcMember> members, string subject)
     {
         List<RpcMember> old =
-            members.FindAll(static member => !ProgramRelease.Parse(member.Release ?? "").RunsCommands);
+            members.FindAll(static member => !ProgramRelease.Parse(member.Release ?? "").IsAtLeast118);
         if (old.Count > 0 && client.OwnName() is { } own && old.Exists(one => one.Name.ToString() == own))
         {
-            throw new CommandException($"Error: {subject} needs an agent of Serf.Native 1.17 or later");
+            throw new CommandException($"Error: {subject} needs an agent of Serf.Native 1.18 or later");
         }
     }
 
@@ -138,7 +138,7 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     public void RequireReadableTarget(List<RpcMember> members)
     {
         if (target.IsPacked && client.OwnName() is { } own && members.Exists(
-            member => member.Name.ToString() == own && !ProgramRelease.Parse(member.Release ?? "").ReadsPackedFilters))
+            member => member.Name.ToString() == own && !ProgramRelease.Parse(member.Release ?? "").IsAtLeast119))
         {
             throw new CommandException(
                 "Error: two filters on one tag, or a list of nodes this long, need an agent of Serf.Native 1.19");

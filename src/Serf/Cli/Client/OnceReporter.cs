@@ -66,7 +66,7 @@ internal sealed class OnceReporter : IDisposable
     {
         try
         {
-            // An agent of a release before 1.15 gives no ticket.
+            // An agent of a release before 1.18 gives no ticket.
             if (request.Ticket.Length > 0)
             {
                 (_client ??= _connect()).Call(RpcCommands.OnceRun, request);

@@ -140,7 +140,7 @@ internal sealed class FileUpload : IDisposable
         }
         catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
         {
-            throw new RpcClientException("-file needs an agent of Serf.Native 1.16 or later");
+            throw new RpcClientException("-file needs an agent of Serf.Native 1.18 or later");
         }
     }
 

@@ -24,7 +24,7 @@ internal sealed class ManifestReaders(List<RpcMember> members, bool isAgentOld, 
     {
         // Releases that know no files at all are named by the agent.
         List<string> names = members
-            .FindAll(member => ReleaseOf(member) is { KnowsFiles: true, KnowsFileModes: false }
+            .FindAll(member => ReleaseOf(member) is { IsAtLeast118: true, IsAtLeast119: false }
                 && (member.Status != MemberStatus.Left.Label() || target.Names(member.Name))
                 && (target.IsEverybody || target.Selects(member.Name, member.Tags)))
             .ConvertAll(static member => $"{member.Name} ({member.Release})");
@@ -41,7 +41,7 @@ internal sealed class ManifestReaders(List<RpcMember> members, bool isAgentOld, 
     private static ProgramRelease ReleaseOf(RpcMember member) => ProgramRelease.Parse(member.Release ?? "");
 
     // The release of a member that is down may be unknown. It gets an event at its return, but no command.
-    private bool MayBeOld(RpcMember member) => ReleaseOf(member) is { KnowsFileModes: false } release
+    private bool MayBeOld(RpcMember member) => ReleaseOf(member) is { IsAtLeast119: false } release
         && (release.IsKnown || !isCommand || member.Status == MemberStatus.Alive.Label());
 
     private string? ObstacleOf(ManifestEntry file)

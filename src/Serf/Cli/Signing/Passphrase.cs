@@ -14,7 +14,7 @@ internal static class Passphrase
     private static ReadOnlySpan<byte> ByteOrderMark => "\uFEFF"u8;
 
     /// <returns>
-    /// The spellings to try, the most likely first. Releases before 1.13 kept a byte-order mark and a final
+    /// The spellings to try, the most likely first. Releases before 1.18 kept a byte-order mark and a final
     /// carriage return, so their key files may need either.
     /// </returns>
     /// <exception cref="SerfException">No passphrase is available.</exception>

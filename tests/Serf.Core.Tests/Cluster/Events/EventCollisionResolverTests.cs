@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Core.Tests.Cluster.Results;
 using Serf.Primitives;
@@ -14,7 +13,7 @@ namespace Serf.Core.Tests.Cluster.Events;
 /// <summary>Several nodes send events of the same name and payload at one moment, as cron jobs do.</summary>
 public class EventCollisionResolverTests
 {
-    private static readonly SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
+    private static readonly SerfOptions _options = ClusterWorld.Plain;
 
     [Theory]
     [InlineData(1, 2, 2, 0)]

@@ -1,7 +1,6 @@
 using System;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;
 using Xunit;
@@ -38,7 +37,7 @@ public class EventSenderTests
     public void An_event_goes_without_the_name_rather_than_not_at_all()
     {
         ClusterWorld world = ClusterWorld.Joined(
-            2, 2, ClusterWorld.Plain with { UserEventSizeMax = 9216, Release = new ProgramRelease(1, 11, 0) });
+            2, 2, ClusterWorld.Plain with { UserEventSizeMax = 9216 });
         int size = 9216;
         while (world.Hosts[0].SendEvent("a", new byte[size]) is not null)
         {

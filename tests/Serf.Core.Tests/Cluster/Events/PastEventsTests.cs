@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Core.Tests.Cluster.Snapshot;
 using Serf.Primitives;
 using Serf.Simulation;
@@ -19,7 +18,7 @@ namespace Serf.Core.Tests.Cluster.Events;
 public sealed class PastEventsTests
 {
     private static readonly SerfOptions _ours =
-        ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0), ReplaysOnJoin = false };
+        ClusterWorld.Plain with { ReplaysOnJoin = false };
 
     private static readonly SerfOptions _original = ClusterWorld.Plain with { EventBufferCount = 512 };
 

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Gossip;
-using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation;
@@ -20,7 +19,6 @@ public sealed class ClusterLongEventTests
     private static readonly SerfOptions Long = ClusterWorld.Plain with
     {
         UserEventSizeMax = Limits.UserEventSizeMax,
-        Release = new ProgramRelease(1, 1, 0),
     };
 
     [Theory]

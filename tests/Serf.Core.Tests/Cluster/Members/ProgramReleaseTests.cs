@@ -13,9 +13,8 @@ public sealed class ProgramReleaseTests
 {
     [Theory]
     [InlineData("1.1.0", "1.1.0")]
-    [InlineData("1.8.51", "1.8.51")]
-    [InlineData("1.8.51.3600", "1.8.51")]
-    [InlineData("1.0.0.20261222", "1.0.0")]
+    [InlineData("1.12.33", "1.12.33")]
+    [InlineData("1.18.0.220617870", "1.18.0")]
     [InlineData("1.200.0", "unknown")]
     [InlineData("", "unknown")]
     public void A_version_names_its_release(string version, string release)
@@ -24,13 +23,18 @@ public sealed class ProgramReleaseTests
     }
 
     [Theory]
-    [InlineData("", false)]
-    [InlineData("1.10.96", false)]
-    [InlineData("1.11.0.20261222", true)]
-    [InlineData("2.0.1", true)]
-    public void Members_share_work_from_one_release_on(string version, bool sharesWork)
+    [InlineData("", false, false, false)]
+    [InlineData("1.1.0", false, false, false)]
+    [InlineData("1.11.68.20261222", true, false, false)] // 1.12.33, built without its history
+    [InlineData("1.12.33", true, false, false)]
+    [InlineData("1.18.0", true, true, false)]
+    [InlineData("1.19.0", true, true, true)]
+    [InlineData("2.0.1", true, true, true)]
+    public void A_release_passes_the_gates_up_to_its_own(string version, bool is112, bool is118, bool is119)
     {
-        Assert.Equal(sharesWork, ProgramRelease.Parse(version).SharesWork);
+        ProgramRelease release = ProgramRelease.Parse(version);
+
+        Assert.Equal((is112, is118, is119), (release.IsAtLeast112, release.IsAtLeast118, release.IsAtLeast119));
     }
 
     [Fact]

@@ -32,7 +32,7 @@ public sealed class VoteStoreTests : ILog
         Assert.Empty(_lines);
     }
 
-    // Release 1.15.0 wrote this file, as the only voter.
+    // A build with the format of release 1.18 wrote this file, as the only voter.
     [Fact]
     public void A_file_with_agreed_voters_is_read()
     {

@@ -7,6 +7,7 @@ using Serf.Core.Tests.Swim;
 using Serf.Core.Tests.Wire.Crypto;
 using Serf.Primitives;
 using Serf.Simulation.Checkers;
+using Serf.Simulation;
 using Serf.Swim;
 using Serf.Swim.Membership;
 using Serf.Wire.Codec;
@@ -22,7 +23,7 @@ namespace Serf.Core.Tests.Cluster.PushPull;
 /// </summary>
 public sealed class SerfDeltaExchangeTests
 {
-    private static readonly SerfOptions Ours = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
+    private static readonly SerfOptions Ours = ClusterWorld.Plain;
     private static readonly NodeAddress Stranger = NodeAddress.FromIPv4(0x0A0000FE, 7946);
 
     private static readonly SwimOptions Silent = SwimOptions.Lan with
@@ -199,7 +200,7 @@ public sealed class SerfDeltaExchangeTests
     public void Others_get_whole_states_as_ever()
     {
         // The first node is one of ours. The second is an earlier one, with eager gossip and no release.
-        (ClusterWorld world, _, _) = Pair(second: ClusterWorld.Plain);
+        (ClusterWorld world, _, _) = Pair(second: ClusterWorld.Plain with { Release = Releases.First });
 
         Assert.All(Exchange(world), message => Assert.Equal((byte)MessageType.PushPull, message[0]));
     }

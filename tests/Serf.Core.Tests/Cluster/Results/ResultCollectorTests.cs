@@ -14,8 +14,7 @@ namespace Serf.Core.Tests.Cluster.Results;
 /// <summary>Whose handlers count when somebody waits for them.</summary>
 public sealed class ResultCollectorTests
 {
-    private static readonly SerfOptions _ours = ClusterWorld.Plain with { Release = new ProgramRelease(1, 0, 0) };
-    private static readonly SerfOptions _commands = _ours with { Release = new ProgramRelease(1, 17, 0) };
+    private static readonly SerfOptions _ours = ClusterWorld.Plain;
 
     [Theory]
     [InlineData(0.2)]
@@ -161,7 +160,7 @@ public sealed class ResultCollectorTests
     [InlineData(400, false, false)]
     public void A_stop_is_repeated_to_a_node_that_is_cut_off_until_the_timeout(int seconds, bool exits, bool arrives)
     {
-        ClusterWorld world = ClusterWorld.Joined(3, seed: 1, _commands);
+        ClusterWorld world = ClusterWorld.Joined(3, seed: 1, _ours);
         Book cut = new();
         world.Hosts[2].Runs = cut;
         world.Net.PacketPasses = (_, to) => to != world.Hosts[2];
@@ -177,13 +176,14 @@ public sealed class ResultCollectorTests
         world.Net.PacketPasses = (_, _) => true;
         world.Run(60);
 
-        Assert.Equal(arrives ? 1 : 0, cut.StopCount);
+        // One request arrives directly and through the relay. After the response, no more are sent.
+        Assert.Equal(arrives ? 2 : 0, cut.StopCount);
     }
 
     [Fact]
     public void A_stop_waits_while_confirmations_arrive()
     {
-        ClusterWorld world = ClusterWorld.Joined(4, seed: 1, _commands);
+        ClusterWorld world = ClusterWorld.Joined(4, seed: 1, _ours);
         List<Book> books = [.. world.Hosts.Skip(1).Select(host => (Book)(host.Runs = new Book { State = RunState.Waiting }))];
         Sink sink = Stop(world);
         foreach (Book book in books)
@@ -197,22 +197,21 @@ public sealed class ResultCollectorTests
     }
 
     [Theory]
-    [InlineData(15, true, "Ended", 0)]
-    [InlineData(15, false, "NoHandler", 1)]
-    [InlineData(16, true, "NoHandler", 1)]
-    public void A_release_without_files_fails_an_event_with_files_and_gets_no_retry(
-        byte minor, bool hasFiles, string state, ulong retry)
+    [InlineData("1.12.33", true, "Ended")]
+    [InlineData("1.12.33", false, "NoHandler")]
+    [InlineData("1.18.0", true, "NoHandler")]
+    public void A_release_without_files_fails_an_event_with_files(string release, bool hasFiles, string state)
     {
-        ClusterWorld world = ClusterWorld.Joined(1, seed: 1, _commands);
-        world.Add("old", _ours with { Release = new ProgramRelease(1, minor, 0) }).Join([world.Hosts[0]]);
+        ClusterWorld world = ClusterWorld.Joined(1, seed: 1, _ours);
+        world.Add("old", _ours with { Release = ProgramRelease.Parse(release) }).Join([world.Hosts[0]]);
         world.Run(5);
         Book old = new() { State = RunState.NoHandler };
         (world.Hosts[0].Runs, world.Hosts[1].Runs) = (new Book { HasFiles = hasFiles }, old);
         Sink sink = new();
         Assert.Null(world.Hosts[0].Serf.BeginRunWatch(new EventId(1, 2), true, new(1), 0, TimeSpan.FromMinutes(1), sink, world.Now));
         world.Run(10);
-        Assert.Equal(($"n0=Ended old={state}", retry), (sink.ToString(), old.Retry));
-        Assert.Equal(retry == 0, sink.HasFailure);
+        Assert.Equal($"n0=Ended old={state}", sink.ToString());
+        Assert.Equal(state == "Ended", sink.HasFailure);
     }
 
     private static Sink Stop(ClusterWorld world)

@@ -4,6 +4,7 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Primitives;
+using Serf.Simulation;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Results;
@@ -89,6 +90,7 @@ public class ResultResponseTests
         EventReport read = ResultResponse.Read(output.Written, out _, out _)!;
         Assert.Equal((RunState.Ended, report.ReplacedBy, "anna"), (read.State, read.ReplacedBy, read.Signer));
         Assert.True(read.HasRunJob);
-        Assert.Equal((RunState.Merged, null), (report.WithoutReplacement.State, report.WithoutReplacement.ReplacedBy));
+        EventReport old = report.For(Releases.V1_12);
+        Assert.Equal((RunState.Merged, null), (old.State, old.ReplacedBy));
     }
 }

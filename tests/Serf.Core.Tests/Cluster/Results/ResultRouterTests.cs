@@ -16,12 +16,12 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
     private int _askedCount;
 
     [Theory]
-    [InlineData(18, 18, true)]
-    [InlineData(17, 18, false)]
-    [InlineData(18, 17, false)]
-    public void Only_members_that_know_indirect_messages_take_part(byte asked, byte relay, bool isAnswered)
+    [InlineData("1.18.0", "1.18.0", true)]
+    [InlineData("1.12.33", "1.18.0", false)]
+    [InlineData("1.18.0", "1.12.33", false)]
+    public void Only_members_that_know_indirect_messages_take_part(string asked, string relay, bool isAnswered)
     {
-        Start(18, asked, relay);
+        Start(ProgramRelease.Current, ProgramRelease.Parse(asked), ProgramRelease.Parse(relay));
         CutFrom(_world.Hosts[1]);
 
         Assert.Equal(isAnswered, Ask(seconds: 1));
@@ -30,7 +30,7 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
     [Fact]
     public void A_relay_is_remembered_until_the_link_is_back()
     {
-        Start(18, 18, 18);
+        Start(count: 3);
         CutFrom(_world.Hosts[1]);
         Assert.True(Ask(seconds: 1));
         Assert.True(Ask(seconds: 0.05));
@@ -45,7 +45,7 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
     [Fact]
     public void A_lost_relay_is_replaced()
     {
-        Start(18, 18, 18, 18);
+        Start(count: 4);
         CutFrom(_world.Hosts[1], _world.Hosts[2]);
         Assert.True(Ask(seconds: 1));
 
@@ -61,7 +61,7 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
     [InlineData("db00026e31", 0)]
     public void A_relay_forwards_a_request_once_and_only_to_a_member(string message, int askedCount)
     {
-        Start(18, 18, 18);
+        Start(count: 3);
 
         _world.Hosts[2].Hear(Convert.FromHexString(message));
         _world.Run(1);
@@ -79,11 +79,13 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
 
     void IResultSink.Ended() => Assert.NotNull(_state);
 
-    private void Start(params byte[] releases)
+    private void Start(int count) => Start([.. Enumerable.Repeat(ProgramRelease.Current, count)]);
+
+    private void Start(params ProgramRelease[] releases)
     {
-        foreach (byte minor in releases)
+        foreach (ProgramRelease release in releases)
         {
-            SerfHost host = _world.Add($"n{_world.Hosts.Count}", ClusterWorld.Plain with { Release = new ProgramRelease(1, minor, 0) });
+            SerfHost host = _world.Add($"n{_world.Hosts.Count}", ClusterWorld.Plain with { Release = release });
             _ = _world.Hosts.Count > 1 ? host.Join(_world.Hosts.Take(1)) : 0;
         }
 

@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Core.Tests.Swim;
 using Serf.Simulation;
 using Xunit;
@@ -17,7 +16,7 @@ namespace Serf.Core.Tests.Cluster.Store;
 /// </summary>
 public class BusyCutTests
 {
-    private static readonly SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
+    private static readonly SerfOptions _options = ClusterWorld.Plain;
 
     private ClusterWorld _world = null!;
     private int _sent;

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Replication;
 using Serf.Core.Tests.Swim;
@@ -17,7 +16,7 @@ namespace Serf.Core.Tests.Cluster.Store;
 /// <summary>A peer that does not give its events holds up nobody.</summary>
 public class CatchUpTests
 {
-    private static readonly SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
+    private static readonly SerfOptions _options = ClusterWorld.Plain;
     private static readonly SwimOptions _swim = SwimOptions.Lan with { Compression = false };
 
     private readonly ClusterWorld _world = new(51);

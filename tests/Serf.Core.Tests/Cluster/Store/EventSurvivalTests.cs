@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
 using Serf.Primitives;
@@ -17,7 +16,7 @@ namespace Serf.Core.Tests.Cluster.Store;
 /// </summary>
 public class EventSurvivalTests
 {
-    private SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
+    private SerfOptions _options = ClusterWorld.Plain;
 
     private readonly Dictionary<string, MemoryDirectory> _folders = [];
     private readonly Dictionary<string, NodeAddress> _addresses = [];

@@ -95,7 +95,7 @@ public class KeptStoreTests
         Assert.Empty(lines);
     }
 
-    // Release 1.13.0 wrote this store.
+    // A build between the releases 1.12 and 1.18 wrote this store.
     [Fact]
     public void A_store_of_revision_2_opens_whole()
     {
@@ -138,7 +138,7 @@ public class KeptStoreTests
         Assert.Empty(lines);
     }
 
-    // Release 1.14.0 wrote this store, and was killed while it ran the job "slow".
+    // A build before release 1.18 wrote this store, and was killed while it ran the job "slow".
     [Fact]
     public void A_journal_of_version_1_opens_whole()
     {
@@ -166,7 +166,7 @@ public class KeptStoreTests
         Assert.Empty(lines);
     }
 
-    // Release 1.17.0 wrote this store, while a failed run with a file waited for its retry.
+    // A build shortly before release 1.18 wrote this store, while a failed run with a file waited for its retry.
     [Fact]
     public void A_store_of_revision_4_opens_whole()
     {

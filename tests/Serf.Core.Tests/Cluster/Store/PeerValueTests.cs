@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
@@ -21,7 +20,7 @@ public class PeerValueTests
 {
     private const ulong Impossible = Limits.LamportTimeMax;
 
-    private static readonly SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
+    private static readonly SerfOptions _options = ClusterWorld.Plain;
     private static readonly SwimOptions _swim = SwimOptions.Lan with { Compression = false };
 
     private readonly ClusterWorld _world = new(71);

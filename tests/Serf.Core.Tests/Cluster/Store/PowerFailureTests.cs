@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Wire.Codec;
@@ -16,7 +15,7 @@ public class PowerFailureTests
 {
     private const string SyncFault = "sync: input/output error";
 
-    private static readonly SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
+    private static readonly SerfOptions _options = ClusterWorld.Plain;
 
     private readonly ClusterWorld _world = new(61);
     private readonly MemoryDirectory _senderDisk = new();

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Cluster.Store;
 using Serf.Core.Tests.Swim;
 using Serf.Primitives;
@@ -15,7 +14,7 @@ namespace Serf.Core.Tests.Cluster.Store;
 /// <summary>An event waits for the one before it of the same sender, and for no other.</summary>
 public class ReorderBufferTests
 {
-    private static readonly SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
+    private static readonly SerfOptions _options = ClusterWorld.Plain;
 
     private readonly HashSet<(WorldHost, WorldHost)> _cut = [];
     private ClusterWorld _world = null!;

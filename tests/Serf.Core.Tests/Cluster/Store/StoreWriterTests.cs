@@ -1,5 +1,4 @@
 using System;
-using Serf.Cluster.Members;
 using Serf.Cluster.Store;
 using Serf.Simulation;
 using Xunit;
@@ -20,7 +19,7 @@ public class StoreWriterTests
             Limits = new StoreOptions { Node = default, SizeMax = sizeMax },
         };
         SerfHost host = world.Add(
-            "n0", ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) }, store: folder);
+            "n0", ClusterWorld.Plain, store: folder);
         folder.SyncFault = "sync 0.log: input/output error";
         host.HearEvent("item", 1);
         world.Run(10);

@@ -2,7 +2,6 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Swim;
@@ -17,7 +16,7 @@ namespace Serf.Core.Tests.Cluster.Store;
 public sealed class UnsentEventTests
 {
     private static readonly SerfOptions _options =
-        ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0), ReplaysOnJoin = false };
+        ClusterWorld.Plain with { ReplaysOnJoin = false };
 
     private readonly MemoryDirectory _folder = new();
     private readonly List<SerfHost> _starts = [];

@@ -1,7 +1,6 @@
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation;
 using Xunit;
@@ -42,7 +41,7 @@ public sealed class JobUpdateTests
 
     private static SerfHost AddWorker(ClusterWorld world, string name)
     {
-        SerfHost host = world.Add(name, ClusterWorld.Plain with { Release = new ProgramRelease(1, 14, 0) }, store: new MemoryDirectory());
+        SerfHost host = world.Add(name, ClusterWorld.Plain, store: new MemoryDirectory());
         host.Serf.ConfigureJobs(HandlerRule.Parse("one:q=work"), processCountMax: 1, world.Now);
         return host;
     }

@@ -73,7 +73,7 @@ internal sealed class OutputFollower(
     public void Reported(ByteString name, EventReport report)
     {
         OutputSource source = SourceOf(name, report.ReplacedBy ?? Watch.Id);
-        bool canServe = name == Node.Name || members.Find(name.Span) is { Release.RunsCommands: true };
+        bool canServe = name == Node.Name || members.Find(name.Span) is { Release.IsAtLeast118: true };
         if (source.IsDone || !(report.IsFinal || Watch.IsEnded))
         {
             sink.Reported(name, report);

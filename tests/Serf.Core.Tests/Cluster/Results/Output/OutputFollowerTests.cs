@@ -4,7 +4,6 @@ using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
-using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Primitives;
@@ -17,7 +16,7 @@ public sealed class OutputFollowerTests : IReportingStore, IOutputStore
 {
     private static readonly ByteString _other = ByteString.FromText("n1");
 
-    private readonly ClusterWorld _world = ClusterWorld.Joined(2, seed: 1, ClusterWorld.Plain with { Release = new ProgramRelease(1, 17, 0) });
+    private readonly ClusterWorld _world = ClusterWorld.Joined(2, seed: 1, ClusterWorld.Plain);
     private readonly Sink _sink = new();
     private EventReport _report = new(RunState.Waiting, []);
     private (string Text, ulong Series, long Start) _output = ("one\n", 1, 0);

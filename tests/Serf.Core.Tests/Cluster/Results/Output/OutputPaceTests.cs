@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Primitives;
@@ -32,7 +31,7 @@ public sealed class OutputPaceTests : IReportingStore, IOutputSink
     {
         for (int number = 0; number < Count; number++)
         {
-            SerfHost host = _world.Add($"n{number}", ClusterWorld.Plain with { Release = new ProgramRelease(1, 17, 0) });
+            SerfHost host = _world.Add($"n{number}", ClusterWorld.Plain);
             _printers.Add(new Printer(_world, host));
             (host.Runs, host.Outputs) = (this, _printers[^1]);
             _ = number > 0 ? host.Join(_world.Hosts.Take(1)) : 0;
