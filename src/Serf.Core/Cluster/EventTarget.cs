@@ -223,6 +223,13 @@ internal sealed class EventTarget
             return unable;
         }
 
+        if (Files is not null && known.Find(member => member.MistakesThisNode
+            && (IsEverybody || Selects(member.Name, member.Tags))) is { } earlier)
+        {
+            return $"'{earlier.Name}' runs {earlier.Release}, which fetches no files from an agent with "
+                + "disable_eager_gossip. Upgrade it, or send from another member";
+        }
+
         if (IsPacked && known.FindAll(member => member.Release is { IsKnown: true, IsAtLeast119: false }
             && Selects(member.Name, member.Tags)) is [{ } old, ..])
         {

@@ -37,7 +37,7 @@ internal sealed partial class SerfNode
     /// <summary>All nodes that an event can be for: the members, and those that only peers list.</summary>
     public List<MemberInfo> MembersOfCluster(Instant now) =>
     [
-        .. Members(),
+        .. _node.Swim.Options.EagerGossip ? Members() : Members().ConvertAll(MarkEarlier),
         .. _results.Selection.Unseen(now).ConvertAll(DescribeUnseen),
         .. _results.Selection.UnseenLeft().ConvertAll(
             name => DescribeUnseen(name) with { Status = MemberStatus.Left, Reason = "left" }),
@@ -47,6 +47,9 @@ internal sealed partial class SerfNode
     public List<MemberInfo> PrunedMembers() =>
         _node.ForcedLeaves.Pruned(_members).ConvertAll(
             name => DescribeUnseen(name) with { Status = MemberStatus.Left, Reason = "pruned" });
+
+    private static MemberInfo MarkEarlier(MemberInfo member) =>
+        member with { MistakesThisNode = member.Release is { IsKnown: true, IsAtLeast119: false } };
 
     private MemberInfo DescribeUnseen(ByteString name)
     {

@@ -1,6 +1,8 @@
+using System;
 using System.Collections.Generic;
 using Serf.Coordinates;
 using Serf.Primitives;
+using Serf.Swim.Gossip.Eager;
 using Serf.Swim.Membership;
 using Serf.Wire.Messages;
 
@@ -21,8 +23,14 @@ internal sealed class ClusterMember(ByteString name)
 
     public ProgramRelease Release { get; private set; }
 
-    /// <summary>It takes part in the work queue and in the votes of <c>serf once</c>.</summary>
-    public bool SharesWork => Release.IsAtLeast112;
+    /// <summary>Releases before 1.19 read a member's release only if its metadata has the eager flag.</summary>
+    public bool IsReleaseSeenByAll { get; private set; }
+
+    /// <summary>
+    /// It takes part in the work queue and in the votes of <c>serf once</c>. All members must agree on that, or they
+    /// would count different majorities and overlook each other's leases.
+    /// </summary>
+    public bool SharesWork => IsReleaseSeenByAll && Release.IsAtLeast112;
 
     /// <summary>It shares work, has a job table, and tells its handlers.</summary>
     public bool HasJobTable => SharesWork && Release.IsAtLeast118;
@@ -154,12 +162,13 @@ internal sealed class ClusterMember(ByteString name)
         _info = null;
     }
 
-    public void Describe(in NodeAddress address, Tags tags, NodeVersions versions, ProgramRelease release)
+    public void Describe(in NodeAddress address, Tags tags, NodeVersions versions, ReadOnlySpan<byte> meta)
     {
         Address = address;
         Tags = tags;
         Versions = versions;
-        Release = release;
+        Release = ProgramRelease.In(meta);
+        IsReleaseSeenByAll = EagerFlag.IsIn(meta);
         _info = null;
     }
 }

@@ -228,11 +228,7 @@ internal sealed class MembershipTracker(
             record.TaggedAt = events.Clock.Time;
         }
 
-        record.Describe(
-            member.Address,
-            _commonTags.Share(tags, member.Meta, Node.Tags),
-            member.Versions,
-            ProgramRelease.In(member.Meta));
+        record.Describe(member.Address, _commonTags.Share(tags, member.Meta, Node.Tags), member.Versions, member.Meta);
     }
 
     private void Announce(string title, SerfEventKind kind, ClusterMember record, Instant now)

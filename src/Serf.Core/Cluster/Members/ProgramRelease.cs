@@ -7,8 +7,8 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Members;
 
 /// <summary>
-/// The release of Serf.Native that a node runs. It travels in the metadata, between the tags and the eager
-/// flag, as a MessagePack array of three small numbers. The original reads neither and passes both on.
+/// The release of Serf.Native that a node runs. It travels in the metadata, after the tags and before any
+/// eager flag, as a MessagePack array of three small numbers. The original reads neither and passes both on.
 /// </summary>
 internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
 {
@@ -52,12 +52,12 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>Reads the release in a node's metadata.</summary>
     public static ProgramRelease In(ReadOnlySpan<byte> meta)
     {
-        if (!EagerFlag.IsIn(meta) || !TagsCodec.HasMap(meta))
+        if (!TagsCodec.HasMap(meta))
         {
             return default;
         }
 
-        MsgpackReader reader = new(meta[1..^1]);
+        MsgpackReader reader = new(EagerFlag.IsIn(meta) ? meta[1..^1] : meta[1..]);
         return reader.Skip(TagDepthMax) == ReadStatus.Ok
             && reader.Remaining is [ArrayOfThree, <= NumberMax, <= NumberMax, <= NumberMax] numbers
             ? new(numbers[1], numbers[2], numbers[3])

@@ -60,8 +60,18 @@ internal sealed class LocalTags
     private byte[] Encode(Tags tags)
     {
         byte[] meta = TagsCodec.Encode(tags, _node.Options.ProtocolVersion);
-        return _node.Swim.Options.EagerGossip && TagsCodec.HasMap(meta)
-            ? EagerFlag.AddTo(_node.Options.Release.AddTo(meta))
-            : meta;
+        if (!TagsCodec.HasMap(meta))
+        {
+            return meta;
+        }
+
+        ProgramRelease release = _node.Options.Release;
+        if (_node.Swim.Options.EagerGossip)
+        {
+            return EagerFlag.AddTo(release.AddTo(meta));
+        }
+
+        // A node of a test that stands for an earlier release announces as that does.
+        return release.IsAtLeast119 ? release.AddTo(meta) : meta;
     }
 }

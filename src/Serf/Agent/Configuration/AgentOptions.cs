@@ -284,7 +284,7 @@ internal sealed record AgentOptions
             };
         }
 
-        // Other members ask only nodes whose metadata shows the release.
+        // See ClusterMember.SharesWork.
         if (Get(Settings.DisableEagerGossip))
         {
             throw Settings.DisableEagerGossip.Reject(Start + "does not work with disable_eager_gossip");

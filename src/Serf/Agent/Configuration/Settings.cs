@@ -49,7 +49,7 @@ internal static class Settings
     public static readonly BoolSetting DisableEagerGossip = new("disable_eager_gossip", Gossip)
     {
         Help = "Gossip only every 200 ms, as HashiCorp Serf does. By default, updates are sent immediately "
-            + "to members that run Serf.Native.",
+            + "to members that run Serf.Native. A node with this setting takes no jobs and does not vote.",
     };
 
     public static readonly NumberSetting GossipRate = new("gossip_rate", Gossip)

@@ -1,5 +1,7 @@
+using System;
 using System.Collections.Generic;
 using System.Text;
+using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Swim.Gossip.Eager;
@@ -51,6 +53,41 @@ public sealed class ProgramReleaseTests
     }
 
     [Fact]
+    public void A_node_without_eager_gossip_announces_its_release_but_shares_no_work()
+    {
+        ClusterWorld world = ClusterWorld.Joined(1, seed: 1);
+        SerfHost quiet = world.Add("quiet", swim: ClusterWorld.ByTicks);
+        quiet.Join([world.Hosts[0]]);
+        world.Run(5);
+
+        // Earlier releases look for the flag first, so they see neither a release nor a wish for eager gossip.
+        Assert.False(EagerFlag.IsIn(quiet.Node.Self.Meta));
+        ClusterMember member = new(quiet.Serf.Name);
+        member.Describe(quiet.Address, Tags.Empty, default, quiet.Node.Self.Meta);
+        Assert.Equal((ProgramRelease.Current, false), (member.Release, member.SharesWork));
+        EventTarget target = new([world.Hosts[0].Serf.Name], Tags.Empty);
+        Assert.All(world.Hosts, host => Assert.Null(target.Check(host.Serf.MembersOfCluster(world.Now))));
+    }
+
+    [Theory]
+    [InlineData("1.18.0", false, true)]
+    [InlineData("1.18.0", true, false)]
+    [InlineData("1.19.0", false, false)]
+    public void Files_are_refused_if_a_member_would_not_fetch_them_from_the_sender(
+        string release, bool isEager, bool isRefused)
+    {
+        ClusterWorld world = ClusterWorld.Joined(1, 1, ClusterWorld.Plain with { Release = ProgramRelease.Parse(release) });
+        SerfHost sender = world.Add("sender", swim: ClusterWorld.ByTicks with { EagerGossip = isEager });
+        sender.Join([world.Hosts[0]]);
+        world.Run(5);
+
+        EventFiles files = new(new ByteString(new byte[EventFiles.IdSize]), IsFetchOnly: false);
+        string? error = new EventTarget([], Tags.Empty).With(files).Check(sender.Serf.MembersOfCluster(world.Now));
+
+        Assert.Equal(isRefused, error is not null);
+    }
+
+    [Fact]
     public void A_tag_that_looks_like_a_release_is_none()
     {
         // The end of this value is the same four bytes: 0x93 and three small numbers.
@@ -58,6 +95,7 @@ public sealed class ProgramReleaseTests
 
         Assert.Equal([0x93, 1, 1, 0, 0xC1], meta[^5..]);
         Assert.False(ProgramRelease.In(meta).IsKnown);
+        Assert.False(ProgramRelease.In(meta.AsSpan(..^1)).IsKnown);
     }
 
     [Fact]
