@@ -57,14 +57,15 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
     public string? Retry(EventId id, RetryRequest retry, Instant now)
     {
         LastRetry = retry;
-        return Refusals.GetValueOrDefault(id) ?? Note($"retry {id}");
+        return Find(id) is null ? "no such job" : Refusals.GetValueOrDefault(id) ?? Note($"retry {id}");
     }
 
     public string? Cancel(EventId id, Instant now) => Find(id) is null ? "no such job" : Note($"cancel {id}");
 
     public string? Create(ByteString name, Instant now) => Note($"create {name}");
 
-    public string? Delete(ByteString name, Instant now) => Note($"delete {name}");
+    public string? Delete(ByteString name, Instant now) =>
+        Summarize(name, now) is null ? "no such queue" : Note($"delete {name}");
 
     public void SetDraining(bool isDraining, Instant now)
     {

@@ -67,6 +67,10 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public ILog Log => this;
 
+    public List<string> Audits { get; } = [];
+
+    public void Audit(string kind, string name, string detail) => Audits.Add($"{kind} {name}: {detail}");
+
     public void RecordDropped() => DroppedRecordCount++;
 
     public ByteString AuthKey { get; set; }
@@ -170,12 +174,11 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public HandlerList Handlers() => new(HandlerList, EventCount: 7);
 
-    public void SkipHandler(CallCompleted ended, string command)
+    public void SkipHandler(string command, Action<long?, List<ByteString>> ended)
     {
         Calls.Add("skip-handler " + command);
         int index = HandlerList.FindIndex(one => one.Command == command);
-        ended(
-            index < 0 ? RpcNames.NoSuchHandler : null, index < 0 ? 0 : (int)HandlerList[index].Waiting, default);
+        ended(index < 0 ? null : HandlerList[index].Waiting, index < 0 ? [] : [.. HandlerList[index].Queues ?? []]);
     }
 
     /// <summary>The answer to the next key command.</summary>

@@ -233,12 +233,11 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
 
     public HandlerList Handlers() => new(HandlerList, EventCount);
 
-    public void SkipHandler(CallCompleted ended, string command)
+    public void SkipHandler(string command, Action<long?, List<ByteString>> ended)
     {
         Calls.Add("skip-handler " + command);
         int index = HandlerList.FindIndex(one => one.Command == command);
-        ended(
-            index < 0 ? RpcNames.NoSuchHandler : null, index < 0 ? 0 : (int)HandlerList[index].Waiting, default);
+        ended(index < 0 ? null : HandlerList[index].Waiting, index < 0 ? [] : [.. HandlerList[index].Queues ?? []]);
     }
 
     public void AttachEvents(RpcSession session)

@@ -35,4 +35,7 @@ internal sealed record QueryParameters
 
     /// <summary>The rollout that the query is a batch of; null for none.</summary>
     public QueryRollout? Rollout { get; init; }
+
+    /// <summary>Only the cluster itself sends queries with such a name.</summary>
+    public bool IsInternal => Name.Span.StartsWith("_serf_"u8);
 }

@@ -92,20 +92,17 @@ internal sealed class QuerySender(
 
     private uint FlagsOf(QueryParameters parameters) =>
         (parameters.RequestAck || WantsQuietAcks(parameters) ? QueryMessage.FlagAck : 0)
-        | (IsInternal(parameters) && !MayBeLong(parameters) ? 0 : QueryMessage.FlagReports)
+        | (parameters.IsInternal && !MayBeLong(parameters) ? 0 : QueryMessage.FlagReports)
         | (parameters.Rollout is null ? 0 : QueryMessage.FlagBatch);
 
     // In a small cluster acks are requested even if the caller does not want them. They show whether a node
     // that is not a member here yet has received the query. Internal queries count members only.
     private bool WantsQuietAcks(QueryParameters parameters) =>
-        members.Count <= QuietAckMemberCountMax && !IsInternal(parameters);
+        members.Count <= QuietAckMemberCountMax && !parameters.IsInternal;
 
     // A list of many keys is longer than a packet.
     private static bool MayBeLong(QueryParameters parameters) =>
         parameters.Name.Span.SequenceEqual("_serf_list-keys"u8);
-
-    private static bool IsInternal(QueryParameters parameters) =>
-        parameters.Name.Span.StartsWith("_serf_"u8);
 
     private uint NewId()
     {

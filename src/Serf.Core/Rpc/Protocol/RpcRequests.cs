@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Primitives;
@@ -262,6 +263,9 @@ internal record struct SkipHandlerRequest(string Command) : IRecord
 internal record struct FollowRunsRequest(
     string Id, bool Follow, bool Retry, long Timeout, int OutputSize, byte[]? Signature = null) : IRecord
 {
+    /// <summary>Time that nodes have to report their present state, if the client names no limit.</summary>
+    public static TimeSpan PollTimeout => TimeSpan.FromSeconds(2);
+
     /// <summary>The client has the read-only token. Set by the agent, and not part of the body.</summary>
     public bool IsReadOnly { get; set; }
 

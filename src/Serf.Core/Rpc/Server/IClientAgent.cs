@@ -164,9 +164,9 @@ internal interface IClientAgent
 
     /// <summary>Skips the events that wait for a handler.</summary>
     /// <param name="onCompleted">
-    /// Called with the number of skipped events, or with an error if no handler has the command.
+    /// Called with the number of skipped events, which is null if no handler has the command, and with its queues.
     /// </param>
-    void SkipHandler(CallCompleted onCompleted, string command);
+    void SkipHandler(string command, Action<long?, List<ByteString>> onCompleted);
 
     /// <summary>Records a client's change in this node's log and history.</summary>
     /// <param name="name">What was changed; empty for this node.</param>

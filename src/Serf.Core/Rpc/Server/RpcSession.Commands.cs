@@ -71,9 +71,8 @@ internal sealed partial class RpcSession
         { RpcCommands.Handlers, static session => session.Reply("", session._agent.Handlers()) },
         {
             RpcCommands.SkipHandler,
-            static (session, request) => session._agent.SkipHandler(
-                session.Begin((error, count) => session.Reply(error, new SkipHandlerReply(count))),
-                request.Command)
+            static (session, request) => session.Queues.SkipHandler(request.Command, session.Begin<QueueResult>(
+                result => session.Reply(result.Error, new SkipHandlerReply(result.Change.Count))))
         },
         { RpcCommands.Publish, static (session, request) => session.Publish(request) },
         { RpcCommands.PublishTo, static (session, request) => session.Publish(request.Event) },
@@ -89,11 +88,20 @@ internal sealed partial class RpcSession
         { RpcCommands.Queues, static session => session.ListQueues() },
         { RpcCommands.Jobs, static (session, request) => session.ListJobs(request) },
         { RpcCommands.RetryJobs, static (session, request) => session.RetryJobs(request.Jobs) },
-        { RpcCommands.CancelJob, static (session, request) => session.CancelJob(request.Id) },
-        { RpcCommands.CreateQueue, static (session, request) => session.CreateQueue(request.Name) },
-        { RpcCommands.DeleteQueue, static (session, request) => session.DeleteQueue(request.Name) },
-        { RpcCommands.Drain, static session => session.SetDraining(true) },
-        { RpcCommands.Resume, static session => session.SetDraining(false) },
+        {
+            RpcCommands.CancelJob,
+            static (session, request) => session.Queues.Cancel(request.Id, session.BeginChange())
+        },
+        {
+            RpcCommands.CreateQueue,
+            static (session, request) => session.Queues.Create(request.Name, session.BeginChange())
+        },
+        {
+            RpcCommands.DeleteQueue,
+            static (session, request) => session.Queues.Delete(request.Name, session.BeginChange())
+        },
+        { RpcCommands.Drain, static session => session.Queues.SetDraining(true, session.BeginChange()) },
+        { RpcCommands.Resume, static session => session.Queues.SetDraining(false, session.BeginChange()) },
     };
 
     private delegate ReadStatus CommandWork(RpcSession session, ReadOnlySpan<byte> body);
@@ -113,27 +121,13 @@ internal sealed partial class RpcSession
     private void Leave()
     {
         _isLeft = true;
-        _agent.Log.Write(LogLevel.Info, "agent.ipc: Graceful leave triggered");
-        _agent.Leave(Begin((error, _) =>
-        {
-            if (error is not null)
-            {
-                _agent.Log.Write(LogLevel.Err, "agent.ipc: leave failed: " + error);
-            }
-
-            Reply(error);
-        }));
+        AgentOperations.Leave(_agent, "agent.ipc", Begin());
     }
 
     private void Reload()
     {
-        ReloadReply result = default;
-        CallCompleted onCompleted = Begin((_, _) => Reply("", result));
-        _agent.Reload((reply, now) =>
-        {
-            result = reply;
-            onCompleted(null, 0, now);
-        });
+        Action<ReloadReply> onCompleted = Begin<ReloadReply>(reply => Reply("", reply));
+        _agent.Reload((reply, _) => onCompleted(reply));
     }
 
     private void SendEvent(EventRequest request)

@@ -1,7 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
-using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -14,19 +12,14 @@ internal sealed partial class RpcSession
     /// <summary>Bytes of names and payloads after which a list of jobs is cut.</summary>
     private const int JobsSizeMax = Limits.RpcPendingSizeMax / 2;
 
-    private IJobQueues Jobs => _agent.Jobs;
-
-    // Why this node's replica may differ from the cluster's. That of a leaving node is up to date.
-    private string JoinNotReadyReason => _agent.NotReadyReason is { } reason and not RpcNames.Leaving ? reason : "";
-
-    private static string InvalidId(string id) => $"invalid job ID: '{id}'";
+    private QueueOperations Queues => field ??= new(_agent, "by " + _output.ClientText);
 
     private void ListQueues() => Reply("", new QueueList(
-        Jobs.Summarize(_now).ConvertAll(static queue => new RpcQueue(queue)),
-        Jobs.IsDraining,
-        Jobs.HeldCount,
-        Jobs.PauseOf(_now),
-        JoinNotReadyReason));
+        _agent.Jobs.Summarize(_now).ConvertAll(static queue => new RpcQueue(queue)),
+        _agent.Jobs.IsDraining,
+        _agent.Jobs.HeldCount,
+        _agent.Jobs.PauseOf(_now),
+        Queues.NotReadyReason));
 
     private void ListJobs(JobsRequest request)
     {
@@ -44,7 +37,7 @@ internal sealed partial class RpcSession
         }
 
         int limit = request.Limit is > 0 and < Limits.RpcJobCountMax ? request.Limit : Limits.RpcJobCountMax;
-        List<JobInfo> found = Jobs.List(request.Name, phase, limit + 1);
+        List<JobInfo> found = _agent.Jobs.List(request.Name, phase, limit + 1);
         List<RpcJob> jobs = [];
         for (int size = 0; jobs.Count < Math.Min(found.Count, limit) && size < JobsSizeMax;)
         {
@@ -54,21 +47,20 @@ internal sealed partial class RpcSession
             jobs.Add(job);
         }
 
-        Reply("", new JobList(jobs, found.Count > jobs.Count, JoinNotReadyReason));
+        Reply("", new JobList(jobs, found.Count > jobs.Count, Queues.NotReadyReason));
     }
 
     private void FindJob(string text)
     {
-        if (!EventId.TryParse(text, out EventId id))
+        Refusal? refusal = Queues.FindJob(text, out JobInfo? job, out JobEnd? end);
+        if (refusal?.Kind == RefusalKind.InvalidId)
         {
-            Reject(InvalidId(text));
+            Reject(refusal.Text);
             return;
         }
 
-        List<RpcJob> jobs = Jobs.Find(id) is { } job ? [RpcJob.Of(job)]
-            : Jobs.FindEnd(id) is { } completion ? [RpcJob.Of(JobEnd.Of(completion, _agent.Members()))]
-            : [];
-        Reply("", new JobList(jobs, HasMore: false, JoinNotReadyReason));
+        List<RpcJob> jobs = refusal is null ? [job is null ? RpcJob.Of(end!) : RpcJob.Of(job)] : [];
+        Reply("", new JobList(jobs, HasMore: false, Queues.NotReadyReason));
     }
 
     private void RetryJobs(IReadOnlyList<NamedJob> requests)
@@ -79,124 +71,18 @@ internal sealed partial class RpcSession
             return;
         }
 
-        string? error = null;
-        List<JobInfo> retried = [];
-        foreach (NamedJob request in requests)
-        {
-            string? rejection = RetryJob(request, retried);
-            error ??= rejection;
-        }
-
-        if (retried.Count > 0)
-        {
-            HashSet<string> names = [];
-            List<string> queues = retried.ConvertAll(static job => $"{job.Event.Name}").FindAll(names.Add);
-            string jobs = retried is [{ } only] ? $"job {only.Id}, " : $"{retried.Count} jobs, ";
-            Audit(string.Join(", ", queues), jobs);
-        }
-
-        Conclude(error, new QueueChange(retried.Count));
+        Queues.Retry(requests, BeginChange());
     }
 
-    private string? RetryJob(NamedJob request, List<JobInfo> retried)
+    private Action<QueueResult> BeginChange() => Begin<QueueResult>(result =>
     {
-        if (!EventId.TryParse(request.Id, out EventId id))
+        if (result.IsRefused)
         {
-            return InvalidId(request.Id);
-        }
-
-        // A repeated number would have no effect, and no error either.
-        JobInfo? job = Jobs.Find(id);
-        ulong number = (ulong)Math.Max(_agent.WallTime, 1);
-        number += number == job?.State.Retry.Number ? 1UL : 0;
-        string? rejection = Jobs.Retry(id, new RetryRequest(number, Signature.Read(request.Signature)), _now);
-        if (rejection is null)
-        {
-            retried.Add(job!);
-        }
-
-        return rejection;
-    }
-
-    private void CancelJob(string text)
-    {
-        bool isValid = EventId.TryParse(text, out EventId id);
-        JobInfo? job = isValid ? Jobs.Find(id) : null;
-        if ((isValid ? Jobs.Cancel(id, _now) : InvalidId(text)) is { } error)
-        {
-            Conclude(error, default);
-            return;
-        }
-
-        if (job is not null)
-        {
-            Audit(job.Event.Name.ToString(), $"job {id}, ");
-        }
-
-        QueueChange change = new(job is null ? 0 : 1, job?.Phase == JobPhase.Running ? job.Node : "");
-        Conclude(null, change, cancelsJobs: true);
-    }
-
-    private void CreateQueue(ByteString name) => ChangeQueue(name, Jobs.Create(name, _now), default);
-
-    private void DeleteQueue(ByteString name)
-    {
-        QueueSummary? queue = Jobs.Summarize(name, _now);
-        int count = queue is null ? 0 : int.CreateSaturating(
-            (long)queue.WaitingCount + queue.RunningCount + queue.FailedCount + queue.OverflowCount);
-        HashSet<string> nodes = [];
-        List<string> running = Jobs.List(name, JobPhase.Running, Limits.RpcJobCountMax)
-            .ConvertAll(static job => job.Node)
-            .FindAll(nodes.Add);
-        ChangeQueue(name, Jobs.Delete(name, _now), new(count, string.Join(", ", running)), cancelsJobs: true);
-    }
-
-    private void ChangeQueue(ByteString name, string? error, QueueChange change, bool cancelsJobs = false)
-    {
-        if (error is null)
-        {
-            Audit(name.ToString(), change.Count > 0 ? $"jobs cancelled: {change.Count}, " : "");
-        }
-
-        Conclude(error, error is null ? change : default, cancelsJobs);
-    }
-
-    private void SetDraining(bool isDraining)
-    {
-        if (Jobs.IsDraining != isDraining)
-        {
-            Jobs.SetDraining(isDraining, _now);
-            Audit("", "");
-        }
-
-        Confirm(null, default, "", cancelsJobs: false);
-    }
-
-    private void Audit(string name, string detail) =>
-        _agent.Audit(_header.Command.ToString(), name, $"{detail}requested by {_output.ClientText}");
-
-    // Replies to a command that changes the table of the whole cluster.
-    private void Conclude(string? error, QueueChange change, bool cancelsJobs = false)
-    {
-        string notReadyReason = JoinNotReadyReason.Length > 0 ? RpcNames.NotJoined + JoinNotReadyReason : "";
-        if (error is not null && change.Count == 0)
-        {
-            Reject(notReadyReason.Length > 0 ? $"{error}; {notReadyReason}" : error);
+            Reject(result.Refusal!.Text);
         }
         else
         {
-            Confirm(error, change, notReadyReason, cancelsJobs);
+            Reply(result.Refusal?.Text, result.Change);
         }
-    }
-
-    /// <param name="cancelsJobs">The reply names the failed members, which may still run them.</param>
-    private void Confirm(string? error, QueueChange change, string notReadyReason, bool cancelsJobs)
-    {
-        CallCompleted onCompleted = Begin((missing, _) => Reply(error, change with
-        {
-            Unconfirmed = missing ?? notReadyReason,
-            FailedMembers = cancelsJobs ? Jobs.FailedMembers : null,
-        }));
-        Jobs.Confirm(missing => onCompleted(missing, 0, _agent.Clock), _now);
-    }
+    });
 }

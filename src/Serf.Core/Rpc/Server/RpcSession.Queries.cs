@@ -38,16 +38,8 @@ internal sealed partial class RpcSession
     // that it has not handled yet. The original's agent sends the end seconds later.
     private static readonly TimeSpan _endDelay = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan _pollTimeout = TimeSpan.FromSeconds(2);
-
     private void StartQuery(QueryRequest request)
     {
-        if (IsReserved(request))
-        {
-            Reply(RpcNames.ReservedQueryName);
-            return;
-        }
-
         if (_openQueries.Count >= OpenQueryCountMax)
         {
             Reply("too many queries are open");
@@ -71,7 +63,7 @@ internal sealed partial class RpcSession
         OpenQuery query = new(this, _header.Sequence, request.Reports, parameters.Rollout);
         _openQueries.Add(query);
         _isReplyDue = true;
-        EventRejection? rejection = _agent.Query(parameters, query);
+        EventRejection? rejection = AgentOperations.Query(_agent, parameters, query, mayPing: true);
         if (rejection is not null)
         {
             _openQueries.Remove(query);
@@ -79,11 +71,6 @@ internal sealed partial class RpcSession
 
         ReplyOnce(rejection?.Text);
     }
-
-    // Only the cluster itself sends queries with these names. A ping is allowed: nodes just acknowledge it.
-    private static bool IsReserved(in QueryRequest request) =>
-        request.Name.Span.StartsWith("_serf_"u8)
-        && !(request.Name.Equals("_serf_ping"u8) && request.Payload is null or []);
 
     // A non-zero time must not round to zero, which means the default.
     private static TimeSpan Duration(long nanoseconds)
@@ -115,7 +102,7 @@ internal sealed partial class RpcSession
         request.IsReadOnly = Access != ClientAccess.Full;
         request.OutputSize = Math.Clamp(request.OutputSize, 0, Limits.RunOutputSizeMax);
         RecordStream stream = new(this, _header.Sequence) { WantsOutput = request.WantsOutput };
-        TimeSpan limit = request.Timeout == 0 ? _pollTimeout : Duration(request.Timeout);
+        TimeSpan limit = request.Timeout == 0 ? FollowRunsRequest.PollTimeout : Duration(request.Timeout);
         Open(stream, _agent.FollowRuns(id, request, limit, stream));
     }
 

@@ -344,6 +344,18 @@ internal sealed partial class RpcSession : IClientSession
         };
     }
 
+    /// <summary>Begins an asynchronous command that has a result of its own type.</summary>
+    private Action<TResult> Begin<TResult>(Action<TResult> reply)
+    {
+        TResult result = default!;
+        CallCompleted onCompleted = Begin((_, _) => reply(result));
+        return value =>
+        {
+            result = value;
+            onCompleted(null, 0, _agent.Clock);
+        };
+    }
+
     /// <summary>Replies to the current command, without a body.</summary>
     private void Reply(string? error) => Reply(error, _header.Sequence);
 

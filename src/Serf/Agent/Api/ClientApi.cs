@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using Serf.Agent.Api.Rpc;
 using Serf.Agent.Configuration;
 using Serf.Agent.Keys;
@@ -79,11 +78,7 @@ internal sealed class ClientApi(
     void IClientAgent.UserEvent(EventRequest request, Action<string?> onCompleted)
     {
         log.Write(LogLevel.Debug, () => Describe(request));
-        Send(request, (_, rejection) =>
-        {
-            RecordRejection(rejection);
-            onCompleted(rejection?.Text);
-        });
+        Send(request, (_, rejection) => onCompleted(rejection?.Text));
     }
 
     void IClientAgent.Join(CallCompleted onCompleted, IReadOnlyList<ByteString> addresses, bool replay)
@@ -218,11 +213,7 @@ internal sealed class ClientApi(
             request.Name = target.AddTo(request.Name);
         }
 
-        Send(request, (time, rejection) =>
-        {
-            RecordRejection(rejection);
-            sent(EventId.Of(time, request.Name.Span, request.Payload), rejection);
-        });
+        Send(request, (time, rejection) => sent(EventId.Of(time, request.Name.Span, request.Payload), rejection));
     }
 
     string? IClientAgent.FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink)
@@ -280,25 +271,13 @@ internal sealed class ClientApi(
             router.EventCount);
     }
 
-    void IClientAgent.SkipHandler(CallCompleted onCompleted, string command) => router.Handlers.Do(handlers =>
-    {
-        List<ByteString> queues = [];
-        long? count = handlers.Skip(command, queues);
-        router.Loop.Post(now =>
+    void IClientAgent.SkipHandler(string command, Action<long?, List<ByteString>> onCompleted) =>
+        router.Handlers.Do(handlers =>
         {
-            queues.ForEach(name => count += CancelWaiting(name, now));
-            if (count is not null)
-            {
-                log.Write(
-                    LogLevel.Warn,
-                    $"agent: Script '{command}' skipped events on request: "
-                    + count.Value.ToString(CultureInfo.InvariantCulture));
-            }
-
-            onCompleted(
-                count is null ? RpcNames.NoSuchHandler : null, (int)Math.Min(count ?? 0, int.MaxValue), now);
+            List<ByteString> queues = [];
+            long? count = handlers.Skip(command, queues);
+            router.Loop.Post(_ => onCompleted(count, queues));
         });
-    });
 
     string? IClientAgent.Once(in OnceParameters parameters, OnceClient client) =>
         _node.BeginOnce(parameters, client, MonotonicClock.Now)?.Text;
@@ -355,13 +334,14 @@ internal sealed class ClientApi(
         return Math.Max(count, 0);
     }
 
-    private int CancelWaiting(ByteString name, Instant now) => _node.Jobs
-        .List(name, JobPhase.Waiting, int.MaxValue)
-        .FindAll(job => _node.Jobs.Cancel(job.Id, now) is null)
-        .Count;
-
     private void Send(EventRequest request, Action<ulong, EventRejection?> onCompleted) => _node.SendUserEvent(
-        request.Name.Span, request.Payload, request.Coalesce, request.Lifetime, onCompleted, MonotonicClock.Now);
+        request.Name.Span, request.Payload, request.Coalesce, request.Lifetime,
+        (time, rejection) =>
+        {
+            RecordRejection(rejection);
+            onCompleted(time, rejection);
+        },
+        MonotonicClock.Now);
 
     private void RecordRejection(EventRejection? rejection)
     {

@@ -10,6 +10,10 @@ namespace Serf.Agent.Json;
 /// <summary>Queues and jobs as the HTTP port and the command <c>queue</c> represent them in JSON.</summary>
 internal static class QueueJson
 {
+    /// <summary>Opens the object of a list, with the reason why it may be outdated if there is one.</summary>
+    public static JsonWriter BeginList(JsonWriter json, string notReadyReason) =>
+        notReadyReason.Length > 0 ? json.BeginObject().Text("not_ready"u8, notReadyReason) : json.BeginObject();
+
     /// <summary>Adds the keys that say whether this node takes jobs to an open object.</summary>
     public static JsonWriter Node(JsonWriter json, bool isDraining, int heldCount, string pause) => json
         .Key("draining"u8).Bool(isDraining)

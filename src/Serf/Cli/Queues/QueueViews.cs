@@ -37,7 +37,7 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
         List<QueueSummary> queues = list.Summaries;
         if (isJson)
         {
-            using JsonWriter json = BeginJson(list.NotReadyReason);
+            using JsonWriter json = QueueJson.BeginList(new(isIndented: true), list.NotReadyReason);
             QueueJson.Node(json, list.IsDraining, list.HeldCount, list.Pause).Key("queues"u8).BeginArray();
             queues.ForEach(queue => QueueJson.Queue(json, queue));
             context.Output.Write(json.EndArray().EndObject() + "\n");
@@ -78,7 +78,8 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
         List<RpcJob> jobs = [.. list.Jobs];
         if (isJson)
         {
-            using JsonWriter json = BeginJson(list.NotReadyReason).Key("jobs"u8).BeginArray();
+            using JsonWriter json = QueueJson.BeginList(new(isIndented: true), list.NotReadyReason);
+            json.Key("jobs"u8).BeginArray();
             jobs.ForEach(job => Write(json, job));
             context.Output.Write(json.EndArray().Key("more"u8).Bool(list.HasMore).EndObject() + "\n");
             return Conclude(list.NotReadyReason);
@@ -109,12 +110,6 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
 
     private static JsonWriter Write(JsonWriter json, RpcJob job) =>
         job.ToInfo() is { } open ? QueueJson.Job(json, open) : QueueJson.Job(json, job.ToEnd());
-
-    private static JsonWriter BeginJson(string notReadyReason)
-    {
-        JsonWriter json = new(isIndented: true);
-        return notReadyReason.Length > 0 ? json.BeginObject().Text("not_ready"u8, notReadyReason) : json.BeginObject();
-    }
 
     private void WriteTable(string[] heading, List<string[]> rows) =>
         context.Output.Write(rows.Count == 0 ? "" : OutputFormat.Columns([heading, .. rows]) + "\n");

@@ -149,7 +149,7 @@ internal sealed class HttpRouter(
             new("POST /v1/queues/*/delete", HttpRight.Control, queues.Delete),
             new("POST /v1/drain", HttpRight.Control, request => queues.SetDraining(request, true)),
             new("POST /v1/resume", HttpRight.Control, request => queues.SetDraining(request, false)),
-            new("POST /v1/handlers/skip", HttpRight.Control, control.Skip),
+            new("POST /v1/handlers/skip", HttpRight.Control, queues.SkipHandler),
             new("POST /v1/join", HttpRight.Control, control.Join),
             new("POST /v1/leave", HttpRight.Control, control.Leave),
             new("POST /v1/tags", HttpRight.Control, control.SetTags),

@@ -56,6 +56,9 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
 
     public bool IsGreeted => _feed is not null;
 
+    /// <inheritdoc cref="IRpcOutput.ClientText"/>
+    public string ClientText => output.ClientText;
+
     /// <summary>The client wants the head of the answer only.</summary>
     public bool IsHead { get; private set; }
 

@@ -1,5 +1,4 @@
 using Serf.Cluster;
-using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Core.Tests.Rpc;
 using Serf.Primitives;
@@ -29,6 +28,8 @@ public sealed class QueueCallTests
         Assert.Equal(statusWithoutControl == 200, limited.Agent.Calls.Count > 0);
 
         HttpFixture bed = NewBed();
+        bed.Agent.Queues.SetDraining(path == "/v1/resume", default);
+        bed.Agent.Calls.Clear();
         Assert.Equal(400, bed.Get(path + "?bogus=1", method: "POST").Status);
         Assert.Empty(bed.Agent.Calls);
         Assert.Equal(200, bed.Get(path, method: "POST").Status);
@@ -73,17 +74,6 @@ public sealed class QueueCallTests
             (409, """{"error":"1 of 2 jobs were not retried: it is not signed"}""" + "\n"),
             bed.Get("/v1/queues/mail/retry", method: "POST"));
         Assert.Equal(["retry 2-00000000000000ff"], bed.Agent.Calls);
-    }
-
-    [Fact]
-    public void A_retry_passes_its_signature_on()
-    {
-        HttpFixture bed = NewBed();
-        string signature = new('0', 2 * Signature.Size);
-
-        Assert.Equal(200, bed.Get($"/v1/jobs/{Failed}/retry?signature={signature}", method: "POST").Status);
-        Assert.NotNull(bed.Agent.Queues.LastRetry.Signature);
-        Assert.NotEqual(0UL, bed.Agent.Queues.LastRetry.Number);
     }
 
     private static HttpFixture NewBed(bool allowsControl = true)

@@ -641,7 +641,7 @@ public sealed class RpcServerTests : IDisposable
 
         public HandlerList Handlers() => new([], 0);
 
-        public void SkipHandler(CallCompleted ended, string command) => ended(RpcNames.NoSuchHandler, 0, default);
+        public void SkipHandler(string command, Action<long?, List<ByteString>> ended) => ended(null, []);
 
         public void AttachEvents(RpcSession session) => Attached.Set();
 

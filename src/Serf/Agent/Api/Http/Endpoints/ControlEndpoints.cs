@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Agent.Json;
 using Serf.Cluster;
@@ -5,7 +6,6 @@ using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Hosts;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;
@@ -27,18 +27,6 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
     public HttpError? ListHandlers(HttpRequest request) => request.Parameters.Rest()
         ?? request.Reply(ReportJson.Handlers(new JsonWriter(), agent.Handlers().Handlers));
 
-    public HttpError? Skip(HttpRequest request)
-    {
-        ByteString command = request.Parameters.Take("command");
-        HttpError? error = request.Parameters.Rest() ?? Missing(command.IsEmpty, "command");
-        if (error is null)
-        {
-            agent.SkipHandler(Begin(request, 404, "skipped"), command.ToString());
-        }
-
-        return error;
-    }
-
     public HttpError? ForceLeave(HttpRequest request)
     {
         bool prune = false;
@@ -48,12 +36,7 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
                 : prune ? gate.CheckControl("prune")
                 : member.Status is MemberStatus.Failed or MemberStatus.Left ? null
                 : gate.CheckControl("a member that has not failed"));
-        if (error is null)
-        {
-            agent.ForceLeave(Begin(request, Conflict), request.Name.Span, prune);
-        }
-
-        return error;
+        return error ?? Call(request, done => agent.ForceLeave(done, request.Name.Span, prune));
     }
 
     public HttpError? Join(HttpRequest request)
@@ -62,43 +45,22 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
         List<ByteString> addresses = request.Parameters.TakeAll("address");
         HttpError? rejection = request.Parameters.Take("replay", ref replay) ?? request.Parameters.Rest()
             ?? Missing(addresses.TrueForAll(static address => address.IsEmpty), "address");
-        if (rejection is null)
-        {
-            CallCompleted onCompleted = Begin(request, Conflict, "joined");
-            agent.Join(
-                (error, count, now) =>
-                    onCompleted(error ?? (count == 0 ? "the agent has reached only itself" : null), count, now),
-                addresses,
-                replay);
-        }
-
-        return rejection;
+        return rejection ?? Call(request, key: "joined", begin: done => agent.Join(
+            (error, count, now) => done(error ?? (count == 0 ? "the agent has reached only itself" : null), count, now),
+            addresses,
+            replay));
     }
 
-    public HttpError? Leave(HttpRequest request)
-    {
-        HttpError? error = request.Parameters.Rest();
-        if (error is null)
-        {
-            agent.Log.Write(LogLevel.Info, "agent.http: Graceful leave triggered");
-            agent.Leave(Begin(request, Conflict));
-        }
-
-        return error;
-    }
+    public HttpError? Leave(HttpRequest request) =>
+        request.Parameters.Rest() ?? Call(request, done => AgentOperations.Leave(agent, "agent.http", done));
 
     public HttpError? SetTags(HttpRequest request)
     {
         List<ByteString> delete = request.Parameters.TakeAll("delete");
-        HttpError? error = request.Parameters.Take("set", out Tags set, "KEY=VALUE")
+        return request.Parameters.Take("set", out Tags set, "KEY=VALUE")
             ?? request.Parameters.Rest()
-            ?? Missing(set.Count + delete.Count == 0, "set or delete");
-        if (error is null)
-        {
-            agent.SetTags(Begin(request, Conflict), set, delete);
-        }
-
-        return error;
+            ?? Missing(set.Count + delete.Count == 0, "set or delete")
+            ?? Call(request, done => agent.SetTags(done, set, delete));
     }
 
     public HttpError? ChangeKeys(HttpRequest request, KeyOperation operation)
@@ -142,25 +104,25 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
         return rejection;
     }
 
-    private static HttpError? Missing(bool isMissing, string name) =>
+    public static HttpError? Missing(bool isMissing, string name) =>
         isMissing ? new HttpError(400, $"the parameter {name} is missing") : null;
 
     /// <summary>Defers the response until the call has finished.</summary>
-    /// <param name="failure">The status for an error.</param>
     /// <param name="key">The name of the call's count in the answer; empty to leave it out.</param>
-    private static CallCompleted Begin(HttpRequest request, int failure, string key = "")
+    private static HttpError? Call(HttpRequest request, Action<CallCompleted> begin, string key = "")
     {
         request.Hold();
-        return (error, count, _) =>
+        begin((error, count, _) =>
         {
             if (error is not null)
             {
-                request.Session.Reject(new HttpError(failure, error));
+                request.Session.Reject(new HttpError(Conflict, error));
                 return;
             }
 
             JsonWriter json = new JsonWriter().BeginObject();
             request.Reply((key.Length == 0 ? json : json.Number(ByteText.ToBytes(key), count)).EndObject());
-        };
+        });
+        return null;
     }
 }

@@ -187,11 +187,6 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             ?? parameters.Take("ack", ref wantsAcks)
             ?? parameters.Take("timeout", ref timeout)
             ?? parameters.Rest();
-        if (error is null && request.Name.Span.StartsWith("_serf_"u8))
-        {
-            error = new HttpError(400, RpcNames.ReservedQueryName);
-        }
-
         List<MemberInfo> members = nodes.Count == 0 ? [] : [.. agent.Members()];
         foreach (ByteString node in nodes)
         {

@@ -19,7 +19,7 @@ internal sealed class QueryFeed(HttpSession session, IClientAgent agent) : IQuer
     {
         // Answers come after this call only.
         QueryFeed feed = new(session, agent);
-        if (agent.Query(parameters, feed) is { } rejection)
+        if (AgentOperations.Query(agent, parameters, feed, mayPing: false) is { } rejection)
         {
             return HttpError.Of(rejection);
         }

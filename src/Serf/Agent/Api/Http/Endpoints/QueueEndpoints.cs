@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Json;
-using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -13,16 +12,9 @@ namespace Serf.Agent.Api.Http.Endpoints;
 /// <summary>Work queues and their jobs over HTTP (<c>docs/http.md#work-queues</c>).</summary>
 internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
 {
-    private const int Conflict = 409;
-
-    // The change is in effect on this node, but may not outlive it.
-    private const int Unconfirmed = 503;
-
     private const int UsualJobCount = 100;
 
     private IJobQueues Jobs => agent.Jobs;
-
-    private static ulong RetryNumber => (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
     public HttpError? List(HttpRequest request)
     {
@@ -31,7 +23,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
             return error;
         }
 
-        JsonWriter json = WriteNode(new JsonWriter().BeginObject(), request.Now).Key("queues"u8).BeginArray();
+        JsonWriter json = WriteNode(BeginList(request)).Key("queues"u8).BeginArray();
         Jobs.Summarize(request.Now).ForEach(queue => QueueJson.Queue(json, queue));
         return request.Reply(json.EndArray().EndObject());
     }
@@ -44,130 +36,110 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
         HttpError? error = request.Parameters.Take("limit", Limits.FailedJobCountMax, ref limit)
             ?? (phase is null && state.Length > 0
                 ? new HttpError(400, "state must be waiting, running or failed")
-                : CheckQueue(request));
+                : request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)));
         if (error is not null)
         {
             return error;
         }
 
         List<JobInfo> jobs = Jobs.List(request.Name, phase, limit + 1);
-        JsonWriter json = new JsonWriter().BeginObject().Key("jobs"u8).BeginArray();
+        JsonWriter json = BeginList(request).Key("jobs"u8).BeginArray();
         jobs[..Math.Min(jobs.Count, limit)].ForEach(job => QueueJson.Job(json, job));
         return request.Reply(json.EndArray().Key("more"u8).Bool(jobs.Count > limit).EndObject());
     }
 
-    public HttpError? Show(HttpRequest request) => CheckJob(request, out EventId id) ?? request.Reply(
-        Jobs.Find(id) is { } job
-            ? QueueJson.Job(new JsonWriter(), job)
-            : QueueJson.Job(new JsonWriter(), JobEnd.Of(Jobs.FindEnd(id)!.Value, agent.Members())));
+    public HttpError? Show(HttpRequest request) => request.Parameters.Rest()
+        ?? ErrorOf(Queues(request).FindJob($"{request.Name}", out JobInfo? job, out JobEnd? end))
+        ?? request.Reply(job is null ? QueueJson.Job(new(), end!) : QueueJson.Job(new(), job));
 
-    public HttpError? Retry(HttpRequest request)
-    {
-        HttpError? unreadable = EventEndpoints.TakeSignature(request.Parameters, out Signature? signature);
-        return unreadable ?? CheckJob(request, out EventId id)
-            ?? Confirm(request, RpcCommands.RetryJobs,
-                Jobs.Retry(id, new RetryRequest(RetryNumber, signature), request.Now));
-    }
+    public HttpError? Retry(HttpRequest request) =>
+        EventEndpoints.TakeSignature(request.Parameters, out Signature? signature)
+        ?? Change(request, (queues, done) => queues.Retry([new($"{request.Name}", signature?.Bytes.ToArray())], done));
 
     public HttpError? RetryAll(HttpRequest request)
     {
-        if (CheckQueue(request) is { } rejection)
-        {
-            return rejection;
-        }
-
-        RetryRequest retry = new(RetryNumber);
-        List<JobInfo> failed = Jobs.List(request.Name, JobPhase.Failed, int.MaxValue);
-        List<string?> errors = failed.ConvertAll(job => Jobs.Retry(job.Id, retry, request.Now));
-        int count = errors.RemoveAll(static error => error is null);
-        return Confirm(
+        List<NamedJob> failed =
+            Jobs.List(request.Name, JobPhase.Failed, int.MaxValue).ConvertAll(static job => new NamedJob($"{job.Id}"));
+        return request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)) ?? Change(
             request,
-            RpcCommands.RetryJobs,
-            errors.Count == 0 ? null : $"{errors.Count} of {failed.Count} jobs were not retried: {errors[0]}",
-            json => json.Number("retried"u8, count));
+            (queues, done) => queues.Retry(failed, result => done(Counted(result))),
+            static (json, count) => json.Number("retried"u8, count));
+
+        QueueResult Counted(QueueResult result) => result.Refusal is not { } first ? result : result with
+        {
+            Refusal = first with
+            {
+                Text = $"{failed.Count - result.Change.Count} of {failed.Count} jobs were not retried: {first.Text}",
+            },
+        };
     }
 
     // To drop work that may still succeed takes the same right as to skip the events of a handler.
-    public HttpError? Cancel(HttpRequest request) => CheckJob(request, out EventId id)
-        ?? (Jobs.Find(id) is { Phase: not JobPhase.Failed }
-            ? gate.CheckControl("a job that has not failed")
-            : null)
-        ?? Confirm(request, RpcCommands.CancelJob, Jobs.Cancel(id, request.Now), WriteFailedMembers);
+    public HttpError? Cancel(HttpRequest request) => request.Parameters.Rest()
+        ?? (Queues(request).FindJob($"{request.Name}", out JobInfo? job, out _) is null
+            && job is { Phase: not JobPhase.Failed } ? gate.CheckControl("a job that has not failed") : null)
+        ?? Change(request, (queues, done) => queues.Cancel($"{request.Name}", done));
 
     public HttpError? Create(HttpRequest request) =>
-        request.Parameters.Rest()
-            ?? Confirm(request, RpcCommands.CreateQueue, Jobs.Create(request.Name, request.Now));
+        Change(request, (queues, done) => queues.Create(request.Name, done));
 
-    public HttpError? Delete(HttpRequest request)
+    public HttpError? Delete(HttpRequest request) =>
+        Change(request, (queues, done) => queues.Delete(request.Name, done));
+
+    public HttpError? SetDraining(HttpRequest request, bool isDraining) =>
+        Change(request, (queues, done) => queues.SetDraining(isDraining, done), (json, _) => WriteNode(json));
+
+    public HttpError? SkipHandler(HttpRequest request)
+    {
+        string command = request.Parameters.Take("command").ToString();
+        return request.Parameters.Rest() ?? ControlEndpoints.Missing(command.Length == 0, "command") ?? Change(
+            request,
+            (queues, done) => queues.SkipHandler(command, done),
+            static (json, count) => json.Number("skipped"u8, count));
+    }
+
+    private static HttpError? ErrorOf(Refusal? refusal) => refusal?.Kind switch
+    {
+        null => null,
+        RefusalKind.InvalidId => new(400, "the job ID is not valid"),
+        RefusalKind.Unknown => new(404, refusal.Text),
+        RefusalKind.NotJoined => new(503, refusal.Text),
+        _ => new(409, refusal.Text),
+    };
+
+    private QueueOperations Queues(HttpRequest request) => new(agent, "over HTTP by " + request.Session.ClientText);
+
+    private JsonWriter BeginList(HttpRequest request) => QueueJson.BeginList(new(), Queues(request).NotReadyReason);
+
+    private JsonWriter WriteNode(JsonWriter json) =>
+        QueueJson.Node(json, Jobs.IsDraining, Jobs.HeldCount, Jobs.PauseOf(agent.Clock));
+
+    /// <summary>Begins a change unless a parameter is left over, and answers with its result.</summary>
+    /// <param name="describe">Adds the keys of the answer, given the count of the result.</param>
+    private HttpError? Change(
+        HttpRequest request, Action<QueueOperations, Action<QueueResult>> begin,
+        Action<JsonWriter, int>? describe = null)
     {
         if (request.Parameters.Rest() is { } mistake)
         {
             return mistake;
         }
 
-        string? error = Jobs.Delete(request.Name, request.Now);
-        return (error is null ? null : CheckQueue(request))
-            ?? Confirm(request, RpcCommands.DeleteQueue, error, WriteFailedMembers);
-    }
-
-    public HttpError? SetDraining(HttpRequest request, bool isDraining)
-    {
-        if (request.Parameters.Rest() is { } error)
-        {
-            return error;
-        }
-
-        Jobs.SetDraining(isDraining, request.Now);
-        return Confirm(request, isDraining ? RpcCommands.Drain : RpcCommands.Resume, null, json =>
-            WriteNode(json, agent.Clock));
-    }
-
-    private JsonWriter WriteNode(JsonWriter json, Instant now) =>
-        QueueJson.Node(json, Jobs.IsDraining, Jobs.HeldCount, Jobs.PauseOf(now));
-
-    private void WriteFailedMembers(JsonWriter json) => QueueJson.FailedMembers(json, Jobs.FailedMembers);
-
-    private HttpError? CheckQueue(HttpRequest request) => request.Parameters.Rest()
-        ?? (Jobs.Summarize(request.Name, request.Now) is null
-            ? new HttpError(404, $"there is no queue named '{request.Name}'")
-            : null);
-
-    private HttpError? CheckJob(HttpRequest request, out EventId id) =>
-        !EventId.TryParse(request.Name.ToString(), out id) ? new HttpError(400, "the job ID is not valid")
-        : request.Parameters.Rest()
-            ?? (Jobs.Find(id) is null && Jobs.FindEnd(id) is null
-                ? new HttpError(404, $"there is no job {id}")
-                : null);
-
-    /// <summary>Answers a change when the disk and the live members have it.</summary>
-    /// <param name="change">Names the change in the log and the history.</param>
-    /// <param name="error">Null, or why the change has failed.</param>
-    /// <param name="describe">Adds the keys of the answer.</param>
-    private HttpError? Confirm(
-        HttpRequest request, RpcCommand change, string? error, Action<JsonWriter>? describe = null)
-    {
-        if (error is not null)
-        {
-            return new HttpError(Conflict, error);
-        }
-
-        agent.Audit(change.Name.ToString(), request.Name.ToString(), "requested over HTTP");
         request.Hold();
-        Jobs.Confirm(
-            missing =>
+        begin(Queues(request), result =>
+        {
+            if (result.Error is { } error)
             {
-                if (missing is not null)
-                {
-                    request.Session.Reject(
-                        new HttpError(Unconfirmed, "the change is made but not confirmed: " + missing));
-                    return;
-                }
+                request.Session.Reject(
+                    result.IsRefused ? ErrorOf(result.Refusal)! : new(result.Refusal is null ? 503 : 409, error));
+                return;
+            }
 
-                JsonWriter json = new JsonWriter().BeginObject();
-                describe?.Invoke(json);
-                request.Reply(json.EndObject());
-            },
-            request.Now);
+            JsonWriter json = new JsonWriter().BeginObject();
+            describe?.Invoke(json, result.Change.Count);
+            QueueJson.FailedMembers(json, [.. result.Change.FailedMembers ?? []]);
+            request.Reply(json.EndObject());
+        });
         return null;
     }
 }

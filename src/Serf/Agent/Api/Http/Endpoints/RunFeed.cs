@@ -24,9 +24,6 @@ internal sealed class RunFeed(
     HttpSession session, IClientAgent agent, EventFeeds feeds, TimeSpan wait, Expectation? expectation)
     : IOutputSink, IHttpFeed
 {
-    // Time that nodes have to report their present state.
-    private static readonly TimeSpan _pollTimeout = TimeSpan.FromSeconds(2);
-
     // Output is followed with long waits. A node that lacks an earlier event must not use them up.
     private static readonly TimeSpan _unknownTimeout = TimeSpan.FromSeconds(3);
 
@@ -81,10 +78,10 @@ internal sealed class RunFeed(
         request.IsReadOnly = IsReadOnly;
         request.UnknownTimeout = Tail is null || IsNew ? 0 : _unknownTimeout.Ticks * TimeSpan.NanosecondsPerTick;
         session.Hold(this);
-        _pollEnd = agent.Clock + _pollTimeout;
+        _pollEnd = agent.Clock + FollowRunsRequest.PollTimeout;
 
         // The first report comes after this call.
-        TimeSpan limit = follows ? wait : _pollTimeout;
+        TimeSpan limit = follows ? wait : FollowRunsRequest.PollTimeout;
         string? rejection = Watch(id, request, limit, hasOutput: Tail is not null && !session.IsHead);
         if (rejection is not null && IsNew && Tail is not null)
         {

@@ -1,0 +1,195 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Signing;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Rpc.Server;
+
+/// <summary>
+/// What clients of both ports do with queues and jobs. A change is validated, made, audited and confirmed here, and
+/// the port only encodes its result.
+/// </summary>
+/// <param name="client">Follows the word "requested" in the audit.</param>
+internal sealed class QueueOperations(IClientAgent agent, string client)
+{
+    /// <summary>Why this node's replica may differ from the cluster's; or empty. A leaving node's is current.</summary>
+    public string NotReadyReason => agent.NotReadyReason is { } reason and not RpcNames.Leaving ? reason : "";
+
+    private string NotJoined => NotReadyReason is { Length: > 0 } reason ? RpcNames.NotJoined + reason : "";
+
+    private IJobQueues Jobs => agent.Jobs;
+
+    /// <returns>Null if the queue exists.</returns>
+    public Refusal? FindQueue(ByteString name) => Jobs.Summarize(name, agent.Clock) is null
+        ? Refuse($"there is no queue named '{name}'", isKnown: false)
+        : null;
+
+    /// <returns>Null if there is a <paramref name="job"/>, or its <paramref name="end"/>.</returns>
+    public Refusal? FindJob(string text, out JobInfo? job, out JobEnd? end)
+    {
+        Refusal? invalid = Parse(text, out EventId id, out job);
+        end = invalid is null && job is null && Jobs.FindEnd(id) is { } last ? JobEnd.Of(last, agent.Members()) : null;
+        return invalid ?? (job is null && end is null ? Refuse($"there is no job {id}", isKnown: false) : null);
+    }
+
+    /// <summary>Retries each job that can be retried. The result has the first refusal.</summary>
+    public void Retry(IReadOnlyList<NamedJob> requests, Action<QueueResult> onCompleted)
+    {
+        Refusal? first = null;
+        List<JobInfo> retried = [];
+        foreach (NamedJob request in requests)
+        {
+            Refusal? refusal = Parse(request.Id, out EventId id, out JobInfo? job)
+                ?? Refuse(Jobs.Retry(id, new(NextNumber(job), Signature.Read(request.Signature)), agent.Clock), id);
+            first ??= refusal;
+            if (refusal is null)
+            {
+                retried.Add(job!);
+            }
+        }
+
+        if (retried.Count > 0)
+        {
+            HashSet<string> names = [];
+            List<string> queues = retried.ConvertAll(static job => $"{job.Event.Name}").FindAll(names.Add);
+            string jobs = retried is [{ } only] ? $"job {only.Id}, " : $"{retried.Count} jobs, ";
+            Audit(RpcCommands.RetryJobs, string.Join(", ", queues), jobs);
+        }
+
+        Conclude(new(first, new(retried.Count)), onCompleted);
+    }
+
+    public void Cancel(string text, Action<QueueResult> onCompleted)
+    {
+        Refusal? refusal = Parse(text, out EventId id, out JobInfo? job) ?? Refuse(Jobs.Cancel(id, agent.Clock), id);
+
+        // Without a job, the client repeats a request that was not confirmed.
+        QueueChange change = new(0);
+        if (refusal is null && job is not null)
+        {
+            change = new(1, job.Phase == JobPhase.Running ? job.Node : "");
+            Audit(RpcCommands.CancelJob, job.Event.Name.ToString(), $"job {id}, ");
+        }
+
+        Conclude(new(refusal, change), onCompleted, cancelsJobs: true);
+    }
+
+    public void Create(ByteString name, Action<QueueResult> onCompleted)
+    {
+        Refusal? refusal = Refuse(Jobs.Create(name, agent.Clock), isKnown: true);
+        if (refusal is null)
+        {
+            Audit(RpcCommands.CreateQueue, name.ToString(), "");
+        }
+
+        Conclude(new(refusal, new(0)), onCompleted);
+    }
+
+    public void Delete(ByteString name, Action<QueueResult> onCompleted)
+    {
+        QueueSummary? queue = Jobs.Summarize(name, agent.Clock);
+        int count = queue is null ? 0 : int.CreateSaturating(
+            (long)queue.WaitingCount + queue.RunningCount + queue.FailedCount + queue.OverflowCount);
+        HashSet<string> nodes = [];
+        List<string> running = Jobs.List(name, JobPhase.Running, Limits.RpcJobCountMax)
+            .ConvertAll(static job => job.Node)
+            .FindAll(nodes.Add);
+        if (Refuse(Jobs.Delete(name, agent.Clock), isKnown: queue is not null) is { } refusal)
+        {
+            onCompleted(new(refusal, new(0)));
+            return;
+        }
+
+        Audit(RpcCommands.DeleteQueue, name.ToString(), count > 0 ? $"jobs cancelled: {count}, " : "");
+        Conclude(new(null, new(count, string.Join(", ", running))), onCompleted, cancelsJobs: true);
+    }
+
+    /// <summary>Concerns only this node, so it is complete even before the node has joined.</summary>
+    public void SetDraining(bool isDraining, Action<QueueResult> onCompleted)
+    {
+        if (Jobs.IsDraining != isDraining)
+        {
+            Jobs.SetDraining(isDraining, agent.Clock);
+            Audit(isDraining ? RpcCommands.Drain : RpcCommands.Resume, "", "");
+        }
+
+        Jobs.Confirm(missing => onCompleted(new(null, new(0, Unconfirmed: missing ?? ""))), agent.Clock);
+    }
+
+    /// <summary>Skips the events that wait for a handler, and cancels the waiting jobs of its queues.</summary>
+    public void SkipHandler(string command, Action<QueueResult> onCompleted) =>
+        agent.SkipHandler(command, (skipped, queues) =>
+        {
+            if (skipped is not { } count)
+            {
+                onCompleted(new(new(RefusalKind.Unknown, RpcNames.NoSuchHandler), new(0)));
+                return;
+            }
+
+            queues.ForEach(name => count += Jobs.List(name, JobPhase.Waiting, int.MaxValue)
+                .FindAll(job => Jobs.Cancel(job.Id, agent.Clock) is null).Count);
+            agent.Log.Write(LogLevel.Warn, $"agent: Script '{command}' skipped events on request: {count}");
+            QueueResult result = new(null, new(int.CreateSaturating(count)));
+            if (queues.Count == 0)
+            {
+                onCompleted(result);
+                return;
+            }
+
+            Conclude(result, onCompleted);
+        });
+
+    // A repeated number would have no effect, and no error either.
+    private ulong NextNumber(JobInfo? job)
+    {
+        ulong number = (ulong)Math.Max(agent.WallTime, 1);
+        return number == job?.State.Retry.Number ? number + 1 : number;
+    }
+
+    private Refusal? Parse(string text, out EventId id, out JobInfo? job)
+    {
+        bool isValid = EventId.TryParse(text, out id);
+        job = isValid ? Jobs.Find(id) : null;
+        return isValid ? null : new(RefusalKind.InvalidId, $"invalid job ID: '{text}'");
+    }
+
+    private Refusal? Refuse(string? error, EventId id) =>
+        error is null ? null : Refuse(error, isKnown: Jobs.Find(id) is not null || Jobs.FindEnd(id) is not null);
+
+    /// <param name="isKnown">This node knows the job or the queue.</param>
+    /// <returns>Null if the error is null.</returns>
+    private Refusal? Refuse(string? error, bool isKnown) => (error, NotJoined) switch
+    {
+        (null, _) => null,
+        (_, "") => new(isKnown ? RefusalKind.Conflict : RefusalKind.Unknown, error),
+        (_, { } reason) => new(isKnown ? RefusalKind.Conflict : RefusalKind.NotJoined, $"{error}; {reason}"),
+    };
+
+    private void Audit(RpcCommand command, string name, string detail) =>
+        agent.Audit(command.Name.ToString(), name, $"{detail}requested {client}");
+
+    /// <summary>Ends a change of the whole cluster's table, when the disk and the live members have it.</summary>
+    /// <param name="cancelsJobs">The result names the failed members, which may still run them.</param>
+    private void Conclude(QueueResult result, Action<QueueResult> onCompleted, bool cancelsJobs = false)
+    {
+        if (result.IsRefused)
+        {
+            onCompleted(result);
+            return;
+        }
+
+        // A node that has not joined has no member to wait for.
+        string notJoined = NotJoined;
+        Jobs.Confirm(
+            missing => onCompleted(new(result.Refusal, result.Change with
+            {
+                Unconfirmed = missing ?? notJoined,
+                FailedMembers = cancelsJobs ? Jobs.FailedMembers : null,
+            })),
+            agent.Clock);
+    }
+}
