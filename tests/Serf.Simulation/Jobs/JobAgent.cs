@@ -178,7 +178,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     SerfOptions ISimAgent.Adjust(SerfOptions options) => options with
     {
         ExpectsPeers = _expectsPeers,
-        Release = Machine.SharesWork ? options.Release : Releases.V1_1,
+        Release = Machine.Release,
     };
 
     (EventStore Store, IStoreRunner Runner)? ISimAgent.OpenStore(SimHost host)

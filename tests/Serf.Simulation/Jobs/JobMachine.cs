@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation.Handlers;
 
@@ -9,6 +10,8 @@ namespace Serf.Simulation.Jobs;
 /// <summary>The files, processes and configuration of one node, through all lives of its agent.</summary>
 internal sealed class JobMachine
 {
+    private static readonly ProgramRelease[] _earlier = [Releases.V1_1, Releases.V1_12, Releases.V1_18];
+
     // How often the command of each handler was edited.
     private readonly int[] _versions;
 
@@ -20,9 +23,9 @@ internal sealed class JobMachine
         Slot = slot;
         IsReplacement = slot >= options.OriginalCount;
         int kind = slot < options.FounderCount || IsReplacement ? random.Below(6) : random.Below(options.HasLateWorkers ? 9 : 10);
-        SharesWork = kind != 9;
-        Disk = kind == 8 || (kind == 9 && random.Below(2) == 0) ? null : new JobDisk(random);
-        _versions = new int[kind >= 8 || (kind == 0 && slot > 0 && !IsReplacement) ? 0 : kind == 1 ? 2 : 1];
+        Release = kind == 9 ? _earlier[random.Below(_earlier.Length)] : ProgramRelease.Current;
+        Disk = kind == 8 || (!SharesWork && random.Below(2) == 0) ? null : new JobDisk(random);
+        _versions = new int[kind == 8 || !SharesWork || (kind == 0 && slot > 0 && !IsReplacement) ? 0 : kind == 1 ? 2 : 1];
         _concurrency = random.Below(4) == 0 ? 2 : 1;
         IsBroken = slot == options.BrokenSlot;
         AwaitsHandlers = options.HasLateWorkers;
@@ -54,8 +57,10 @@ internal sealed class JobMachine
     /// <summary>The end of the last time in which its disk was full.</summary>
     public Instant DiskFullAt { get; set; } = SimWorld.Origin + -TimeSpan.FromMinutes(1);
 
+    public ProgramRelease Release { get; }
+
     /// <summary>False for a release that does not know the work queue.</summary>
-    public bool SharesWork { get; }
+    public bool SharesWork => Release.IsAtLeast112;
 
     /// <summary>Null without an event store.</summary>
     public JobDisk? Disk { get; }

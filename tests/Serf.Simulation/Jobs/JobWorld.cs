@@ -307,7 +307,7 @@ internal sealed class JobWorld
         bool isLoner = isFirst && machine.Slot >= Options.FounderCount && !machine.IsReplacement && _random.Below(2) == 0;
         bool expectsPeers = !isFirst || (isLoner ? _random.Below(3) == 0 : machine.Slot > 0);
         JobAgent agent = machine.Agent = new JobAgent(_world, this, machine, expectsPeers);
-        agent.Note($"starts, store={machine.Disk is not null} shares={machine.SharesWork} expects-peers={expectsPeers}");
+        agent.Note($"starts, store={machine.Disk is not null} release={machine.Release} expects-peers={expectsPeers}");
         _world.Put(agent.Host);
         agent.Host.Start();
         agent.Host.HasJoined = isFirst && machine.Slot == 0;

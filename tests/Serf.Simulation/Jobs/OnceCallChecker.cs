@@ -12,7 +12,7 @@ internal sealed class OnceCallChecker(SimWorld world)
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(15);
 
-    private readonly Dictionary<string, List<(VoterSet Set, JobAgent Agent)>> _starts = [];
+    private readonly Dictionary<string, List<(VoterSet? Set, JobAgent Agent)>> _starts = [];
     private int _keyCount;
 
     /// <summary>Calls a new key, the latest one or any earlier one.</summary>
@@ -38,7 +38,8 @@ internal sealed class OnceCallChecker(SimWorld world)
         }
 
         List<VoteStore> books = agents.ConvertAll(static agent => agent.Votes!);
-        if (!VoterMajority.Exists(books))
+        bool needsSet = agents.TrueForAll(static agent => agent.Machine.Release.IsAtLeast118);
+        if (!VoterMajority.Exists(books) && (needsSet || mayReset))
         {
             string? error = mayReset ? "has not ended" : "is needed";
             world.Report.See(JobCoveragePoint.OnceVotersReset);
@@ -79,16 +80,17 @@ internal sealed class OnceCallChecker(SimWorld world)
 
     private void Check(JobAgent agent, string key, OnceOutcome outcome)
     {
-        VoterSet set = agent.Votes!.Set!;
-        List<(VoterSet Set, JobAgent Agent)> starts = _starts.GetValueOrDefault(key, []);
+        // While a member runs release 1.12, the cluster has no agreed set, and all such clusters count as one.
+        VoterSet? set = agent.Votes!.Set;
+        List<(VoterSet? Set, JobAgent Agent)> starts = _starts.GetValueOrDefault(key, []);
         if (outcome == OnceOutcome.Taken)
         {
-            bool isChanged = starts.Exists(start => start.Set.Lineage == set.Lineage && !start.Set.Voters.Any(set.Has));
+            bool isChanged = starts.Exists(start => set is not null && start.Set?.Lineage == set.Lineage && !start.Set.Voters.Any(set.Has));
             world.Report.See(isChanged ? JobCoveragePoint.OnceTakenAfterAllVotersChanged : JobCoveragePoint.OnceTaken);
         }
         else if (outcome == OnceOutcome.Won)
         {
-            JobAgent? first = starts.Find(start => start.Set.Lineage == set.Lineage).Agent;
+            JobAgent? first = starts.Find(start => start.Set?.Lineage == set?.Lineage).Agent;
             agent.Host.Require(first is null ? null : $"{key} has started twice, first on {first}");
             world.Report.See(starts.Count > 0 ? JobCoveragePoint.OnceAgainInOtherCluster : JobCoveragePoint.OnceStarted);
             _starts[key] = [.. starts, (set, agent)];
