@@ -48,13 +48,7 @@ internal static class CommandTable
         string[] words = arguments[..(end < 0 ? arguments.Length : end)].ToArray();
         int index = Array.FindIndex(words, IsName);
         string name = index < 0 ? "" : words[index];
-        if (Array.FindLastIndex(words, static word => IsHelp(word) || IsVersion(word)) > index + 1
-            && Find(table, name)?.Create(new FlagSet()) is { TakesProgram: true } parent)
-        {
-            // The -h of "serf run df -h" belongs to df.
-            words = words[..(index + 1 + parent.Flags.CountFlagWords(words.AsSpan(index + 1)))];
-        }
-
+        words = OwnWords(words, index, Find(table, name));
         string? unknownFlag = Array.Find(
             index < 0 ? words : words[..index],
             static word => word.Length > 0 && word != "-version" && !IsHelp(word));
@@ -133,6 +127,14 @@ internal static class CommandTable
 
         return help.ToString();
     }
+
+    /// <summary>Cuts off the command line of another program: the -h of "serf run df -h" belongs to df.</summary>
+    /// <param name="index">Of the command's name.</param>
+    private static string[] OwnWords(string[] words, int index, CommandEntry? entry) =>
+        Array.FindLastIndex(words, static word => IsHelp(word) || IsVersion(word)) > index + 1
+        && entry?.Create(new FlagSet()) is { TakesProgram: true } command
+            ? words[..(index + 1 + command.Flags.CountFlagWords(words.AsSpan(index + 1)))]
+            : words;
 
     private static bool HasArguments(CommandEntry entry, string[] words)
     {
