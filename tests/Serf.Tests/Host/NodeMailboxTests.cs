@@ -96,14 +96,13 @@ public sealed class NodeMailboxTests
 
         int[] next = new int[producerCount];
         int taken = 0;
-        long start = Stopwatch.GetTimestamp();
         while (taken < producerCount * Each)
         {
-            Assert.True(Stopwatch.GetElapsedTime(start) < _timeout, "a wake-up was lost");
             if (!mailbox.TryTake(out Action<Instant>? item))
             {
-                // This wait is longer than the whole test may take, so a lost wake-up is noticed.
-                mailbox.Queue.Wait(_timeout);
+                long start = Stopwatch.GetTimestamp();
+                mailbox.Queue.Wait(2 * _timeout);
+                Assert.True(Stopwatch.GetElapsedTime(start) < _timeout, "a wake-up was lost");
                 continue;
             }
 
