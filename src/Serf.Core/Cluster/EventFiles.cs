@@ -9,7 +9,7 @@ namespace Serf.Cluster;
 /// </summary>
 /// <param name="Id">The hash of their manifest.</param>
 /// <param name="IsFetchOnly">Nodes fetch the files for their handlers, and do not run these.</param>
-internal sealed record EventFiles(ByteString Id, bool IsFetchOnly)
+internal sealed record EventFiles(ByteString Id, bool IsFetchOnly = false)
 {
     public const int IdSize = 32;
 
@@ -17,6 +17,9 @@ internal sealed record EventFiles(ByteString Id, bool IsFetchOnly)
 
     public ByteString TagValue => ByteString.FromText((IsFetchOnly ? "f" : "x")
         + Convert.ToBase64String(Id.Span).TrimEnd('=').Replace('+', '-').Replace('/', '_'));
+
+    /// <summary>The files of the event that spreads them before the real one.</summary>
+    public static EventFiles ToFetch(ByteString id) => new(id, IsFetchOnly: true);
 
     /// <returns>Null if the value is not valid.</returns>
     public static EventFiles? Parse(ByteString value)

@@ -93,6 +93,9 @@ internal sealed class EventTarget
     /// <summary>The target says more than which nodes are meant.</summary>
     public bool HasOptions => Files is not null || Command is not null;
 
+    /// <summary>An event that runs no handler must not replace one that does.</summary>
+    public bool MayCoalesce => Command is null && Files is not { IsFetchOnly: true };
+
     /// <summary>There is no filter.</summary>
     public bool IsEverybody => _nodes.Count + _filters.Count == 0;
 

@@ -80,9 +80,7 @@ internal sealed class UserEvent : SerfEvent
         if (wireName.Span.Contains((byte)0))
         {
             _parts = new NameParts(wireName);
-
-            // An event that runs no handler must not replace one that does.
-            Coalesce = coalesce && Command is null && Files is not { IsFetchOnly: true };
+            Coalesce = coalesce && _parts.MayCoalesce;
         }
     }
 
@@ -118,6 +116,9 @@ internal sealed class UserEvent : SerfEvent
     /// <see cref="CheckTarget"/> first.
     /// </summary>
     public bool IsForThisNode => Name.Length == MergeName.Length || _isSelected;
+
+    /// <summary>It is set before other threads get the event.</summary>
+    public DeliveryKind Delivery { get; set; }
 
     public byte[]? Payload { get; }
 
@@ -168,8 +169,7 @@ internal sealed class UserEvent : SerfEvent
     public EventId Id => new(LamportTime, _hash != 0 ? _hash : _hash = EventId.Of(0, WireName.Span, Payload).Hash);
 
     /// <summary>Older events with the same <see cref="MergeName"/> need not fetch their files.</summary>
-    public bool ReplacesFiles =>
-        this is { Files: not null, Coalesce: true, IsForThisNode: true, Admission: null or { Rejection: null } };
+    public bool ReplacesFiles => this is { Files: not null, Coalesce: true, Delivery: DeliveryKind.Handlers };
 
     /// <summary>Compares the target with this node, before other threads get the event.</summary>
     public void CheckTarget(ByteString node, Tags tags) => _isSelected = Target?.Selects(node, tags) == true;
@@ -197,6 +197,7 @@ internal sealed class UserEvent : SerfEvent
                 && EventTarget.In(Signed) is { HasOptions: true } target)
             {
                 (Files, Command, MergeName) = (target.Files, target.Command, target.AddFiltersTo(Name));
+                MayCoalesce = target.MayCoalesce;
             }
         }
 
@@ -208,6 +209,8 @@ internal sealed class UserEvent : SerfEvent
         public ByteString MergeName { get; }
 
         public Signature? Signature { get; }
+
+        public bool MayCoalesce { get; } = true;
 
         public EventFiles? Files { get; }
 

@@ -420,6 +420,9 @@ internal sealed partial class SerfNode
     /// <inheritdoc cref="EventDispatcher.ReviewStored"/>
     public void ReviewStored(UserEvent userEvent) => _dispatcher.ReviewStored(userEvent);
 
+    /// <inheritdoc cref="EventDispatcher.ReviewRefused"/>
+    public void ReviewRefused(UserEvent userEvent) => _dispatcher.ReviewRefused(userEvent);
+
     /// <returns>A copy of the node's own coordinate; null if coordinates are off.</returns>
     public Coordinate? GetCoordinate() => _coordinates?.Find(Name.Span);
 

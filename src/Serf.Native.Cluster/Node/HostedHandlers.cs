@@ -95,7 +95,8 @@ internal sealed class HostedHandlers : ILocalHandlers
 
     OutputHolder? ILocalHandlers.HolderOf(EventId id) => null;
 
-    private static bool Reaches(UserEvent userEvent) => userEvent is { IsForThisNode: true, Command: null };
+    private static bool Reaches(UserEvent userEvent) =>
+        userEvent.Delivery is DeliveryKind.Handlers or DeliveryKind.Prefetch;
 
     private static string TextOf(ByteString bytes, ref (ByteString Bytes, string Text) last) =>
         (last = last.Bytes == bytes ? last : (bytes, bytes.ToString())).Text;

@@ -44,13 +44,16 @@ internal sealed class HandlerCallbacks(
 
     public void Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
     {
-        if (!(invocation.IsFetchOnly && outcome.IsSuccess) && !invocation.IsCommand)
+        if (!outcome.IsFetched)
         {
             router.Http?.Runs.Add(command, outcome);
         }
 
         OnEnded(invocation, command, outcome, isOver);
     }
+
+    public void CommandEnded(HandlerInvocation invocation, string command, in RunOutcome outcome) =>
+        router.Link.Ended(invocation, command, outcome, isOver: true);
 
     public void Dropped(HandlerInvocation invocation, string command, string reason) =>
         OnEnded(invocation, command, new RunOutcome(reason), isOver: true);

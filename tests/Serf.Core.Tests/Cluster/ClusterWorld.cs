@@ -9,6 +9,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
+using Serf.Cluster.Signing;
 using Serf.Cluster.Snapshot;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
@@ -172,6 +173,8 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
     public IHandlerResultStore? Runs { get; set; }
 
     public IOutputStore? Outputs { get; set; }
+
+    public SignatureGate? Gate { get; set; }
 
     public override SwimNode Node => Serf.Swim;
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Delivery;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Store;
@@ -12,7 +13,7 @@ using Serf.Simulation.Handlers;
 namespace Serf.Simulation.Commands;
 
 /// <summary>The thread of the handlers in one life of a <see cref="CommandAgent"/>. It checks each start.</summary>
-internal sealed class CommandHandlers : HandlerThread, IHandlerHost, IHandlerObserver
+internal sealed class CommandHandlers : HandlerThread, IHandlerHost, ICommandHost, IHandlerObserver
 {
     private readonly CommandCluster _cluster;
     private readonly CommandAgent _agent;
@@ -24,7 +25,7 @@ internal sealed class CommandHandlers : HandlerThread, IHandlerHost, IHandlerObs
         : base(cluster.World, agent.Host, agent)
     {
         (_cluster, _agent) = (cluster, agent);
-        Runs = new HandlerScheduler(this, this, queueDepthMax: 64)
+        Runs = new HandlerScheduler(this, this, queueDepthMax: 64, this)
         {
             ProcessCountMax = 2,
             StoredEnd = store.End,
@@ -55,7 +56,7 @@ internal sealed class CommandHandlers : HandlerThread, IHandlerHost, IHandlerObs
     {
         if (userEvent is { Command: not null, IsForThisNode: true } && !Machine.IsOld)
         {
-            Runs.BeginCommand(Invocation(userEvent));
+            Runs.Commands.Begin(Invocation(userEvent));
         }
 
         Runs.Accept(Invocation(userEvent));
@@ -66,7 +67,7 @@ internal sealed class CommandHandlers : HandlerThread, IHandlerHost, IHandlerObs
         SentCommand send = _cluster.Sends.First(one => one.Ids.Contains(id));
         _agent.Host.Require(send.IsStopSigned ? null : $"it stops {send} without a signature");
         _stopped.Add(send);
-        Runs.StopCommand(id, signer);
+        Runs.Commands.Stop(id, signer);
         _agent.Host.Require(_running.Exists(run => run.Send.Number == send.Number && run.Failure is null) ? $"it does not stop {send}" : null);
     });
 
@@ -81,27 +82,31 @@ internal sealed class CommandHandlers : HandlerThread, IHandlerHost, IHandlerObs
     IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) => null;
 
     // The copying of files takes time, in which the command may expire or be stopped.
-    void IHandlerHost.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
+    void ICommandHost.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
     {
         _directoryCount++;
         double seconds = World.Chaos.IsOn && Random.Below(5) == 0 ? Random.Between(0, 10) : 0;
         _cluster.After(seconds, () => Post(() => onCompleted(id.ToString(), null)));
     }
 
-    void IHandlerHost.RemoveDirectory(string path) => _directoryCount--;
+    void ICommandHost.RemoveDirectory(string path) => _directoryCount--;
 
-    void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation)
+    void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation) => Start(queue, invocation);
+
+    void ICommandHost.Start(CommandRun run, HandlerInvocation invocation) => Start(run, invocation);
+
+    private void Start(Script queue, HandlerInvocation invocation)
     {
         UserEvent? userEvent = invocation.Event as UserEvent;
-        _agent.Host.Require(invocation.IsCommand && !queue.IsCommand ? $"the handler '{queue.Command}' receives a command" : null);
-        if (!queue.IsCommand && queue.Command != SentCommand.Deploy)
+        _agent.Host.Require(userEvent?.Command is not null && queue is not CommandRun ? $"the handler '{queue.Command}' receives a command" : null);
+        if (queue is not CommandRun && queue.Command != SentCommand.Deploy)
         {
-            Runs.Complete(queue, invocation, RunOutcome.Success);
+            queue.Complete(invocation, RunOutcome.Success);
             return;
         }
 
         SentCommand? send = _cluster.Find(userEvent!);
-        _agent.Host.Require(queue.IsCommand ? ComplaintAbout(send, userEvent!) : null);
+        _agent.Host.Require(queue is CommandRun ? ComplaintAbout(send, userEvent!) : null);
         _agent.Note($"starts {send} as {userEvent!.Id}");
         _cluster.See(send!.IsDeploy ? "handler started" : send.Ids.IndexOf(userEvent.Id) == 0 ? "command started" : "copy started");
         SimProcess process = new(queue, invocation, send, userEvent.Id, Random.Below(send.Size + 1), stepCount: 1 + Random.Below(12));
@@ -113,7 +118,7 @@ internal sealed class CommandHandlers : HandlerThread, IHandlerHost, IHandlerObs
         }
     }
 
-    void IHandlerHost.Stop(HandlerQueue queue, string failure)
+    void ICommandHost.Stop(CommandRun queue, string failure)
     {
         if (_running.Find(run => run.Queue == queue) is { Failure: null } process)
         {
@@ -124,7 +129,7 @@ internal sealed class CommandHandlers : HandlerThread, IHandlerHost, IHandlerObs
 
     void IHandlerObserver.Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
     {
-        if (invocation.Event is UserEvent userEvent && (invocation.IsCommand || command == SentCommand.Deploy))
+        if (invocation.Event is UserEvent userEvent && (userEvent.Command is not null || command == SentCommand.Deploy))
         {
             RunRecord record = Machine.RecordOf(userEvent.Id);
             record.Results.Add(new(command, invocation.Attempt, outcome.Failure ?? "", default, WallTime, outcome.Output ?? [], isOver));
@@ -160,7 +165,7 @@ internal sealed class CommandHandlers : HandlerThread, IHandlerHost, IHandlerObs
         : _stopped.Contains(send) ? $"it starts {send} after its stop"
         : _agent.Refused.Contains(userEvent.Id) ? $"it starts {send} after it has refused it"
         : Runs.LeavesStored ? $"it starts {send} during its shutdown"
-        : _running.Count(static run => !run.Send.IsDeploy) >= HandlerScheduler.CommandCountMax ? "too many commands run"
+        : _running.Count(static run => !run.Send.IsDeploy) >= CommandAdmission.CountMax ? "too many commands run"
         : null;
 
     private void Print(SimProcess process)
@@ -191,7 +196,7 @@ internal sealed class CommandHandlers : HandlerThread, IHandlerHost, IHandlerObs
         if (_running.Remove(process))
         {
             string? failure = process.Failure ?? (World.Chaos.IsOn && Random.Below(4) == 0 ? "exit status 1" : null);
-            Runs.Complete(process.Queue, process.Invocation, new RunOutcome(failure) { Output = process.Tail });
+            process.Queue.Complete(process.Invocation, new RunOutcome(failure) { Output = process.Tail });
         }
     }
 

@@ -6,11 +6,11 @@ using Serf.Primitives;
 namespace Serf.Simulation.Commands;
 
 /// <summary>One run of a command or a handler. It prints random lines in a few steps.</summary>
-internal sealed class SimProcess(HandlerQueue queue, HandlerInvocation invocation, SentCommand send, EventId id, int size, int stepCount)
+internal sealed class SimProcess(Script queue, HandlerInvocation invocation, SentCommand send, EventId id, int size, int stepCount)
 {
     private int _step;
 
-    public HandlerQueue Queue => queue;
+    public Script Queue => queue;
 
     public HandlerInvocation Invocation => invocation;
 

@@ -76,7 +76,7 @@ internal sealed class FileAgent : ISimAgent, IStoreRunner, IFileHost
     public void Send(FileSend send, Action<string?> ended) => Host.Enter(() =>
     {
         Machine.Uploaded.Add(send.Files.Id);
-        Host.Serf.Files.Uploads.Begin(send.Files.Manifest.Bytes, isForCommand: false, (error, missing) =>
+        Host.Serf.Files.Uploads.Begin(send.Files.Manifest.Bytes, target: null, (error, missing) =>
         {
             if (error is not null)
             {

@@ -114,8 +114,7 @@ internal sealed class FileHandlers : HandlerThread, IHandlerHost, IHandlerObserv
     {
         foreach (UserEvent stored in events)
         {
-            stored.CheckTarget(_agent.Host.Name, _agent.Host.Serf.Tags);
-            stored.Admission ??= _agent.Gate.Admit(stored, WallTime);
+            _agent.Host.Serf.ReviewStored(stored);
         }
 
         Post(() => Runs.Fill(queue, [.. events.Select(Invocation)], next, lostCount));

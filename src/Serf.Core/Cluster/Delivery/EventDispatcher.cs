@@ -8,7 +8,7 @@ namespace Serf.Cluster.Delivery;
 
 /// <summary>
 /// The path that every event takes to the application: first into the snapshot, then through the coalescers,
-/// in one order.
+/// in one order. It decides the <see cref="DeliveryKind"/> of each user event.
 /// </summary>
 internal sealed class EventDispatcher : NodePart
 {
@@ -42,6 +42,12 @@ internal sealed class EventDispatcher : NodePart
     /// <summary>Some member events are held back, so the application does not know them yet.</summary>
     public bool HoldsMemberEvents => _members is not null && _members.Deadline != Instant.Never;
 
+    /// <summary>Tells a client who has signed an event, and whether it could run. It records nothing.</summary>
+    /// <returns>Null if the event needs no signature.</returns>
+    public static Admission? Review(SignatureGate gate, UserEvent userEvent, long wallTime) => userEvent.Command is null
+        ? gate.Review(userEvent, wallTime)
+        : userEvent.Admission ?? gate.IdentifyCommand(userEvent);
+
     public void Emit(SerfEventKind kind, ClusterMember member, Instant now)
     {
         MemberEvent memberEvent = new(kind, [member.Info]);
@@ -65,22 +71,10 @@ internal sealed class EventDispatcher : NodePart
 
     public void Emit(UserEvent userEvent, Instant now)
     {
-        userEvent.CheckTarget(Node.Name, Node.Tags);
         Node.Metrics.Add(Metric.UserEvents, 1);
         Node.Metrics.Add(Metric.UserEventsByName, userEvent.Name.Span, 1);
         Node.Snapshot?.RecordUserEvent(userEvent.LamportTime, now);
-        if (Node.Effects.Gate is { } gate && (!gate.Signers.IsEmpty || userEvent.Command is not null))
-        {
-            string? refusal = userEvent.Command is null ? null : userEvent.Admission?.Rejection;
-            Admission? admission = gate.Admit(userEvent, Node.Effects.WallTime);
-            refusal ??= userEvent.Command is not null && admission is { Rejection: null }
-                && CutOff.WasCutOff(userEvent, now)
-                ? $"this node was cut off from {(userEvent.Sender.IsEmpty ? "a member" : userEvent.Sender.ToString())} "
-                    + "after the command was signed"
-                : null;
-            userEvent.Admission = refusal is null ? admission : admission! with { Rejection = refusal };
-        }
-
+        Decide(userEvent, AdmitArrival(userEvent, now));
         Node.Observer.OnEventAccepted(userEvent, now);
 
         // A refused event must not replace one that may run.
@@ -93,7 +87,7 @@ internal sealed class EventDispatcher : NodePart
         else
         {
             // An older event must not run after this one, and undo it.
-            if (userEvent is { IsForThisNode: true, Command: null, Admission: null or { Rejection: null } })
+            if (userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, Command: null })
             {
                 _users?.ReleaseBefore(userEvent);
             }
@@ -102,16 +96,29 @@ internal sealed class EventDispatcher : NodePart
         }
     }
 
-    /// <summary>Checks the target and the signature of an event that was read from the store.</summary>
+    /// <summary>Decides about an event that was read from the store. A command is not started for that.</summary>
     public void ReviewStored(UserEvent userEvent)
     {
-        userEvent.CheckTarget(Node.Name, Node.Tags);
-        if (userEvent is { Admission: null, IsStored: true } && Node.Effects.Gate is { } gate)
+        Admission? admission = userEvent.Admission;
+        if (admission is null && userEvent.IsStored && Node.Effects.Gate is { } gate)
         {
-            // A command is admitted only when it arrives.
-            userEvent.Admission = userEvent.Command is null
+            admission = userEvent.Command is null
                 ? gate.Admit(userEvent, Node.Effects.WallTime)
                 : gate.IdentifyCommand(userEvent);
+        }
+
+        Decide(userEvent, admission);
+    }
+
+    /// <summary>
+    /// Decides anew about a refused event for handlers, which is to be retried. The key may have been added since,
+    /// or the clock may have caught up.
+    /// </summary>
+    public void ReviewRefused(UserEvent userEvent)
+    {
+        if (userEvent.Admission is { Rejection: not null })
+        {
+            Decide(userEvent, Node.Effects.Gate!.Admit(userEvent, Node.Effects.WallTime));
         }
     }
 
@@ -120,8 +127,7 @@ internal sealed class EventDispatcher : NodePart
     {
         if (userEvent is { Command: not null, Admission: null })
         {
-            userEvent.CheckTarget(Node.Name, Node.Tags);
-            userEvent.Admission = new Admission(null, "the event store cannot be written: " + error);
+            Decide(userEvent, CommandAdmission.WithoutRoom(error));
             Node.Effects.Refused(userEvent);
         }
     }
@@ -161,5 +167,28 @@ internal sealed class EventDispatcher : NodePart
         _members?.ReleaseJoins();
         _users?.Flush();
         _members?.Flush();
+    }
+
+    private Admission? AdmitArrival(UserEvent userEvent, Instant now) => Node.Effects.Gate switch
+    {
+        null => userEvent.Admission,
+        { } gate when userEvent.Command is not null =>
+            CommandAdmission.OnArrival(gate, userEvent, CutOff, Node.Effects.WallTime, now),
+        { Signers.IsEmpty: true } => userEvent.Admission,
+        { } gate => gate.Admit(userEvent, Node.Effects.WallTime),
+    };
+
+    private void Decide(UserEvent userEvent, Admission? admission)
+    {
+        userEvent.CheckTarget(Node.Name, Node.Tags);
+        userEvent.Admission = admission;
+        userEvent.Delivery = userEvent switch
+        {
+            { IsForThisNode: false } => DeliveryKind.NotSelected,
+            { Admission.Rejection: not null } or { Command: not null, Admission: null } => DeliveryKind.Refused,
+            { Files.IsFetchOnly: true } => DeliveryKind.Prefetch,
+            { Command: not null } => DeliveryKind.Command,
+            _ => DeliveryKind.Handlers,
+        };
     }
 }

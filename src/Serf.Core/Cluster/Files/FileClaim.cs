@@ -15,6 +15,12 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
     /// <summary>Such an event, if the handler knows one. After a restart, the node knows none.</summary>
     public UserEvent? Replacement { get; init; }
 
+    /// <summary>A program will get the files. Otherwise they are only fetched.</summary>
+    public bool IsForProgram { get; init; } = true;
+
+    /// <summary>The run needs room for a copy, and nobody claims the files again for its event.</summary>
+    public bool IsForCopy { get; init; }
+
     /// <summary>The first file, once all are complete and verified.</summary>
     public string? Path => Files is [{ } first, ..] ? first.Path : null;
 

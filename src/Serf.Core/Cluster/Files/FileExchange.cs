@@ -51,11 +51,9 @@ internal sealed class FileExchange : NodePart
     /// <summary>The node has accepted an event with files. Handlers have not received it yet.</summary>
     public void OnEventAccepted(UserEvent userEvent, EventFiles files, Instant now)
     {
-        bool mayRun = userEvent is { IsForThisNode: true, Admission: null or { Rejection: null } };
         if (_store?.Find(files.Id) is { } set)
         {
-            set.EventEnd = Math.Max(set.EventEnd, mayRun && userEvent.Command is null ? EndOf(userEvent) : 0);
-            _store.RecordEvent(set, userEvent, now);
+            _store.RecordArrival(set, userEvent, EndOf(userEvent), now);
             if (set.IsComplete && userEvent.Sender == Node.Name)
             {
                 set.UploadEnd = now;
@@ -77,9 +75,7 @@ internal sealed class FileExchange : NodePart
         RecordNewest(claim.Replacement);
         FileSet set = _store.Use(claim.Event.Files!.Id, now);
         set.EventEnd = set.EventEnd == EndOf(claim.Event) ? 0 : set.EventEnd;
-
-        // No handler gets a command, and it has no retry.
-        set.LikelyEnd = Math.Max(set.LikelyEnd, claim.Event.Command is null ? EndOf(claim.Event) : 0);
+        set.LikelyEnd = Math.Max(set.LikelyEnd, claim.IsForCopy ? 0 : EndOf(claim.Event));
         _store.RecordEvent(set, claim.Event, now);
         set.Claims.Add(claim);
         _claimed.AddRange(set.Claims.Count == 1 ? [set] : []);
@@ -97,7 +93,7 @@ internal sealed class FileExchange : NodePart
         _store.RecordEvent(set, claim.Event, now);
 
         // The handler may have changed or moved the files.
-        set.IsChecked &= claim.Path is null || claim.Event.Files.IsFetchOnly;
+        set.IsChecked &= claim.Path is null || !claim.IsForProgram;
         _ = set.Claims.Count == 0 && _claimed.Remove(set);
         StopIfUnwanted(set, now);
         if (set.PresentSize == 0 && !set.IsComplete)
@@ -196,7 +192,7 @@ internal sealed class FileExchange : NodePart
     {
         if (error is not null)
         {
-            Waiting(set).FindAll(static claim => claim.Event.Command is not null).ForEach(claim => claim.Fail(error));
+            Waiting(set).FindAll(static claim => claim.IsForCopy).ForEach(claim => claim.Fail(error));
         }
 
         if (error is null && set.IsComplete && Waiting(set).Count > 0)

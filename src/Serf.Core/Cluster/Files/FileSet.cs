@@ -71,7 +71,7 @@ internal sealed class FileSet(ByteString id)
     public Instant AwaitedUntil { get; set; } = Instant.LongAgo;
 
     /// <summary>The commands that wait for the files. Each will get a copy.</summary>
-    public int CopyCount => Claims.FindAll(static claim => claim is { IsWaiting: true, Event.Command: not null }).Count;
+    public int CopyCount => Claims.FindAll(static claim => claim is { IsWaiting: true, IsForCopy: true }).Count;
 
     /// <summary>A client has uploaded the files here.</summary>
     public bool IsOrigin { get; set; }

@@ -31,6 +31,27 @@ internal sealed partial class FileStore
 
     public void Unhold(ByteString id) => _held.Remove(id);
 
+    /// <summary>A client uploads the files for an event with this target.</summary>
+    public void RecordUpload(FileSet set, EventTarget? target, Instant now)
+    {
+        if (target?.Command is not null)
+        {
+            RecordCommand(set, now);
+        }
+    }
+
+    /// <summary>The node has accepted an event with these files. They stay until its handlers have had it.</summary>
+    /// <param name="end">The position after the event.</param>
+    public void RecordArrival(FileSet set, UserEvent userEvent, ulong end, Instant now)
+    {
+        if (userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, Command: null })
+        {
+            set.EventEnd = Math.Max(set.EventEnd, end);
+        }
+
+        RecordEvent(set, userEvent, now);
+    }
+
     /// <summary>An event with these files has been accepted, or one of its runs begins or ends.</summary>
     public void RecordEvent(FileSet set, UserEvent userEvent, Instant now)
     {
@@ -52,7 +73,7 @@ internal sealed partial class FileStore
     }
 
     /// <summary>Unless an ordinary event has them too, the files go soon: no node runs a command later.</summary>
-    public void RecordCommand(FileSet set, Instant now)
+    private void RecordCommand(FileSet set, Instant now)
     {
         set.CommandAt = now;
         if (set.Purpose != FilePurpose.Events)

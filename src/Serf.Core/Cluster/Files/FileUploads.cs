@@ -21,7 +21,7 @@ internal sealed class FileUploads(FileStore? store)
     /// <param name="onCompleted">
     /// Receives null or the error, and a bit for each missing piece. There are no bits once the files are synced.
     /// </param>
-    public void Begin(byte[] manifestBytes, bool isForCommand, Action<string?, byte[]> onCompleted)
+    public void Begin(byte[] manifestBytes, EventTarget? target, Action<string?, byte[]> onCompleted)
     {
         if (store is null)
         {
@@ -45,11 +45,7 @@ internal sealed class FileUploads(FileStore? store)
 
             FileSet set = store.Use(id, now);
             (set.UploadEnd, set.IsOrigin, set.ServedAt) = (now + _idleTime, true, Instant.LongAgo);
-            if (isForCommand)
-            {
-                store.RecordCommand(set, now);
-            }
-
+            store.RecordUpload(set, target, now);
             store.Check(
                 set, _ => store.Create(set, manifest, (error, at) => Created(set, error, onCompleted, at)), now);
         });

@@ -35,12 +35,6 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>The working directory of a command; null for that of the agent.</summary>
     public string? Directory { get; init; }
 
-    /// <summary>The event is a command of <c>serf run</c>.</summary>
-    public bool IsCommand => Event is UserEvent { Command: not null };
-
-    /// <summary>The node fetches the files of the event, and does not start the handler.</summary>
-    public bool IsFetchOnly => Event is UserEvent { Files.IsFetchOnly: true };
-
     /// <summary>The run may be repeated, so the handler is told the ID of the event and the attempt.</summary>
     public bool HasAttempts => IsStored || IsRepeat || Lease is not null;
 

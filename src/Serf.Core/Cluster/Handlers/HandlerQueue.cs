@@ -1,9 +1,6 @@
-using System;
 using System.Collections.Generic;
 using Serf.Cluster.Delivery;
-using Serf.Cluster.Files;
 using Serf.Primitives;
-using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Handlers;
 
@@ -16,31 +13,16 @@ namespace Serf.Cluster.Handlers;
 /// those that are too old when their turn comes. The queue merges member events, and passes them on when it
 /// has room again: the handler learns the state of the cluster late, but correctly.
 /// </remarks>
-internal sealed class HandlerQueue
+internal sealed class HandlerQueue(string command, int depthMax) : Script(command)
 {
     // The memory overhead of an event and of each of its members, in addition to the payload.
     private const int EventWeight = 128;
     private const int MemberWeight = 256;
 
     private readonly Queue<HandlerInvocation> _waiting = [];
-    private readonly int _depthMax;
     private readonly MemberBacklog _merged = new(Limits.LateMemberCountMax);
     private HandlerInvocation? _mergedLast;
     private long _weight;
-
-    public HandlerQueue(string command, int depthMax)
-    {
-        Command = command;
-        _depthMax = depthMax;
-        byte[] bytes = ByteText.ToBytes(command);
-        CommandBytes = GC.AllocateArray<byte>(bytes.Length + 1, pinned: true);
-        bytes.CopyTo(CommandBytes, 0);
-    }
-
-    public string Command { get; }
-
-    /// <summary>The command for the C library, on the pinned heap, with a zero byte at the end.</summary>
-    public byte[] CommandBytes { get; }
 
     /// <summary>
     /// Empty after a reload has removed the handler. Waiting events are still delivered to it.
@@ -59,11 +41,7 @@ internal sealed class HandlerQueue
     /// <summary>The command keeps running, and receives one event at a time.</summary>
     public bool IsWorker { get; init; }
 
-    /// <summary>The queue exists for one command of <c>serf run</c>.</summary>
-    public bool IsCommand { get; init; }
-
-    /// <summary>How much a run counts against the limit of processes.</summary>
-    public int ProcessCount => IsWorker || IsCommand ? 0 : 1;
+    public override int ProcessCount => IsWorker ? 0 : 1;
 
     /// <summary>
     /// All filters are <c>one:NAME</c>. A command that also has other filters is split into two handlers.
@@ -131,17 +109,8 @@ internal sealed class HandlerQueue
     /// <summary>Whether the command runs or waits for its turn.</summary>
     public bool IsActive { get; set; }
 
-    /// <summary>The run in progress.</summary>
-    public HandlerInvocation? RunningInvocation { get; set; }
-
-    /// <summary>The files of the run in progress; null for none.</summary>
-    public FileClaim? Claim { get; set; }
-
     /// <summary>When the last run began, by <see cref="IHandlerHost.Now"/>.</summary>
     public long BegunAt { get; set; }
-
-    /// <summary>The event of the run in progress.</summary>
-    public SerfEvent? Running => RunningInvocation?.Event;
 
     /// <summary>The program of a worker that was noted in its checkpoint.</summary>
     public int Process { get; set; }
@@ -177,7 +146,7 @@ internal sealed class HandlerQueue
             }
 
             int weight = Weigh(invocation.Event);
-            bool isFull = _waiting.Count >= _depthMax
+            bool isFull = _waiting.Count >= depthMax
                 || (_waiting.Count > 0 && _weight + weight > Limits.HandlerQueueSizeMax);
             if (invocation.Event is MemberEvent changed && (isFull || _merged.Count > 0))
             {
@@ -206,13 +175,12 @@ internal sealed class HandlerQueue
     {
         if (_waiting.Count == 0)
         {
-            return RunningInvocation = WithOptions(Source!.Begin());
+            return WithOptions(Source!.Begin());
         }
 
         HandlerInvocation invocation = WithOptions(_waiting.Dequeue());
-        RunningInvocation = invocation;
         _weight -= Weigh(invocation.Event);
-        if (_mergedLast is not null && _waiting.Count <= _depthMax / 2)
+        if (_mergedLast is not null && _waiting.Count <= depthMax / 2)
         {
             foreach (MemberEvent changed in _merged.Take())
             {

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Primitives;
@@ -13,22 +12,32 @@ namespace Serf.Cluster.Handlers;
 /// to retry. The runs of one command keep the order of the events and never overlap. One thread owns this;
 /// <see cref="IHandlerHost"/> starts the programs.
 /// </summary>
-internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandlerHost host, int queueDepthMax)
+/// <param name="commandHost">Null if the host starts no commands.</param>
+internal sealed class HandlerScheduler(
+    IHandlerObserver observer, IHandlerHost host, int queueDepthMax, ICommandHost? commandHost = null)
+    : RunLauncher<HandlerQueue>(observer, host)
 {
-    // Runs that begin as soon as a file is synced.
-    private readonly List<(HandlerQueue Queue, HandlerInvocation Invocation)> _syncing = [];
     private readonly List<HandlerQueue> _slots = [];
-    private int _processCount;
 
     public HandlerTable Table { get; } = new(observer, host, queueDepthMax);
+
+    /// <summary>It runs on the same thread, and follows the settings and the end of the handlers.</summary>
+    public CommandRunner Commands { get; } = new(observer, host, commandHost);
 
     /// <summary>The queues of commands that may run now, in the order of their turns.</summary>
     public Queue<HandlerQueue> Ready { get; } = [];
 
-    public HandlerRetryPolicy Retries { get; set; } = new(0, KeepsOrder: true, TimeSpan.Zero);
+    public HandlerRetryPolicy Retries
+    {
+        get;
+        set => (field, AgeMax, Commands.AgeMax) = (value, value.AgeMax, value.AgeMax);
+    } = new(0, KeepsOrder: true, TimeSpan.Zero);
 
-    /// <summary>Null if no signatures are checked.</summary>
-    public SignatureGate? Gate { get; set; }
+    public override SignatureGate? Gate
+    {
+        get => Commands.Gate;
+        set => Commands.Gate = value;
+    }
 
     /// <summary>
     /// The agent is shutting down, and the next agent continues with the events in the store.
@@ -36,14 +45,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
     public bool LeavesStored
     {
         get;
-        set
-        {
-            field = value;
-            if (value)
-            {
-                StopCommands();
-            }
-        }
+        set => (field, Commands.IsClosed) = (value, value);
     }
 
     /// <summary>
@@ -57,17 +59,9 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
     /// <summary>Events that full queues have dropped.</summary>
     public long DroppedCount { get; private set; }
 
-    /// <summary>The maximum number of commands that run at the same time, not counting workers.</summary>
-    public int ProcessCountMax { get; set; }
+    public override int Count => base.Count + Commands.Count;
 
-    /// <summary>Runs in progress, those of workers included.</summary>
-    public int Count { get; private set; }
-
-    /// <summary>A run waits for the disk, and no event store would keep it for the next start.</summary>
-    public bool IsSyncing => _syncing.Exists(static run => run.Invocation.Source is null);
-
-    /// <summary>Changes with the beginning and the end of each run.</summary>
-    public long ChangeCount { get; private set; }
+    public override bool IsSyncing => base.IsSyncing || Commands.IsSyncing;
 
     /// <inheritdoc cref="HandlerTable.Configure"/>
     public void Configure(IReadOnlyList<HandlerRule> handlers, ulong end)
@@ -90,7 +84,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
             DroppedCount += lost;
             for (int run = 0; run < lost; run++)
             {
-                observer.Dropped(invocation, queue.Command, "dropped: too many events wait");
+                Observer.Dropped(invocation, queue.Command, "dropped: too many events wait");
             }
 
             Activate(queue);
@@ -139,7 +133,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
             ReadStored(queue);
             if (lostCount > 0)
             {
-                observer.Report(
+                Observer.Report(
                     LogLevel.Err,
                     $"agent: Script '{queue.Command}' fell too far behind: the event store dropped up to "
                     + $"{lostCount} events that it had not handled");
@@ -157,11 +151,11 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         {
             if (queue.Command == command && queue.Filters.Count > 0)
             {
-                count = (count ?? 0) + (TrySkipFetch(queue, "skipped") ? 1 : 0);
+                count = (count ?? 0) + (!queue.TakesJobs && TrySkipFetch(queue, "skipped") ? 1 : 0);
                 queues?.AddRange(queue.Slot?.Names ?? []);
                 List<HandlerInvocation> dropped = [];
                 count += queue.Skip(StoredEnd, dropped);
-                dropped.ForEach(run => observer.Dropped(run, command, "skipped"));
+                dropped.ForEach(run => Observer.Dropped(run, command, "skipped"));
             }
         }
 
@@ -191,13 +185,13 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         StartFetched();
         for (int turn = 0; turn < Limits.HandlerCountMax; turn++)
         {
-            if (host.IsEnding || Ready.Count == 0 || _processCount >= ProcessCountMax)
+            if (Host.IsEnding || Ready.Count == 0 || !HasFreeProcess)
             {
                 return false;
             }
 
             HandlerQueue queue = Ready.Dequeue();
-            if (queue.IsReady(host.Now, !LeavesStored))
+            if (queue.IsReady(Host.Now, !LeavesStored))
             {
                 Begin(queue);
             }
@@ -213,56 +207,18 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
     /// <summary>Begins a run for the next event of a handler.</summary>
     public void Begin(HandlerQueue queue)
     {
-        Count++;
-        ChangeCount++;
-        _processCount += queue.ProcessCount;
-        queue.BegunAt = host.Now;
+        queue.BegunAt = Host.Now;
         HandlerInvocation invocation = queue.Take();
         ReadStored(queue);
         if (invocation.Retry is { Signer: { } signer, Rejection: null })
         {
-            observer.Report(
+            Observer.Report(
                 LogLevel.Info,
                 $"agent: Retry of script '{queue.Command}' for {Describe(invocation)} is signed by "
                 + signer.Name);
         }
 
-        if (invocation.Event is UserEvent { Files: not null } withFiles)
-        {
-            AwaitFiles(queue, invocation, withFiles);
-        }
-        else
-        {
-            Launch(queue, invocation);
-        }
-    }
-
-    private void Launch(HandlerQueue queue, HandlerInvocation invocation)
-    {
-        if (queue.IsCommand && invocation.Directory is null)
-        {
-            PrepareCommand(queue, invocation);
-            return;
-        }
-
-        if (invocation.Source is StoredEventQueue source)
-        {
-            // If the agent is killed, the next one knows of this run.
-            Table.Save(source.Checkpoint);
-        }
-
-        HandlerCheckpoint? synced =
-            invocation.Source is StoredEventQueue { MustSync: true } ? invocation.Source.Checkpoint : null;
-
-        // A node that has lost a command's event would fetch it again, and report that it has refused to run it.
-        if (synced is not null || queue.IsCommand || Gate?.IsUnsaved(invocation) == true)
-        {
-            StartSynced(queue, invocation, synced);
-        }
-        else
-        {
-            Start(queue, invocation);
-        }
+        BeginRun(queue, invocation);
     }
 
     /// <summary>Notes the process of a run for a stored event. A restarted agent waits for its end.</summary>
@@ -273,19 +229,13 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         Table.Save(source.Checkpoint);
     }
 
-    /// <summary>A run has ended.</summary>
-    public void Complete(HandlerQueue queue, HandlerInvocation invocation, RunOutcome outcome)
+    public override void Complete(HandlerQueue script, HandlerInvocation invocation, RunOutcome outcome)
     {
-        bool isOver = EndStored(queue, invocation, ref outcome);
-        if (queue.IsCommand)
-        {
-            LogCommand(queue, invocation, outcome.IsSuccess ? LogLevel.Info : LogLevel.Warn, outcome.Failure ?? "ok");
-        }
-
-        observer.Ended(invocation, queue.Command, outcome, isOver);
-        queue.LastStatus = outcome.Failure ?? (invocation.IsFetchOnly ? queue.LastStatus : "ok");
-        Free(queue);
-        ActivateNext(queue, invocation);
+        bool isOver = EndStored(script, invocation, ref outcome);
+        Observer.Ended(invocation, script.Command, outcome, isOver);
+        script.LastStatus = outcome.IsFetched ? script.LastStatus : outcome.Failure ?? "ok";
+        Free(script);
+        ActivateNext(script, invocation);
     }
 
     private void ActivateNext(HandlerQueue queue, HandlerInvocation invocation)
@@ -320,16 +270,17 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         if (LeavesStored || EndsJobs)
         {
             GiveBackFetches();
+            Commands.GiveBackFetches();
         }
 
         GiveBackRemovedFetches();
         long next = ShareJobs();
-        if (LeavesStored || host.IsEnding)
+        if (LeavesStored || Host.IsEnding)
         {
             return next;
         }
 
-        long now = host.Now;
+        long now = Host.Now;
         foreach (HandlerQueue queue in Table.Queues)
         {
             if (!queue.IsActive && queue.Source is { ReadyAt: not long.MaxValue } stored)
@@ -344,16 +295,10 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         return next;
     }
 
-    /// <summary>The agent is shutting down. Runs that have not begun are left to the next agent.</summary>
-    public void End()
+    public override void End()
     {
-        foreach ((HandlerQueue queue, HandlerInvocation invocation) in _syncing)
-        {
-            GiveBack(queue, invocation);
-        }
-
-        _syncing.Clear();
-        GiveBackFetches();
+        base.End();
+        Commands.End();
     }
 
     /// <summary>Reads the next events of a handler that is behind.</summary>
@@ -362,19 +307,66 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         if (queue.Stored is { WantsEvents: true } stored)
         {
             stored.IsReading = true;
-            observer.ReadStored(stored, stored.Cursor);
+            Observer.ReadStored(stored, stored.Cursor);
         }
     }
 
     /// <summary>Queues a command if it has work to do. Workers fetch their events themselves.</summary>
     public void Activate(HandlerQueue queue)
     {
-        if (!queue.IsActive && !queue.IsWorker && queue.IsReady(host.Now, !LeavesStored))
+        if (!queue.IsActive && !queue.IsWorker && queue.IsReady(Host.Now, !LeavesStored))
         {
             queue.IsActive = true;
             Ready.Enqueue(queue);
         }
     }
+
+    protected override RunOutcome? Check(HandlerQueue script, HandlerInvocation invocation)
+    {
+        if (Gate is null || (Gate.Signers.IsEmpty && invocation.Event.Admission is null)
+            || Gate.RejectionOf(invocation, Host.WallTime) is not { } reason)
+        {
+            return null;
+        }
+
+        Observer.Report(
+            LogLevel.Warn, $"agent: Script '{script.Command}' does not run for {Describe(invocation)}: {reason}");
+        return RunOutcome.Refused(reason) with { IsFinal = true };
+    }
+
+    protected override void Launch(HandlerQueue script, HandlerInvocation invocation)
+    {
+        if (invocation.Source is StoredEventQueue source)
+        {
+            // If the agent is killed, the next one knows of this run.
+            Table.Save(source.Checkpoint);
+        }
+
+        if (invocation.Source is StoredEventQueue { MustSync: true } synced)
+        {
+            StartSynced(script, invocation, SyncOf(synced.Checkpoint));
+        }
+        else if (Gate?.IsUnsaved(invocation) == true)
+        {
+            StartSynced(script, invocation, sync: null);
+        }
+        else
+        {
+            Start(script, invocation);
+        }
+    }
+
+    protected override void StartProgram(HandlerQueue script, HandlerInvocation invocation) =>
+        Host.Start(script, invocation);
+
+    protected override void GiveBack(HandlerQueue script, HandlerInvocation invocation)
+    {
+        invocation.Source?.End(invocation, new RunOutcome("", IsAttempt: false), Retries);
+        Free(script);
+    }
+
+    // A method of its own, so that other runs allocate no closure.
+    private Action SyncOf(HandlerCheckpoint checkpoint) => () => Table.Sync(checkpoint);
 
     // The handler that has waited longest asks first, in case there are too few processes for all.
     private long ShareJobs()
@@ -397,8 +389,8 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         long next = long.MaxValue;
         foreach (HandlerQueue queue in _slots)
         {
-            bool canStart = !queue.IsActive && (queue.IsWorker || _processCount < ProcessCountMax);
-            next = Math.Min(next, queue.Slot!.Share(canStart, LeavesStored || EndsJobs || host.IsEnding));
+            bool canStart = !queue.IsActive && (queue.IsWorker || HasFreeProcess);
+            next = Math.Min(next, queue.Slot!.Share(canStart, LeavesStored || EndsJobs || Host.IsEnding));
         }
 
         return next;
@@ -412,77 +404,22 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         }
     }
 
-    private void Start(HandlerQueue queue, HandlerInvocation invocation)
-    {
-        if (OutcomeWithoutRun(queue, invocation) is { } known)
-        {
-            Complete(queue, invocation, known);
-        }
-        else
-        {
-            if (queue.IsCommand)
-            {
-                LogCommand(queue, invocation, LogLevel.Info, "starting");
-            }
-
-            host.Start(queue, invocation);
-        }
-    }
-
-    // A handler may crash or power off the machine.
-    private void StartSynced(HandlerQueue queue, HandlerInvocation invocation, HandlerCheckpoint? checkpoint)
-    {
-        _syncing.Add((queue, invocation));
-        observer.RunOnDisk(() =>
-        {
-            string? error = Gate?.IsUnsaved(invocation) == true ? Gate.Save() : null;
-            if (checkpoint is not null)
-            {
-                Table.Sync(checkpoint);
-            }
-
-            host.Post(() =>
-            {
-                _syncing.Remove((queue, invocation));
-                if (host.IsEnding)
-                {
-                    GiveBack(queue, invocation);
-                }
-                else if (error is not null && !invocation.IsInterrupted)
-                {
-                    string failure =
-                        queue.IsCommand ? FailureText.Refusal("cannot save the signature: " + error) : error;
-                    Complete(queue, invocation, new RunOutcome(failure, IsAttempt: false));
-                }
-                else
-                {
-                    Start(queue, invocation);
-                }
-            });
-        });
-    }
-
-    // The run will not start before the agent exits.
-    private void GiveBack(HandlerQueue queue, HandlerInvocation invocation)
-    {
-        _ = invocation.Source?.End(invocation, new RunOutcome("", IsAttempt: false), Retries);
-        if (queue.IsCommand)
-        {
-            DropCommand(queue, invocation, ShuttingDown);
-        }
-
-        Free(queue);
-    }
-
     private void Free(HandlerQueue queue)
     {
-        Count--;
-        ChangeCount++;
-        _processCount -= queue.ProcessCount;
-        ReleaseCommand(queue);
-        queue.RunningInvocation = null;
         queue.IsActive = false;
-        ReleaseFiles(queue);
+        EndRun(queue);
+    }
+
+    /// <summary>A command that a reload has removed does not start. Its successor, if any, takes the event.</summary>
+    private void GiveBackRemovedFetches()
+    {
+        while (FindFetch(static one => one is { Filters.Count: 0, RunningInvocation.Source: StoredEventQueue })
+            is { } queue)
+        {
+            HandlerInvocation invocation = EndWait(queue);
+            GiveBack(queue, invocation);
+            ActivateNext(queue, invocation);
+        }
     }
 
     /// <param name="outcome">Changed if the end of the agent has cut the run short.</param>
@@ -494,7 +431,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
             return true;
         }
 
-        bool isEnding = host.IsEnding || (EndsJobs && queue.TakesJobs);
+        bool isEnding = Host.IsEnding || (EndsJobs && queue.TakesJobs);
         if (isEnding && outcome is { IsSuccess: false, IsFinal: false, IsAttempt: true })
         {
             outcome = RunOutcome.Interrupted with { Duration = outcome.Duration, Output = outcome.Output };
@@ -506,7 +443,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
 
         // The next run of a busy worker begins in this turn. One write then notes both.
         bool isBusy =
-            queue.IsWorker && outcome.IsSuccess && !LeavesStored && !isEnding && source.IsReady(host.Now);
+            queue.IsWorker && outcome.IsSuccess && !LeavesStored && !isEnding && source.IsReady(Host.Now);
         if (!isBusy && !queue.TakesJobs)
         {
             Table.Save(source.Checkpoint);
@@ -517,64 +454,19 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
             string pause = queue.TakesJobs ? "for a free node"
                 : LeavesStored ? "for the next start"
                 : source.Pause;
-            observer.Report(
+            Observer.Report(
                 LogLevel.Err,
                 $"agent: Error invoking script '{queue.Command}': {outcome.Failure} for event "
                 + $"{Describe(invocation)}, " + (isOver ? "not retrying" : $"the retry waits {pause}"));
         }
         else if (isOver && !outcome.IsSuccess && !outcome.IsFinal && retries.Count > 0 && !queue.TakesJobs)
         {
-            observer.Report(
+            Observer.Report(
                 LogLevel.Err,
                 $"agent: Script '{queue.Command}' failed {invocation.Attempt} times for event "
                 + $"{((UserEvent)invocation.Event).Id}, skipping the event");
         }
 
         return isOver;
-    }
-
-    private static string Describe(HandlerInvocation invocation) => invocation.Event is UserEvent userEvent
-        ? $"{userEvent.Name} {userEvent.Id}"
-        : invocation.Event.ToString();
-
-    /// <returns>Null if the handler is to run for the event.</returns>
-    private RunOutcome? OutcomeWithoutRun(HandlerQueue queue, HandlerInvocation invocation) =>
-        invocation.IsInterrupted ? invocation.Source!.InterruptedOutcome
-        : IsExpired(queue, invocation) ? RunOutcome.Expired
-        : CancellationOf(queue) ?? RejectionOf(queue, invocation);
-
-    private RunOutcome? RejectionOf(HandlerQueue queue, HandlerInvocation invocation)
-    {
-        if (Gate is null || (Gate.Signers.IsEmpty && invocation.Event.Admission is null)
-            || Gate.RejectionOf(invocation, host.WallTime) is not { } reason)
-        {
-            return null;
-        }
-
-        observer.Report(
-            LogLevel.Warn,
-            $"agent: Script '{queue.Command}' does not run for {Describe(invocation)}: {reason}");
-        return RunOutcome.Refused(reason) with { IsFinal = true };
-    }
-
-    private bool IsExpired(HandlerQueue queue, HandlerInvocation invocation)
-    {
-        if (invocation.Event is not UserEvent userEvent || userEvent.SentAt == 0)
-        {
-            return false;
-        }
-
-        long now = host.WallTime;
-        double ageMax = Retries.AgeMax.TotalMilliseconds;
-        if (now <= userEvent.ExpiresAt && (ageMax <= 0 || now - userEvent.SentAt <= ageMax))
-        {
-            return false;
-        }
-
-        observer.Report(
-            LogLevel.Info,
-            $"agent: Event {userEvent.Name} {userEvent.Id} has expired: "
-            + $"script '{queue.Command}' does not run for it");
-        return true;
     }
 }

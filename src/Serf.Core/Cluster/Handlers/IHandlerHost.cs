@@ -1,6 +1,4 @@
 using System;
-using System.Collections.Generic;
-using Serf.Cluster.Files;
 
 namespace Serf.Cluster.Handlers;
 
@@ -24,22 +22,6 @@ internal interface IHandlerHost
     /// reports the end, possibly within this call.
     /// </summary>
     void Start(HandlerQueue queue, HandlerInvocation invocation);
-
-    /// <summary>Ends the program of a command as its timeout would, if it has started.</summary>
-    /// <param name="failure">The failure of the run.</param>
-    void Stop(HandlerQueue queue, string failure)
-    {
-    }
-
-    /// <summary>Makes the working directory of a command, with a copy of each file.</summary>
-    /// <param name="onCompleted">Receives its path, and null or an error. Possibly within this call.</param>
-    void MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted) =>
-        onCompleted("", null);
-
-    /// <summary>The command has ended, or will not start.</summary>
-    void RemoveDirectory(string path)
-    {
-    }
 
     /// <summary>Finds a process that has outlived the agent which started it.</summary>
     /// <param name="start">When it started, in the kernel's unit.</param>

@@ -20,6 +20,10 @@ internal interface IHandlerObserver
     {
     }
 
+    /// <summary>A command has ended. It is no handler, and has no retry.</summary>
+    void CommandEnded(HandlerInvocation invocation, string command, in RunOutcome outcome) =>
+        Ended(invocation, command, outcome, isOver: true);
+
     /// <summary>A run does not take place.</summary>
     void Dropped(HandlerInvocation invocation, string command, string reason)
     {

@@ -13,6 +13,9 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
 {
     public static RunOutcome Success => new(null);
 
+    /// <summary>The files of a prefetch are here. No program ran for it.</summary>
+    public static RunOutcome Fetched => new(null) { IsFetched = true };
+
     /// <summary>The event was too old. No program ran for it.</summary>
     public static RunOutcome Expired => new("expired") { IsFinal = true, IsExpired = true };
 
@@ -31,6 +34,9 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
 
     /// <summary>The event is not retried.</summary>
     public bool IsFinal { get; init; }
+
+    /// <inheritdoc cref="Fetched"/>
+    public bool IsFetched { get; private init; }
 
     /// <inheritdoc cref="Expired"/>
     public bool IsExpired { get; private init; }

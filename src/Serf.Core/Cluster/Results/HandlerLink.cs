@@ -68,7 +68,8 @@ internal sealed class HandlerLink : ILocalHandlers
 
         HandlerResult result = RunResults.Of(invocation, command, outcome, isOver, _host.WallTime);
         HistoryEntry run = HistoryEntry.Of(user.Id, result, user.Name.ToString());
-        run = invocation.IsCommand ? run with { IsCommand = true } : run;
+        bool isCommand = user.Command is not null;
+        run = isCommand ? run with { IsCommand = true } : run;
         _host.Post(
             _ =>
             {
@@ -80,7 +81,7 @@ internal sealed class HandlerLink : ILocalHandlers
         {
             // On this thread, because runs also end after the node's. The store comes last: HandlerResultStore
             // leaves out a stored result only if it has the same one already.
-            bool isHidden = user.Files is not null || (invocation.IsCommand && !result.IsSuccess);
+            bool isHidden = user.Files is not null || (isCommand && !result.IsSuccess);
             _stored!.Add(run.Id, isHidden ? result with { IsHiddenFromEarlier = true } : result);
         }
     }
@@ -108,13 +109,13 @@ internal sealed class HandlerLink : ILocalHandlers
         });
     }
 
-    void ILocalHandlers.Stop(EventId id, string signer) => _thread.Do(scheduler => scheduler.StopCommand(id, signer));
+    void ILocalHandlers.Stop(EventId id, string signer) => _thread.Do(scheduler => scheduler.Commands.Stop(id, signer));
 
     OutputHolder? ILocalHandlers.HolderOf(EventId id) => _thread.HolderOf(id);
 
     private int Invoke(SerfEvent serfEvent)
     {
-        bool isCommand = serfEvent is UserEvent { Command: not null, IsForThisNode: true };
+        bool isCommand = serfEvent is UserEvent { Command: not null, Delivery: not DeliveryKind.NotSelected };
         if (!isCommand && _stored is null && _thread.Matcher.IsEmpty)
         {
             return 0;
@@ -132,7 +133,7 @@ internal sealed class HandlerLink : ILocalHandlers
 
     // Unlike an event, work is never dropped on its way to the handler thread.
     private void BeginCommand(HandlerInvocation invocation) =>
-        _thread.Do(scheduler => scheduler.BeginCommand(invocation));
+        _thread.Do(scheduler => scheduler.Commands.Begin(invocation));
 
     private void Ask<T>(Func<HandlerScheduler, T> question, Action<T> answered) => _thread.Do(scheduler =>
     {

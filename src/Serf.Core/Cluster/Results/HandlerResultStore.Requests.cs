@@ -133,20 +133,14 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
             return;
         }
 
-        long now = clock.WallTime;
-        Admission? admission = gate?.AdmitRetry(entry.Event, retry.Signature, now);
+        Admission? admission = gate?.AdmitRetry(entry.Event, retry.Signature, clock.WallTime);
         if ((admission?.Rejection ?? Outdated(entry.Event)) is { } rejection)
         {
             found(Rejected(report, FailureText.Refusal(rejection)));
             return;
         }
 
-        if (entry.Event.Admission is { Rejection: not null })
-        {
-            // The key may have been added since, or the clock may have caught up.
-            entry.Event.Admission = gate!.Admit(entry.Event, now);
-        }
-
+        node.ReviewRefused(entry.Event);
         entry.LastRetry = retry.Number;
         entry.RepeatCount += failures.Count;
         handlers.Repeat(entry.Event, failures, admission, missing: () =>

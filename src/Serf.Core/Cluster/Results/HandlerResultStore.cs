@@ -74,7 +74,7 @@ internal sealed partial class HandlerResultStore(
     /// <inheritdoc cref="ISerfEffects.Refused"/>
     public void Refuse(UserEvent command)
     {
-        if (command.IsForThisNode)
+        if (command.Delivery == DeliveryKind.Refused)
         {
             EventRuns entry = Add(command);
             (entry.IsWhole, entry.Refusal) = (true, command.Admission!.Rejection);
@@ -110,8 +110,7 @@ internal sealed partial class HandlerResultStore(
     }
 
     private bool MayRun(UserEvent userEvent) =>
-        userEvent is { IsForThisNode: true, Admission: null or { Rejection: null }, Files: not { IsFetchOnly: true } }
-        && userEvent.Command is null
+        userEvent.Delivery == DeliveryKind.Handlers
         && (userEvent.ExpiresAt == long.MaxValue || clock.WallTime <= userEvent.ExpiresAt);
 
     private bool EndMerging(EventRuns entry, List<EventRuns> same)

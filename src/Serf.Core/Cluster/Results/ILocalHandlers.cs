@@ -27,7 +27,7 @@ internal interface ILocalHandlers
     /// <param name="missing">Called once for each handler that no longer exists.</param>
     void Repeat(UserEvent userEvent, List<HandlerResult> failures, Admission? admission, Action missing);
 
-    /// <inheritdoc cref="HandlerScheduler.StopCommand"/>
+    /// <inheritdoc cref="CommandRunner.Stop"/>
     void Stop(EventId id, string signer);
 
     /// <returns>Null unless a run for the event waits for nothing but such a process.</returns>

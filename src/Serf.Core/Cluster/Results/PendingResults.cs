@@ -63,8 +63,6 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <summary>The event has files, and is no job, which needs no particular node.</summary>
     public bool NeedsFiles { get; set; }
 
-    public bool IsCommand => Command is not null;
-
     /// <inheritdoc cref="EventReport.StartsUntil"/>
     public long StartsUntil { get; set; }
 
@@ -103,7 +101,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// </summary>
     public void BeginVerification(Instant now)
     {
-        if (!_isVerifying && Follows && !IsJob && !IsCommand)
+        if (!_isVerifying)
         {
             _isVerifying = true;
             Unverified.AddRange(_successes
@@ -190,7 +188,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
             return false;
         }
 
-        if (IsCommand && report.State == RunState.Waiting)
+        if (report.State == RunState.Waiting)
         {
             _begun.Add(name);
         }

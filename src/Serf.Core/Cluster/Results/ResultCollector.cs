@@ -355,7 +355,7 @@ internal sealed class ResultCollector(
     private void AwaitDelayedEvents(PendingResults pending, ClusterMember member, Instant now)
     {
         bool isLate = now > pending.BegunAt + _settleTime && pending.IsUnheard(member.Name);
-        if (isLate && pending is { Follows: true, IsJob: false, IsCommand: false } && pending.SettlesAt <= now)
+        if (isLate && ResultSelection.ChecksOrder(pending) && pending.SettlesAt <= now)
         {
             pending.SettlesAt = now + _settleTime;
             peers.Exchange(member.Address, now, static (_, _) => { });
@@ -390,7 +390,11 @@ internal sealed class ResultCollector(
 
         if (!MayRespond(pending, now))
         {
-            pending.BeginVerification(now);
+            if (ResultSelection.ChecksOrder(pending))
+            {
+                pending.BeginVerification(now);
+            }
+
             bool isVerified = !pending.Unverified.Exists(
                 name => members.Find(name.Span) is { Status: MemberStatus.Alive });
             pending.End = isVerified ? default : pending.End;

@@ -59,6 +59,9 @@ internal sealed class ResultSelection(
         pending.Select(selected.FindAll(name => pending.Only.IsEmpty || name == pending.Only));
     }
 
+    /// <summary>A node fails if it runs an older event of the name later. Jobs and commands have no order.</summary>
+    public static bool ChecksOrder(PendingResults pending) => pending is { Follows: true, IsJob: false, Command: null };
+
     /// <summary>The member was asked only because its tags have changed, and had no part.</summary>
     public static bool IsBystander(PendingResults pending, ClusterMember member, EventReport report) =>
         report.State is RunState.NoHandler or RunState.JoinedLater
@@ -73,7 +76,7 @@ internal sealed class ResultSelection(
     public EventReport Review(PendingResults pending, ClusterMember member, EventReport report)
     {
         // To an earlier release, a command is an event for other nodes. A node without a store has no handler for it.
-        if (pending.IsCommand && report.State == RunState.NoHandler
+        if (pending.Command is not null && report.State == RunState.NoHandler
             && !(member.Release.IsAtLeast118 && report.KeepsEvents)
             && pending.Target?.Selects(member.Name, member.Tags) != false)
         {
@@ -123,14 +126,15 @@ internal sealed class ResultSelection(
             : report is { State: RunState.JoinedLater, KeepsEvents: true });
 
         // This is no refusal, because the agent before may have started the command.
-        return !isNew && pending.IsCommand && (report.NeverReceives || report.State == RunState.JoinedLater)
+        return !isNew && pending.Command is not null
+            && (report.NeverReceives || report.State == RunState.JoinedLater)
             ? EventReport.FailureOfCommand(FailureText.NewAgent)
             : report with { State = isNew ? RunState.JoinedLater : RunState.Unknown };
     }
 
     /// <summary>The member has an event store, and was gone before the event was sent.</summary>
     public bool WillReceive(PendingResults pending, ClusterMember? member) =>
-        !pending.IsCommand && member is { KeepsEvents: true } && WasPresent(pending)
+        pending.Command is null && member is { KeepsEvents: true } && WasPresent(pending)
         && member.GoneAt <= pending.Id.Time;
 
     // Nodes that were selected when the event was sent, whatever the member list says now. A retry is for the
@@ -138,7 +142,7 @@ internal sealed class ResultSelection(
     private List<ByteString> Removed(PendingResults pending)
     {
         ulong sentAt = pending.Id.Time;
-        if (!(pending.Follows || pending.IsCommand) || pending.Retry.Number != 0)
+        if (!(pending.Follows || pending.Command is not null) || pending.Retry.Number != 0)
         {
             return [];
         }

@@ -24,7 +24,7 @@ internal static class RunResults
             output.Length > Limits.RunOutputSizeMax ? output[^Limits.RunOutputSizeMax..] : output,
             isOver)
         {
-            IsFetchOnly = run.IsFetchOnly,
+            IsFetchOnly = run.Event is UserEvent { Files.IsFetchOnly: true },
             RetrySigner = run.Retry?.Signer?.Name ?? "",
         };
     }

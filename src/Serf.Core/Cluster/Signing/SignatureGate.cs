@@ -1,10 +1,8 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Primitives;
-using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Signing;
 
@@ -29,10 +27,10 @@ internal sealed record Admission(Signer? Signer, string? Rejection, long Expires
 internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignatureFile? file)
 {
     public const string NoCommands = "run_signers is not set";
+    public const string Replayed = "the signature was used before";
 
     private const long LeadMillisecondsMax = 10 * 60 * 1000;
     private const string Expired = "the signature has expired";
-    private const string Replayed = "the signature was used before";
 
     private volatile Signers _signers = Signers.None;
 
@@ -43,11 +41,12 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         set => _signers = value;
     }
 
-    /// <summary>Checks a live event, or an event that is read from the store for a handler.</summary>
+    public UsedSignatures Used => used;
+
+    /// <summary>Checks an event for handlers: a live one, or one that is read from the store.</summary>
     /// <returns>Null if the name needs no signature.</returns>
     public Admission? Admit(UserEvent userEvent, long wallTime) =>
-        userEvent.Command is not null ? AdmitCommand(userEvent, wallTime)
-        : _signers.Of(userEvent.Name) is { } signers
+        _signers.Of(userEvent.Name) is { } signers
             ? Admit(signers, userEvent.Signature, userEvent.Content, PlaceOf(userEvent), wallTime)
             : null;
 
@@ -110,11 +109,6 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
     public Admission? Review(UserEvent userEvent, long wallTime)
     {
-        if (userEvent.Command is not null)
-        {
-            return userEvent.Admission ?? IdentifyCommand(userEvent);
-        }
-
         List<Signer>? signers = _signers.Of(userEvent.Name);
         Admission? found = userEvent.Admission;
         found ??= signers is null ? null : Recall(signers, userEvent, wallTime);
@@ -141,7 +135,6 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     {
         List<Signer>? signers = invocation.Event switch
         {
-            UserEvent { Command: not null } => _signers.OfCommands,
             _ when _signers.IsEmpty => null,
             UserEvent user => _signers.Of(user.Name),
             QueryEvent query => _signers.Of(query.Name),
@@ -152,6 +145,10 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
                 ? null
                 : RejectionOf(invocation.Retry, signers, wallTime));
     }
+
+    /// <inheritdoc cref="RejectionOf(HandlerInvocation, long)"/>
+    public string? RejectionOfCommand(UserEvent command, long wallTime) =>
+        RejectionOf(command.Admission, _signers.OfCommands, wallTime);
 
     /// <summary>
     /// A signature of the run is not on the disk yet. After a crash, a replay would run again. May be called
@@ -200,29 +197,6 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         }
 
         return found with { Rejection = rejection, Number = rejection is null ? used.AddedCount : 0 };
-    }
-
-    // A valid signature is used up even if the command is refused: nobody expects it to start after that.
-    private Admission AdmitCommand(UserEvent command, long wallTime)
-    {
-        Admission found = IdentifyCommand(command);
-        if (found.Rejection is not null || used.Find(command.Signature!) is not null)
-        {
-            return found with { Rejection = found.Rejection ?? Replayed };
-        }
-
-        Signature signature = command.Signature!;
-        used.Add(signature, command.Position, wallTime);
-        long age = wallTime - signature.SignedAt;
-        long limit = signature.ExpiresAt - signature.SignedAt;
-        string? rejection = Math.Abs(age) > limit
-            ? $"{(age > 0 ? "expired" : "not valid yet")}; by this node's clock it was signed "
-                + $"{GoDuration.ToText(TimeSpan.FromSeconds(Math.Abs(age) / 1000))} {(age > 0 ? "ago" : "from now")}"
-            : signature.SignedAt < Math.Max(used.OpenedAt, used.Floor) ? FailureText.SignedBeforeStart
-            : age < -1000 && wallTime - used.OpenedAt < limit
-                ? FailureText.PerhapsSignedBeforeStart + ", because the signer's clock is ahead"
-            : null;
-        return found with { Rejection = rejection, Number = used.AddedCount };
     }
 
     private Admission VerifyCommand(Signature? signature, in SignedContent content) =>

@@ -35,6 +35,9 @@ internal sealed class JobClassifier(
     /// <summary>Jobs that this node has given up for lack of room.</summary>
     public ulong LostCount { get; set; }
 
+    /// <summary>A command runs on every node that it selects, whatever queue has its name.</summary>
+    public static bool CanBeJob(UserEvent userEvent) => userEvent.Command is null;
+
     /// <summary>Sets the queues for which this node has a <c>one:</c> handler.</summary>
     public void Configure(List<ByteString> names, Instant now)
     {
@@ -200,7 +203,7 @@ internal sealed class JobClassifier(
         bool hasStore = table.Journal is not null;
 
         // Without a store, the event gets another ID at the first contact, and nobody is told.
-        if ((!hasStore && !eventState.IsContacted) || userEvent.Command is not null)
+        if ((!hasStore && !eventState.IsContacted) || !CanBeJob(userEvent))
         {
             return;
         }
@@ -262,7 +265,7 @@ internal sealed class JobClassifier(
             return known;
         }
 
-        if (table.Completions.Contains(id) || userEvent.Command is not null)
+        if (table.Completions.Contains(id) || !CanBeJob(userEvent))
         {
             return null;
         }
@@ -301,7 +304,7 @@ internal sealed class JobClassifier(
 
         UserEvent sent = new(0, ByteString.Copy(wireName), null, coalesce: false);
         ByteString name = sent.Name;
-        return sent.Command is not null || table.Find(name) is not { IsDeclared: true } queue ? null
+        return !CanBeJob(sent) || table.Find(name) is not { IsDeclared: true } queue ? null
             : table.Journal?.Error is { } error ? new EventRejection(EventRejectionKind.Unwritten, error)
             : table.HasRoomFor(queue, registry.SendingRoom) ? null
             : new EventRejection(

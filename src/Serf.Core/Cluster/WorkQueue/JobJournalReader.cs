@@ -141,7 +141,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
         {
             known.Event = userEvent;
         }
-        else if (userEvent.Command is null // Releases before 1.18 record a command like any other event.
+        else if (JobClassifier.CanBeJob(userEvent) // Releases before 1.18 record a command like any other event.
             && !table.Completions.Contains(id) && table.QueueOf(userEvent.Name) is { } queue)
         {
             table.Restore(new Job(id, userEvent, queue)

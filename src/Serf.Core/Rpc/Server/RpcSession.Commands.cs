@@ -188,7 +188,7 @@ internal sealed partial class RpcSession
         long storeSize = _agent.Uploads.StoreSize;
         CallCompleted onCompleted = Begin((error, _) => Reply(error, new UploadReply(missing, storeSize)));
         HoldFiles(target);
-        _agent.Uploads.Begin(request.Manifest ?? [], isForCommand: target.Command is not null, (error, bits) =>
+        _agent.Uploads.Begin(request.Manifest ?? [], target, (error, bits) =>
         {
             missing = bits;
             onCompleted(error, 0, _agent.Clock);

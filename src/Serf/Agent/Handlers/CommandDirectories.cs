@@ -71,7 +71,7 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
         }
     }
 
-    /// <inheritdoc cref="Cluster.Handlers.IHandlerHost.MakeDirectory"/>
+    /// <inheritdoc cref="Cluster.Handlers.ICommandHost.MakeDirectory"/>
     public void Make(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
     {
         string directory = $"{path}/{id}";

@@ -22,7 +22,7 @@ internal static class HandlerInput
                 }
 
                 break;
-            case UserEvent { Command: null } user:
+            case UserEvent user:
                 WritePayload(user.Payload, output);
                 break;
             case QueryEvent query:

@@ -7,17 +7,35 @@ using Serf.Cluster.Handlers;
 namespace Serf.Agent.Handlers;
 
 // What the commands of `serf run` need beyond a handler's process.
-internal sealed partial class HandlerLoop
+internal sealed partial class HandlerLoop : ICommandHost
 {
+    // The runner logs each command itself, and a metric for each would grow without limit.
+    private static readonly ProcessRules _commandRules =
+        new(GetsInput: false, IsReported: false, EndsSession: true, KeepsOutput: true);
+
     private readonly CommandGuard _guard = new();
+
+    // The running processes of commands. None may outlive the agent.
+    private readonly List<HandlerProcess> _guarded = [];
 
     /// <summary>Null without an event store. Set before the thread starts.</summary>
     public CommandDirectories? Directories { get; set; }
 
-    void IHandlerHost.Stop(HandlerQueue queue, string failure) =>
-        _running.Find(process => process.Queue == queue)?.Expire(Environment.TickCount64, failure);
+    void ICommandHost.Start(CommandRun run, HandlerInvocation invocation)
+    {
+        _isRunning = true;
+        RecordCommand(run, invocation, process: 0);
+        if (StartProcess(run, _commandRules, invocation) is { } process)
+        {
+            _guarded.Add(process);
+            RecordCommand(run, invocation, process.Process);
+        }
+    }
 
-    void IHandlerHost.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
+    void ICommandHost.Stop(CommandRun run, string failure) =>
+        _guarded.Find(process => process.Script == run)?.Expire(Environment.TickCount64, failure);
+
+    void ICommandHost.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
     {
         if (Directories is null)
         {
@@ -29,7 +47,7 @@ internal sealed partial class HandlerLoop
         }
     }
 
-    void IHandlerHost.RemoveDirectory(string path)
+    void ICommandHost.RemoveDirectory(string path)
     {
         if (path.Length > 0)
         {
@@ -37,28 +55,33 @@ internal sealed partial class HandlerLoop
         }
     }
 
-    private void RecordCommand(HandlerQueue queue, HandlerInvocation invocation, int process)
+    private void RecordCommand(CommandRun run, HandlerInvocation invocation, int process)
     {
-        if (invocation.Directory is { } directory)
+        CommandDirectories.Record(invocation.Directory!, process, run.Command);
+        GuardCommands();
+    }
+
+    private void Unguard(HandlerProcess process)
+    {
+        if (_guarded.Remove(process))
         {
-            CommandDirectories.Record(directory, process, queue.Command);
             GuardCommands();
         }
     }
 
-    private void GuardCommands() => _guard.Watch(_running
-        .FindAll(static process => process is { Queue.IsCommand: true, Process: > 0 })
-        .ConvertAll(static process => process.Process));
+    private void GuardCommands() => _guard.Watch(
+        _guarded.FindAll(static process => process.Process > 0).ConvertAll(static process => process.Process));
 
     // The agent has not waited for them, after a second signal for example.
     private void KillCommands()
     {
-        foreach (HandlerProcess process in _running.FindAll(static process => process.Queue.IsCommand))
+        foreach (HandlerProcess process in _guarded)
         {
             process.Kill();
-            Scheduler.Complete(process.Queue, process.Invocation, RunOutcome.Interrupted);
+            process.Script.Complete(process.Invocation, RunOutcome.Interrupted);
         }
 
+        _guarded.Clear();
         _guard.Stop();
     }
 }

@@ -103,7 +103,7 @@ internal sealed partial class HandlerLoop
     public void EndJobs()
     {
         Scheduler.EndsJobs = true;
-        _running.FindAll(static process => process.Queue.TakesJobs)
+        _running.FindAll(static process => process.Script is HandlerQueue { TakesJobs: true })
             .ForEach(static process => process.Expire(Environment.TickCount64));
         foreach (HandlerQueue queue in Table.Queues)
         {
@@ -116,7 +116,7 @@ internal sealed partial class HandlerLoop
 
     private void ReportDrained()
     {
-        if (_isDraining && !HasWork() && !_running.Exists(process => process.IsPastLimit || process.Queue.IsCommand))
+        if (_isDraining && !HasWork() && _guarded.Count == 0 && !_running.Exists(static one => one.IsPastLimit))
         {
             _isDraining = false;
             _observer.Drained();

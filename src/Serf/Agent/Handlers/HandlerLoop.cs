@@ -49,7 +49,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         _observer = observer;
         _inbox = inbox;
         _pool = new(new ProcessPolicy(this), PooledCountMax);
-        Scheduler = new HandlerScheduler(observer, this, queueDepthMax);
+        Scheduler = new HandlerScheduler(observer, this, queueDepthMax, commandHost: this);
     }
 
     public HandlerScheduler Scheduler { get; }
@@ -180,15 +180,14 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation)
     {
         _isRunning = true;
-        long now = Environment.TickCount64;
         if (WorkerOf(queue) is { } worker)
         {
-            worker.Begin(invocation, now, TimeoutOf(invocation.Options));
+            worker.Begin(invocation, Environment.TickCount64, TimeoutOf(invocation.Options));
             RecordWorker(queue, invocation);
         }
-        else
+        else if (StartProcess(queue, ProcessRules.OfHandlers, invocation) is { } process)
         {
-            StartProcess(queue, invocation, now);
+            RecordProcess(invocation, process.Process);
         }
     }
 
@@ -202,24 +201,22 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
 
     private static Worker? WorkerOf(HandlerQueue queue) => (Worker?)queue.Worker;
 
-    private void StartProcess(HandlerQueue queue, HandlerInvocation invocation, long now)
+    /// <returns>Null if the process could not start. The run has ended then.</returns>
+    private HandlerProcess? StartProcess(Script script, ProcessRules rules, HandlerInvocation invocation)
     {
         HandlerProcess process = _pool.Get();
         long timeout = TimeoutOf(invocation.Options);
-        RecordCommand(queue, invocation, process: 0);
-        RunOutcome? error =
-            process.Start(queue, invocation, _environment!, now, WatchesByDescriptor, timeout);
-        if (error is null)
-        {
-            _running.Add(process);
-            RecordProcess(invocation, process.Process);
-            RecordCommand(queue, invocation, process.Process);
-        }
-        else
+        if (process.Start(
+            script, rules, invocation, _environment!, Environment.TickCount64, WatchesByDescriptor, timeout)
+            is { } error)
         {
             _pool.Return(process);
-            Scheduler.Complete(queue, invocation, error.Value);
+            script.Complete(invocation, error);
+            return null;
         }
+
+        _running.Add(process);
+        return process;
     }
 
     // A restarted agent waits for the end of the process.
@@ -387,7 +384,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
                 && now - process.EndedMilliseconds <= StopTimeoutMilliseconds;
             if (process.IsFinished && !isAwaited)
             {
-                HandlerQueue queue = process.Queue;
+                Script script = process.Script;
                 HandlerInvocation invocation = process.Invocation;
                 RunOutcome outcome = process.Finish();
                 outcome = isStopped && Scheduler.LeavesStored
@@ -395,12 +392,8 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
                     : outcome;
                 _running.RemoveAt(index);
                 _pool.Return(process);
-                if (queue.IsCommand)
-                {
-                    GuardCommands();
-                }
-
-                Scheduler.Complete(queue, invocation, outcome);
+                Unguard(process);
+                script.Complete(invocation, outcome);
             }
         }
     }

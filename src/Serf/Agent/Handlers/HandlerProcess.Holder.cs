@@ -47,7 +47,7 @@ internal sealed partial class HandlerProcess
         OutputHolder holder = new(process, ProcessTable.NameOf(process));
         if (_holder is null)
         {
-            observer.Report(LogLevel.Warn, $"agent: Script '{Queue.Command}': {holder.Text}");
+            observer.Report(LogLevel.Warn, $"agent: Script '{Script.Command}': {holder.Text}");
         }
 
         SetHolder(holder);

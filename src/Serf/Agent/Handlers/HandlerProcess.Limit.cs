@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives;
@@ -41,7 +42,7 @@ internal sealed unsafe partial class HandlerProcess
     public bool IsPastLimit => _stage != LimitStage.Within;
 
     // The run of a job always gets a process group, because a leave may time it out.
-    private bool IsLimited => _timeoutMilliseconds > 0 || Queue.TakesJobs;
+    private bool IsLimited => _timeoutMilliseconds > 0 || Script is HandlerQueue { TakesJobs: true };
 
     // A run that timed out has failed, regardless of its exit code.
     private string? LimitError => IsPastLimit ? _stopReason ?? LimitText(_timeoutMilliseconds) : null;
@@ -67,7 +68,7 @@ internal sealed unsafe partial class HandlerProcess
                 _limitAtMilliseconds = nowMilliseconds + GraceMilliseconds;
                 observer.Report(
                     LogLevel.Warn,
-                    $"agent: Script '{Queue.Command}' "
+                    $"agent: Script '{Script.Command}' "
                     + (_stopReason is null ? $"exceeded its timeout of {Shown(_timeoutMilliseconds)}" : "is stopped")
                     + ", terminating it");
 
@@ -79,7 +80,7 @@ internal sealed unsafe partial class HandlerProcess
                 _limitAtMilliseconds = nowMilliseconds + GraceMilliseconds;
                 observer.Report(
                     LogLevel.Warn,
-                    $"agent: Script '{Queue.Command}' is still running {Shown(GraceMilliseconds)} after "
+                    $"agent: Script '{Script.Command}' is still running {Shown(GraceMilliseconds)} after "
                     + "SIGTERM, killing it");
                 SendToGroup(Libc.SignalKill);
                 break;
@@ -132,7 +133,7 @@ internal sealed unsafe partial class HandlerProcess
     private bool HasSurvivor()
     {
         bool isAwaited = IsPastLimit && _limitAtMilliseconds != long.MaxValue;
-        _survivor = isAwaited ? ProcessTable.FindInGroup(_process, _survivor, isSession: Queue.IsCommand) : 0;
+        _survivor = isAwaited ? ProcessTable.FindInGroup(_process, _survivor, isSession: _rules.EndsSession) : 0;
         return _survivor != 0;
     }
 
@@ -149,7 +150,7 @@ internal sealed unsafe partial class HandlerProcess
     private void SendToGroup(params ReadOnlySpan<int> signals)
     {
         Invariant.Holds(_process > 0);
-        if (Queue.IsCommand)
+        if (_rules.EndsSession)
         {
             ProcessTable.SignalSession(_process, signals);
         }

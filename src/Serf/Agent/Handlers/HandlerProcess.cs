@@ -27,7 +27,8 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
 
     private readonly OutputTail _output = new();
     private readonly ByteBuffer _input = new();
-    private HandlerQueue? _queue;
+    private Script? _script;
+    private ProcessRules _rules;
     private HandlerInvocation? _invocation;
     private int _process;
     private int _exitDescriptor = -1;
@@ -42,7 +43,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
     /// <summary>Receives the output of runs for user events; null for none.</summary>
     public OutputStore? Outputs { get; init; }
 
-    public HandlerQueue Queue => _queue!;
+    public Script Script => _script!;
 
     public HandlerInvocation Invocation => _invocation!;
 
@@ -69,15 +70,15 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
 
     /// <returns>Null if the process runs. Otherwise the reason is logged.</returns>
     public RunOutcome? Start(
-        HandlerQueue queue, HandlerInvocation invocation, HandlerEnvironment environment,
+        Script script, ProcessRules rules, HandlerInvocation invocation, HandlerEnvironment environment,
         long nowMilliseconds, bool watchByDescriptor, long timeoutMilliseconds = 0)
     {
         SetLimit(timeoutMilliseconds, nowMilliseconds);
-        _queue = queue;
+        (_script, _rules) = (script, rules);
         _invocation = invocation;
         _startedMilliseconds = nowMilliseconds;
         _started = Stopwatch.GetTimestamp();
-        _slowReported = queue.IsCommand;
+        _slowReported = !rules.IsReported;
         _waitError = null;
         _status = default;
         _output.Clear(invocation.Event is QueryEvent { WantsReport: true }
@@ -85,7 +86,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
             : OutputTail.SizeMax);
         string? mistake = !environment.TryBuild(invocation) ? "exec: environment variable contains NUL"
             // A shell would run only the part before the NUL byte.
-            : queue.Command.Contains('\0', StringComparison.Ordinal)
+            : script.Command.Contains('\0', StringComparison.Ordinal)
             ? "fork/exec /bin/sh: " + Errno.Text(Libc.ErrorInvalid)
             : null;
         if ((mistake ?? Launch(environment)) is { } error)
@@ -132,7 +133,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         if (nowMilliseconds >= SlowAtMilliseconds)
         {
             _slowReported = true;
-            observer.Report(LogLevel.Warn, $"agent: Script '{Queue.Command}' slow, execution exceeding 1s");
+            observer.Report(LogLevel.Warn, $"agent: Script '{Script.Command}' slow, execution exceeding 1s");
         }
     }
 
@@ -147,13 +148,13 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
             ReportInputError("file already closed");
         }
 
-        if (_output.TotalSize > _output.Limit && !Queue.IsCommand)
+        if (_output.TotalSize > _output.Limit && _rules.IsReported)
         {
             string total = _output.TotalSize.ToString(CultureInfo.InvariantCulture);
             string kept = _output.Limit.ToString(CultureInfo.InvariantCulture);
             observer.Report(
                 LogLevel.Warn,
-                $"agent: Script '{Queue.Command}' generated {total} bytes of output, truncated to {kept}");
+                $"agent: Script '{Script.Command}' generated {total} bytes of output, truncated to {kept}");
         }
 
         byte[] output = _output.ToArray();
@@ -161,7 +162,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         observer.Report(
             LogLevel.Debug, $"agent: Event '{label}' script output: {ByteText.FromBytes(output)}");
         string? failure = LimitError ?? _waitError ?? (_status.IsSuccess ? null : _status.ToString());
-        if (failure is not null && !Queue.IsCommand)
+        if (failure is not null && _rules.IsReported)
         {
             ReportError(failure);
             ReportReason(output);
@@ -193,16 +194,16 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         Descriptors.Close(ref _outputDescriptor);
         _process = 0;
         _input.Dispose();
-        _queue = null;
+        _script = null;
         _invocation = null;
     }
 
     // Metrics have a series for each handler, and commands are without number.
     private void RecordDuration(TimeSpan duration)
     {
-        if (!Queue.IsCommand)
+        if (_rules.IsReported)
         {
-            observer.Ran(Queue.CommandBytes, duration);
+            observer.Ran(Script.CommandBytes, duration);
         }
     }
 
@@ -213,7 +214,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         if (!line.IsEmpty)
         {
             observer.Report(
-                LogLevel.Err, $"agent: Script '{Queue.Command}' could not run: {ByteText.FromBytes(line)}");
+                LogLevel.Err, $"agent: Script '{Script.Command}' could not run: {ByteText.FromBytes(line)}");
         }
     }
 
@@ -237,12 +238,16 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
 
         // The pipe is filled before the start, so that writing does not fail if the handler ends without
         // reading.
-        HandlerInput.Write(_invocation!.Event, _input);
+        if (_rules.GetsInput)
+        {
+            HandlerInput.Write(Invocation.Event, _input);
+        }
+
         WriteInput();
-        fixed (byte* command = Queue.CommandBytes)
+        fixed (byte* command = Script.CommandBytes)
         {
             error = Spawn.Shell(
-                command, environment.Block, input, output, IsLimited, out _process, _invocation.Directory);
+                command, environment.Block, input, output, IsLimited, out _process, Invocation.Directory);
         }
 
         Descriptors.Close(ref input);
@@ -287,7 +292,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
             _output.Append(scratch[..size]);
             if (_invocation!.Event is UserEvent userEvent)
             {
-                Outputs?.Append(userEvent.Id, this, scratch[..size], isKept: Queue.IsCommand);
+                Outputs?.Append(userEvent.Id, this, scratch[..size], _rules.KeepsOutput);
             }
         }
     }
@@ -318,7 +323,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
     }
 
     private void ReportError(string reason) =>
-        observer.Report(LogLevel.Err, $"agent: Error invoking script '{Queue.Command}': {reason}");
+        observer.Report(LogLevel.Err, $"agent: Error invoking script '{Script.Command}': {reason}");
 
     private void ReportInputError(string reason) =>
         observer.Report(LogLevel.Err, "Error writing payload: " + reason);

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Agent.Store;
 using Serf.Cluster;
+using Serf.Cluster.Delivery;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
@@ -132,7 +133,11 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
         });
 
     private HistoryEntry WithSigner(HistoryEntry entry) => entry.Unchecked is { } userEvent
-        ? entry with { Unchecked = null, Signer = gate?.Review(userEvent, entry.At)?.Signer?.Name ?? "" }
+        ? entry with
+        {
+            Unchecked = null,
+            Signer = gate is null ? "" : EventDispatcher.Review(gate, userEvent, entry.At)?.Signer?.Name ?? "",
+        }
         : entry;
 
     private void EndPast(Reader reader)

@@ -102,8 +102,7 @@ internal sealed class HistoryView
                 _ = entry.Detail.Length > 0 ? json.Text("note"u8, entry.Detail) : json;
                 break;
             case HistoryEntry.Event or HistoryEntry.Fetch or HistoryEntry.CommandEvent:
-                _ = entry.IsCommand ? json.Key("is_command"u8).Bool(true) : json;
-                json.Text("payload"u8, entry.Payload ?? []);
+                HistoryText.WriteSubject(entry, json);
                 json.Text("sender"u8, NodeOf(entry));
                 _ = entry.Target.Length > 0 ? json.Text("target"u8, entry.Target) : json;
                 break;

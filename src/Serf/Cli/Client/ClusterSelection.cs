@@ -22,6 +22,11 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
 {
     private readonly HashSet<ByteString> _withoutHandler = new(ByteString.Comparer);
 
+    public EventTarget Target => target;
+
+    /// <summary>False if every selected node has a result, whatever handlers it has.</summary>
+    public bool NeedsHandlers { get; init; } = true;
+
     public static bool IsAlive(RpcMember member) => member.Status == "alive";
 
     /// <summary>Waits while the agent does not know yet who must run the handlers.</summary>
@@ -189,7 +194,7 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
         || (member.HasUnknownTags && (target.Nodes.Count == 0 || target.Names(member.Name)));
 
     /// <summary>False if the member has answered that it has no handler.</summary>
-    public bool MayHaveHandler(RpcMember member) => !_withoutHandler.Contains(member.Name);
+    public bool MayHaveHandler(RpcMember member) => !NeedsHandlers || !_withoutHandler.Contains(member.Name);
 
     /// <summary>A member that has left is no longer part of the cluster, unless the user names it.</summary>
     public bool IsRequired(RpcMember member) =>

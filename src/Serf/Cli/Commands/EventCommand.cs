@@ -161,7 +161,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         using FileUpload? upload = _files.IsSet ? new(_files.Value, context, client, isCommand: false) : null;
-        target = upload is null ? target : target.With(new EventFiles(upload.Id, IsFetchOnly: false));
+        target = upload is null ? target : target.With(new EventFiles(upload.Id));
         if (_dryRun.Value)
         {
             upload?.Check(target);

@@ -125,10 +125,9 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         ResultPrinter printer =
             new(context, _isJson, isRetry: false, Expectation.All) { Output = new(context, _isJson) };
         int status = printer.Run(client, request, name: null);
-        if (printer.IsFetchOnly)
+        if (printer.Misfit is { } misfit)
         {
-            context.Error.Write("Error: this event only fetches files, and runs nothing. If the real one was sent, "
-                + "'serf history' shows its ID\n");
+            context.Error.Write($"Error: {misfit}\n");
             return 1;
         }
 
@@ -207,21 +206,19 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
     {
         string at = Timestamps.TimeOf(entry.At).ToString(
             "yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
-        string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
+        string subject = HistoryText.Subject(entry);
         string name = view.NodeOf(entry);
         string sender = name.Length > 0 ? $", from {name}" : "";
-        sender += entry.Signer.Length > 0 ? $", signed by {entry.Signer}" : entry.IsCommand ? ", signer unknown" : "";
+        sender += HistoryText.SignerOf(entry);
         string target = entry.Target.Length > 0 ? $", for {entry.Target}" : "";
         string status = ResultPrinter.Status(entry.Detail, entry.Duration, entry.Kind == HistoryEntry.FetchRun);
         string text = entry.Kind switch
         {
-            HistoryEntry.CommandEvent => $"{payload.TrimStart()}{sender}{target} ({entry.Id})",
-            HistoryEntry.Fetch when entry.IsCommand => $"for the command{payload}{sender}{target} ({entry.Id})",
-            HistoryEntry.Event or HistoryEntry.Fetch => $"{entry.Name}{payload}{sender}{target} ({entry.Id})",
+            _ when entry.IsOfEvent => $"{subject}{sender}{target} ({entry.Id})",
             HistoryEntry.Run or HistoryEntry.FetchRun => $"{entry.Command}: {status}"
                 + $"{(entry.Signer.Length > 0 ? ", retry signed by " + entry.Signer : "")} ({entry.Id})",
             HistoryEntry.Query =>
-                $"{entry.Name}{payload}{sender}{(entry.Detail.Length > 0 ? $" ({entry.Detail})" : "")}",
+                $"{subject}{sender}{(entry.Detail.Length > 0 ? $" ({entry.Detail})" : "")}",
             HistoryEntry.QueryRun => $"{entry.Command}: {status} ({entry.Name}{sender})",
             HistoryEntry.Done => (_jobs.Of(entry.Id) is { } job ? job + ", " : "")
                 + $"by {(name.Length > 0 ? name : "a former member")}: {entry.Detail}"

@@ -120,7 +120,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         selection.RequireReadableTarget(members);
         using CommandInput input = _input.Open(context, Words.AsSpan(0, Words.Length - Flags.Arguments.Length));
         using FileUpload? upload = PrepareFiles(context, client, target, text, input);
-        target = upload is null ? target : target.With(new EventFiles(upload.Id, IsFetchOnly: false));
+        target = upload is null ? target : target.With(new EventFiles(upload.Id));
         uint lifetime = (uint)Math.Ceiling(_expires.Value.TotalSeconds);
         EventRequest request =
             new(RemoteCommand.EventName, ByteText.ToBytes(input.Wrap(text)), Coalesce: false, lifetime)
@@ -151,7 +151,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
     {
         if (input.MayBeForOthers)
         {
-            EventTarget withFiles = target.With(new EventFiles(new(new byte[FileManifest.HashSize]), true));
+            EventTarget withFiles = target.With(EventFiles.ToFetch(new(new byte[FileManifest.HashSize])));
             int size = _sign.Size + RemoteCommand.EventName.Length + ByteText.ToBytes(input.Wrap(text)).Length
                 + withFiles.Bytes.Length - withFiles.NodesSize;
             if (size > EventBatches.EventRoom)
@@ -169,7 +169,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         try
         {
             upload = new(_files.Value, context, client, isCommand: true, input.File);
-            target = target.With(new EventFiles(upload.Id, IsFetchOnly: false));
+            target = target.With(new EventFiles(upload.Id));
             if (_dryRun.Value)
             {
                 upload.Check(target);
@@ -199,7 +199,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         Expectation expectation, CommandInput input)
     {
         bool isJson = IsJson(_format);
-        ClusterSelection selection = new(context, client, request.Target!);
+        ClusterSelection selection = new(context, client, request.Target!) { NeedsHandlers = false };
         List<RpcMember> members = all.FindAll(selection.Matches);
         bool isLarge = context.IsTerminal && !isJson && !_rollout.IsWanted() && members.Count > UngroupedCountMax;
         OutputPrinter output = new(context, isJson, _group.IsSet ? _group.Value : isLarge);
@@ -218,8 +218,11 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
             : null;
         if (_dryRun.Value)
         {
-            return new DryRun(context, isJson, request, _sign.Size) { Files = upload?.Manifest }
-                .Print(selection, rollout);
+            return new DryRun(context, isJson, request, _sign.Size)
+            {
+                Files = upload?.Manifest,
+                Label = ("Command", "command"),
+            }.Print(selection, rollout);
         }
 
         bool isCutShort = true;

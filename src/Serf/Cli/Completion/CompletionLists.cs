@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Text;
+using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Top;
@@ -24,7 +25,7 @@ internal static class CompletionLists
         if (list == "events")
         {
             return LastEvents.Read(client, EventCount).ConvertAll(
-                static entry => $"{entry.Id}\t{ScreenText.Cut(LastEvents.TextOf(entry), DescriptionWidth)}");
+                static entry => $"{entry.Id}\t{ScreenText.Cut(HistoryText.Brief(entry), DescriptionWidth)}");
         }
 
         HashSet<string> values = [];

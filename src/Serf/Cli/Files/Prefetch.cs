@@ -26,7 +26,7 @@ internal static class Prefetch
         SortedDictionary<string, EventReport> reports = new(StringComparer.Ordinal);
         FetchProgress progress = new(upload.Manifest.Size);
         string erase = context.IsTerminal ? "\r\x1b[K" : "";
-        follow.Id = publish(target.With(new EventFiles(upload.Id, IsFetchOnly: true)));
+        follow.Id = publish(target.With(EventFiles.ToFetch(upload.Id)));
         client.ReadReports(follow, (node, report) =>
         {
             // The handler will not run at the node's return, so the line must not promise that.

@@ -5,7 +5,6 @@ using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Formatting;
-using Serf.Cli.Run;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Linux.Runtime;
@@ -42,8 +41,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <summary>Prints the live output; null for none.</summary>
     public OutputPrinter? Output { get; init; }
 
-    /// <summary>Null unless the event is a command. Its statuses go to stderr, and a success has none.</summary>
-    public SentCommand? Command { get; init; }
+    public ResultStyle Style { get; init; } = ResultStyle.OfEvents;
 
     /// <summary>Nodes that should respond, for the progress line.</summary>
     public List<string> Expected { get; init; } = [];
@@ -57,8 +55,8 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <summary>The nodes that should have succeeded.</summary>
     public List<string> Counted => _outcome.Nodes(static outcome => outcome != NodeOutcome.Excused);
 
-    /// <summary>The event has only had the nodes fetch the files for a later one.</summary>
-    public bool IsFetchOnly { get; private set; }
+    /// <summary>Null, or why the results do not tell how the event has run.</summary>
+    public string? Misfit { get; private set; }
 
     private IReadOnlyDictionary<string, EventReport> Reports => _outcome.Reports;
 
@@ -72,14 +70,13 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         {
             Follow(client, request, static (_, _) => { });
         }
-        catch (RpcClientException) when (client.IsInterrupted && Command is null)
+        catch (RpcClientException) when (client.IsInterrupted && Style.ReportsAfterInterrupt)
         {
             isOver = false;
         }
 
         string total = $"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded{Output?.Summary}";
-        context.Output.Write(isJson || Command is not null ? "" : total + "\n");
-        context.Error.Write(Command is null ? "" : $"{total} ({Command.Id})\n");
+        Style.PrintTotal(context, total, isJson);
         int status = isOver ? ExpectFlag.Conclude(context, _outcome, name) : 1;
         return Output?.Conclude(status) ?? status;
     }
@@ -89,8 +86,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <exception cref="RpcClientException">Also after an interrupt.</exception>
     public void Follow(RpcClient client, FollowRunsRequest request, Action<string, EventReport> take)
     {
-        context.Output.Write(isJson || Command is not null ? "" : $"Event {VisibleText.Of(request.Id)}\n");
-        context.Error.Write(Command is null || Rollout is null ? "" : $"Command {Command.Id}\n");
+        Style.PrintId(context, request.Id, isJson, isBatch: Rollout is not null);
         request.WantsOutput = Output is not null;
         try
         {
@@ -103,18 +99,15 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
                 },
                 Output is null ? null : (node, skipped, bytes) =>
                 {
-                    Command?.RecordOutput(node);
+                    Style.RecordOutput(node);
                     Output.Add(node, skipped, bytes);
                 });
-            Command?.IsOver = new List<string>(Reports.Keys)
-                .TrueForAll(node => Reports[node].IsFinal || Command.Excludes(node));
+            Style.RecordEnd(Reports);
         }
         finally
         {
             Output?.EndAll();
-
-            // The request to stop a command has the later news.
-            PrintRest(hasOpen: Command is null || !client.IsInterrupted);
+            PrintRest(hasOpen: Style.ReportsAfterInterrupt || !client.IsInterrupted);
             context.Output.Write(isJson ? "" : _erase);
         }
     }
@@ -189,8 +182,13 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     private void HandleReport(string node, EventReport report)
     {
         _outcome.Add(node, report);
-        Command?.Record(node, report);
-        IsFetchOnly |= report.Results is [{ IsFetchOnly: true }, ..];
+        Style.Record(node, report);
+        if (report.Results is [{ IsFetchOnly: true }, ..])
+        {
+            Misfit = "this event only fetches files, and runs nothing. If the real one was sent, "
+                + "'serf history' shows its ID";
+        }
+
         if (report.IsFinal)
         {
             Output?.End(node);
@@ -245,9 +243,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             return;
         }
 
-        if (Command is not null)
+        if (Style.TryDescribe(node, report, hasDuration: Output?.IsGrouped != true, out string? status))
         {
-            PrintStatus(node, Command.StatusOf(node, report, hasDuration: !Output!.IsGrouped));
+            PrintStatus(node, status);
             return;
         }
 

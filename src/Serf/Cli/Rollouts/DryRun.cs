@@ -22,7 +22,8 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
     /// <summary>Null for none.</summary>
     public FileManifest? Files { get; init; }
 
-    private bool IsCommand => request.Target?.Command is not null;
+    /// <summary>What the payload is, if the name of the event says nothing; otherwise null.</summary>
+    public (string Text, string JsonKey)? Label { get; init; }
 
     private string Payload => ByteText.FromBytes(request.Payload);
 
@@ -34,9 +35,7 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
         selection.Check(selection.All());
         List<List<RpcMember>> batches = rollout?.Preview() ?? [Everywhere(selection)];
         string StatusOf(RpcMember member) =>
-            ClusterSelection.IsAlive(member) && !IsCommand && !selection.MayHaveHandler(member)
-                ? "no handler"
-                : member.Status;
+            ClusterSelection.IsAlive(member) && !selection.MayHaveHandler(member) ? "no handler" : member.Status;
 
         List<List<(string Name, string Status)>> plan =
             batches.ConvertAll(batch => batch.ConvertAll(member => (member.Name.ToString(), StatusOf(member))));
@@ -64,8 +63,8 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
 
     private string Text(List<List<(string Name, string Status)>> plan, bool isRollout)
     {
-        List<string> lines = [IsCommand ? $"Command: {Payload}" : $"Event: {request.Name}"];
-        if (!IsCommand && request.Payload is not null)
+        List<string> lines = [Label is { } label ? $"{label.Text}: {Payload}" : $"Event: {request.Name}"];
+        if (Label is null && request.Payload is not null)
         {
             lines.Add($"Payload: {Payload}");
         }
@@ -85,9 +84,9 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
     {
         using JsonWriter json = new();
         json.BeginObject();
-        if (IsCommand)
+        if (Label is { } label)
         {
-            json.Text("command"u8, request.Payload);
+            json.Text(ByteText.ToBytes(label.JsonKey), request.Payload);
         }
         else
         {

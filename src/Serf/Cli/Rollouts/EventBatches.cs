@@ -39,8 +39,6 @@ internal sealed class EventBatches(
 
     public bool IsQuery => false;
 
-    public bool IsCommand => Commands is not null;
-
     public int NameRoom =>
         EventRoom - sign.Size - request.Name.Length - (request.Payload?.Length ?? 0) - _filters.Bytes.Length;
 
@@ -97,7 +95,7 @@ internal sealed class EventBatches(
         {
             Expected = members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => one.Name.ToString()),
             Output = Output,
-            Command = _command,
+            Style = _command ?? ResultStyle.OfEvents,
         };
         return printer.Run(client, follow with { Id = _id }, Name);
     }
@@ -172,7 +170,7 @@ internal sealed class EventBatches(
             Expected = Expected,
             Rollout = outcome,
             Output = Output,
-            Command = _command,
+            Style = _command ?? ResultStyle.OfEvents,
         };
 
     private string Publish(EventTarget target, List<RpcMember> members)

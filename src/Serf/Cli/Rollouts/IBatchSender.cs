@@ -13,9 +13,6 @@ internal interface IBatchSender
 
     bool IsQuery { get; }
 
-    /// <summary>It sends commands: every node has a result, and none runs them when it is back.</summary>
-    bool IsCommand => false;
-
     /// <summary>Bytes available for the names of nodes in one message.</summary>
     int NameRoom { get; }
 

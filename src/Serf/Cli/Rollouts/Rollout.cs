@@ -40,6 +40,9 @@ internal sealed class Rollout(
     private int _size;
     private int _failureCountMax;
 
+    /// <summary>No node runs a command when it is back.</summary>
+    private bool IsCommand => selection.Target.Command is not null;
+
     /// <returns>The exit code.</returns>
     /// <exception cref="CommandException">The rollout cannot start or go on.</exception>
     /// <exception cref="RpcClientException">The agent is gone, or has refused a batch.</exception>
@@ -81,7 +84,7 @@ internal sealed class Rollout(
     private static string NameOf(RpcMember member) => member.Name.ToString();
 
     private bool CanRun(RpcMember one) =>
-        ClusterSelection.IsAlive(one) && (sender.IsCommand || selection.MayHaveHandler(one));
+        ClusterSelection.IsAlive(one) && selection.MayHaveHandler(one);
 
     private void Plan(List<RpcMember> members)
     {
@@ -114,7 +117,7 @@ internal sealed class Rollout(
         _downAtStart.UnionWith(down.ConvertAll(NameOf));
         _nodes.UnionWith(_rest.ConvertAll(NameOf));
         CheckDown(down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf), _rest.FindAll(CanRun).Count);
-        if ((sender.IsQuery || sender.IsCommand) && down.Count > 0)
+        if ((sender.IsQuery || IsCommand) && down.Count > 0)
         {
             string what = sender.IsQuery ? "receive the query" : "run the command";
             Warn($"unless they are back for their batch, these members will not {what}", down.ConvertAll(NameOf));
@@ -153,7 +156,7 @@ internal sealed class Rollout(
         foreach ((string node, EventReport report) in sender.Prepare(_rest))
         {
             // A node that has returned refuses this transfer, and fetches the files with its batch.
-            if (sender.IsCommand && _downAtStart.Contains(node))
+            if (IsCommand && _downAtStart.Contains(node))
             {
                 continue;
             }
@@ -162,7 +165,7 @@ internal sealed class Rollout(
             _outcome.Add(node, report.IsFinal ? report : new(RunState.NotRun, []));
 
             // As between batches, a member that has gone down keeps its place, unless it would never run that.
-            bool keepsPlace = report.State == RunState.Down && !sender.IsCommand;
+            bool keepsPlace = report.State == RunState.Down && !IsCommand;
             _rest.RemoveAll(member => !keepsPlace && NameOf(member) == node);
         }
 
@@ -173,7 +176,7 @@ internal sealed class Rollout(
     private string? RunBatches()
     {
         // A command excludes the members that are down at its signing, which a transfer may have delayed.
-        List<RpcMember> current = sender.IsCommand ? Update(selection.All()) : selection.All();
+        List<RpcMember> current = IsCommand ? Update(selection.All()) : selection.All();
         for (int number = 1; _rest.Count > 0; number++)
         {
             if (FailureCount() > _failureCountMax)
@@ -278,7 +281,7 @@ internal sealed class Rollout(
             _skipped.UnionWith(gone);
         }
 
-        List<string> down = _rest.FindAll(one => sender.IsCommand && ClusterSelection.IsAlive(one)
+        List<string> down = _rest.FindAll(one => IsCommand && ClusterSelection.IsAlive(one)
             && byName.TryGetValue(one.Name, out RpcMember now) && !ClusterSelection.IsAlive(now)).ConvertAll(NameOf);
         if (down.Count > 0)
         {
@@ -300,7 +303,7 @@ internal sealed class Rollout(
         foreach (RpcMember member in _rest)
         {
             bool isAlive = ClusterSelection.IsAlive(member);
-            int nameSize = member.Name.Length + NameOverhead + (sender.IsCommand && !isAlive ? ExclusionSize : 0);
+            int nameSize = member.Name.Length + NameOverhead + (IsCommand && !isAlive ? ExclusionSize : 0);
             bytes += nameSize;
             if (batches[^1].Members.Count > 0 && ((isAlive && count == size) || bytes > sender.NameRoom))
             {
@@ -344,11 +347,11 @@ internal sealed class Rollout(
             List<string> open =
                 _outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down or NodeOutcome.Unknown);
             open.RemoveAll(node =>
-                _outcome.Reports[node].State == RunState.NotRun || (sender.IsCommand && _downAtStart.Contains(node)));
+                _outcome.Reports[node].State == RunState.NotRun || (IsCommand && _downAtStart.Contains(node)));
             open.AddRange(failed.FindAll(node => _outcome.Reports.GetValueOrDefault(node)?.IsFromNewAgent == true));
             if (open.Count > 0 && !sender.IsQuery)
             {
-                string what = sender.IsCommand ? "command" : "handler";
+                string what = IsCommand ? "command" : "handler";
                 Warn($"these members have no result, and may run the {what} twice if you resume with them", open);
             }
 

@@ -74,10 +74,7 @@ internal sealed class CommandSender : IDisposable
             {
                 EventRequest signed = _sign.Sign(request with { Target = target.With(options) });
                 DateTime end = DateTime.UtcNow.AddSeconds(request.Lifetime);
-                _sent.Add(new SentCommand(_client.Publish(signed), options, end)
-                {
-                    IsFetchOnly = target.Files is { IsFetchOnly: true },
-                });
+                _sent.Add(new SentCommand(_client.Publish(signed), target.With(options), end));
                 return _sent[^1];
             }
             catch (RpcClientException exception) when (exception.Kind == RpcErrorKind.TooLarge)
@@ -167,8 +164,7 @@ internal sealed class CommandSender : IDisposable
         for (; _awaitedCount < _stops.Count; _awaitedCount++)
         {
             (SentCommand command, CommandStop stop) = _stops[_awaitedCount];
-            string subject = command.IsFetchOnly ? "the transfer of the files; the command was not sent" : command.Id;
-            _context.Error.Write($"Stopping {subject}; press Ctrl-C again to exit at once\n");
+            _context.Error.Write($"Stopping {command.Subject}; press Ctrl-C again to exit at once\n");
             try
             {
                 _ = stop.Await(_context, isJson, command);
@@ -186,10 +182,7 @@ internal sealed class CommandSender : IDisposable
         _context.Error.Write(_stopError is null ? "" : $"Error stopping the command: {_stopError}\n");
         foreach (SentCommand command in isCutShort || _client.IsInterrupted ? Open : [])
         {
-            _context.Error.Write(command.IsFetchOnly
-                ? $"The command was not sent. To stop the transfer of its files:\n  serf run -stop={command.Id}\n"
-                : "The command may still be running. To follow it, or to stop it:\n"
-                    + $"  serf history -id={command.Id} -follow\n  serf run -stop={command.Id}\n");
+            _context.Error.Write(command.OpenHint);
         }
     }
 

@@ -82,9 +82,7 @@ internal sealed class CommandStop : IDisposable
         Print(context, "Not confirmed by", unconfirmed, "; it may run there until the stop arrives, "
             + "which the local agent keeps sending to those that have not answered");
         Print(context, "No record on", replaced, "; the agent is new, and cannot stop what an earlier one has started");
-        context.Error.Write(command is null or { IsFetchOnly: true } || stopped.Count == 0
-            ? ""
-            : $"To read what it has printed since:\n  serf history -id={_request.Id} -follow\n");
+        context.Error.Write(command is null || stopped.Count == 0 ? "" : command.StoppedHint);
         bool isOver = nodes.Count > 0 && ended.Count == nodes.Count;
         context.Error.Write(isOver ? ""
             : nodes.Count == 0 ? $"Error: no node knows a command {_request.Id}\n"

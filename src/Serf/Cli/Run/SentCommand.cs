@@ -11,32 +11,62 @@ using Serf.Primitives.Text;
 
 namespace Serf.Cli.Run;
 
-/// <summary>A command that was sent, and what its sender can say about each node.</summary>
+/// <summary>A command that was sent, and what its sender can say about each node. That goes to stderr.</summary>
 /// <param name="startsUntil">When its signature expires.</param>
-internal sealed class SentCommand(string id, RemoteCommand options, DateTime startsUntil)
+internal sealed class SentCommand(string id, EventTarget target, DateTime startsUntil) : ResultStyle
 {
     private readonly HashSet<string> _begun = [];
     private readonly Dictionary<string, RunState> _states = [];
 
     public string Id => id;
 
-    /// <summary>The nodes only fetch the files. The real command follows.</summary>
-    public bool IsFetchOnly { get; init; }
+    /// <summary>What a stop ends.</summary>
+    public string Subject => IsFetchOnly ? "the transfer of the files; the command was not sent" : id;
+
+    /// <summary>Tells how to go on if the client ends before the command.</summary>
+    public string OpenHint => IsFetchOnly
+        ? $"The command was not sent. To stop the transfer of its files:\n  serf run -stop={id}\n"
+        : "The command may still be running. To follow it, or to stop it:\n"
+            + $"  serf history -id={id} -follow\n  serf run -stop={id}\n";
+
+    /// <summary>Tells how to read the last output after a stop; empty if there can be none.</summary>
+    public string StoppedHint =>
+        IsFetchOnly ? "" : $"To read what it has printed since:\n  serf history -id={id} -follow\n";
+
+    /// <summary>The request to stop the command has the later news.</summary>
+    public override bool ReportsAfterInterrupt => false;
 
     /// <summary>Every node has ended it, or cannot start it.</summary>
     public bool IsOver { get; set; }
 
-    /// <summary>The node was down, and refuses the command if it ever receives it.</summary>
-    public bool Excludes(string node) => options.Excludes(ByteString.FromText(node));
+    /// <summary>The nodes only fetch the files. The real command follows.</summary>
+    private bool IsFetchOnly => target.Files is { IsFetchOnly: true };
 
-    public void Record(string node, EventReport report)
+    /// <summary>The node was down, and refuses the command if it ever receives it.</summary>
+    public bool Excludes(string node) => target.Command!.Excludes(ByteString.FromText(node));
+
+    public override void PrintId(CliContext context, string id, bool isJson, bool isBatch) =>
+        context.Error.Write(isBatch ? $"Command {Id}\n" : "");
+
+    public override void PrintTotal(CliContext context, string total, bool isJson) =>
+        context.Error.Write($"{total} ({Id})\n");
+
+    public override void RecordEnd(IReadOnlyDictionary<string, EventReport> reports) =>
+        IsOver = new List<string>(reports.Keys).TrueForAll(node => reports[node].IsFinal || Excludes(node));
+
+    public override bool TryDescribe(string node, EventReport report, bool hasDuration, out string? status)
+    {
+        status = StatusOf(node, report, hasDuration);
+        return true;
+    }
+
+    public override void Record(string node, EventReport report)
     {
         _states[node] = report.State;
         _ = report.State == RunState.Waiting && _begun.Add(node);
     }
 
-    /// <summary>The node has printed something, so it is not silent.</summary>
-    public void RecordOutput(string node) => _states.TryAdd(node, RunState.Waiting);
+    public override void RecordOutput(string node) => _states.TryAdd(node, RunState.Waiting);
 
     /// <summary>Names the nodes that keep the client waiting, although they are not known to run the command.</summary>
     /// <param name="nodes">Those that were alive at the signing.</param>

@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cluster.History;
-using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Top;
@@ -39,8 +39,7 @@ internal static class LastEvents
 
         bool Take(HistoryRecord record)
         {
-            // A command has nothing to do with the events or the queue of its name.
-            HistoryEntry entry = record.Entry.IsCommand ? record.Entry with { Name = "" } : record.Entry;
+            HistoryEntry entry = HistoryText.WithShownName(record.Entry);
             if (entry.Kind is HistoryEntry.Event or HistoryEntry.CommandEvent && admits?.Invoke(entry, events) != false)
             {
                 events.Insert(0, entry);
@@ -49,12 +48,5 @@ internal static class LastEvents
 
             return !record.IsEnd;
         }
-    }
-
-    /// <summary>Name and payload, as visible text.</summary>
-    public static string TextOf(HistoryEntry entry)
-    {
-        string name = !entry.IsCommand ? entry.Name : entry.Signer == "" ? "command:" : $"command by {entry.Signer}:";
-        return VisibleText.Of($"{name} {ByteText.FromBytes(entry.Payload ?? [])}".TrimEnd());
     }
 }

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Text;
+using Serf.Agent.Results;
 using Serf.Cli.Formatting;
 using Serf.Cli.Queues;
 using Serf.Cluster.WorkQueue;
@@ -103,7 +104,7 @@ internal static class TopLayout
         table.End("GONE", "STATUS", "SINCE", "ADDRESS", "REASON");
         foreach (TopEvent last in state.Events)
         {
-            table.Add(last.Colour, LastEvents.TextOf(last.Entry), Age(last.Entry.At, now), last.Result);
+            table.Add(last.Colour, HistoryText.Brief(last.Entry), Age(last.Entry.At, now), last.Result);
         }
 
         table.End("EVENT", "AGE", "RESULT");

@@ -1,5 +1,7 @@
 using System.Linq;
+using Serf.Cluster;
 using Serf.Simulation.Files;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Files;
@@ -24,7 +26,7 @@ public sealed class FileRetentionTests
         SentFiles ofCommand = new(_cluster.World.Random, 0);
         FileAgent agent = _machine.Agent!;
         _machine.Uploaded.Add(ofCommand.Id);
-        agent.Host.Enter(() => agent.Host.Serf.Files.Uploads.Begin(ofCommand.Manifest.Bytes, isForCommand: true, static (error, _) => Assert.Null(error)));
+        agent.Host.Enter(() => agent.Host.Serf.Files.Uploads.Begin(ofCommand.Manifest.Bytes, new EventTarget([], Tags.Empty).With(new RemoteCommand(1)), static (error, _) => Assert.Null(error)));
         _cluster.Run(5);
 
         _cluster.Restart(agent, isOrderly: false, downSeconds: 1);

@@ -187,7 +187,7 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock
     OutputHolder? ILocalHandlers.HolderOf(EventId id) => null;
 
     private UserEvent Event(string name, bool coalesce) =>
-        new(++_time, ByteString.FromText(name), BitConverter.GetBytes(_time), coalesce);
+        new(++_time, ByteString.FromText(name), BitConverter.GetBytes(_time), coalesce) { Delivery = DeliveryKind.Handlers };
 
     private UserEvent Deliver(string name, int runCount, bool coalesce = false)
     {

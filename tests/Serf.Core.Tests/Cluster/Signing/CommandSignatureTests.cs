@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Delivery;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -10,7 +11,7 @@ using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Signing;
 
-/// <summary>The rules of <see cref="SignatureGate"/> for the commands of <c>serf run</c>.</summary>
+/// <summary>The rules of <see cref="CommandAdmission"/> for the commands of <c>serf run</c>.</summary>
 public sealed class CommandSignatureTests : ISignatureFile
 {
     private const long Start = 1_800_000_000_000;
@@ -34,37 +35,37 @@ public sealed class CommandSignatureTests : ISignatureFile
     [InlineData(60_000, null)]
     [InlineData(94_000, "expired; by this node's clock it was signed 1m34s ago")]
     public void A_command_is_admitted_only_near_the_time_of_its_signing(long age, string? rejection) =>
-        Assert.Equal(rejection, _gate.Admit(Event(), SignedAt + age)!.Rejection);
+        Assert.Equal(rejection, CommandAdmission.UseSignature(_gate, Event(), SignedAt + age).Rejection);
 
     [Theory]
     [InlineData(0)]
     [InlineData(-100_000)]
     public void A_signature_serves_once_even_if_its_command_was_refused(long firstAge)
     {
-        _ = _gate.Admit(Event(), SignedAt + firstAge);
-        Assert.Equal(Replayed, _gate.Admit(Event(), SignedAt)!.Rejection);
+        _ = CommandAdmission.UseSignature(_gate, Event(), SignedAt + firstAge);
+        Assert.Equal(Replayed, CommandAdmission.UseSignature(_gate, Event(), SignedAt).Rejection);
 
         // The same stored event, and a clock that was set back.
         _gate = Open(Start);
-        Assert.Equal(Replayed, _gate.Admit(Event(), SignedAt)!.Rejection);
+        Assert.Equal(Replayed, CommandAdmission.UseSignature(_gate, Event(), SignedAt).Rejection);
     }
 
     [Fact]
     public void An_agent_refuses_what_was_signed_before_its_start() =>
-        Assert.Equal("it was signed before this agent started", Open(SignedAt + 1).Admit(Event(), SignedAt + 2)!.Rejection);
+        Assert.Equal("it was signed before this agent started", CommandAdmission.UseSignature(Open(SignedAt + 1), Event(), SignedAt + 2).Rejection);
 
     [Fact]
     public void A_new_agent_refuses_what_is_signed_ahead_of_its_clock() => Assert.StartsWith(
-        "it may have been signed before", Open(SignedAt - 45_000).Admit(Event(), SignedAt - 44_000)!.Rejection, StringComparison.Ordinal);
+        "it may have been signed before", CommandAdmission.UseSignature(Open(SignedAt - 45_000), Event(), SignedAt - 44_000).Rejection, StringComparison.Ordinal);
 
     [Fact]
     public void The_signers_of_names_cannot_run_commands()
     {
         _gate.Signers = new([new("*", ["anna:" + Convert.ToBase64String(SentCommand.Key)])]);
-        Assert.Equal(SignatureGate.NoCommands, _gate.Admit(Event(), SignedAt)!.Rejection);
+        Assert.Equal(SignatureGate.NoCommands, CommandAdmission.UseSignature(_gate, Event(), SignedAt).Rejection);
 
         _gate.Signers = new([new("run", ["anna:" + Convert.ToBase64String(SentCommand.Key)])]) { OfCommands = [new("bob", new(new byte[32]))] };
-        Assert.Equal("the key is not in run_signers", _gate.Admit(Event(), SignedAt)!.Rejection);
+        Assert.Equal("the key is not in run_signers", CommandAdmission.UseSignature(_gate, Event(), SignedAt).Rejection);
     }
 
     [Fact]
@@ -75,34 +76,34 @@ public sealed class CommandSignatureTests : ISignatureFile
             byte[] name = _command.WireName.Span.ToArray();
             name[bit / 8] ^= (byte)(1 << (bit % 8));
             UserEvent changed = Event(new ByteString(name));
-            Assert.True(changed.Command is null || _gate.Admit(changed, SignedAt)!.Rejection is not null, $"bit {bit}");
+            Assert.True(changed.Command is null || CommandAdmission.UseSignature(_gate, changed, SignedAt).Rejection is not null, $"bit {bit}");
         }
 
-        Assert.Equal("the signature is not valid", _gate.Admit(new UserEvent(1, _command.WireName, [9], false), SignedAt)!.Rejection);
-        Assert.Equal("it is not signed", _gate.Admit(Event(_command.Target.AddTo(RemoteCommand.EventName)), SignedAt)!.Rejection);
-        Assert.Null(_gate.Admit(Event(), SignedAt)!.Rejection);
+        Assert.Equal("the signature is not valid", CommandAdmission.UseSignature(_gate, new UserEvent(1, _command.WireName, [9], false), SignedAt).Rejection);
+        Assert.Equal("it is not signed", CommandAdmission.UseSignature(_gate, Event(_command.Target.AddTo(RemoteCommand.EventName)), SignedAt).Rejection);
+        Assert.Null(CommandAdmission.UseSignature(_gate, Event(), SignedAt).Rejection);
     }
 
     [Fact]
     public void The_last_check_needs_the_disk_the_time_and_the_key()
     {
         HandlerInvocation run = new(Event(), default, Tags.Empty);
-        run.Event.Admission = _gate.Admit((UserEvent)run.Event, SignedAt);
+        run.Event.Admission = CommandAdmission.UseSignature(_gate, (UserEvent)run.Event, SignedAt);
 
         Assert.True(_gate.IsUnsaved(run));
         Assert.Null(_gate.Save());
         Assert.False(_gate.IsUnsaved(run));
-        Assert.Null(_gate.RejectionOf(run, SignedAt + 60_000));
-        Assert.Equal("the signature has expired", _gate.RejectionOf(run, SignedAt + 60_001));
+        Assert.Null(_gate.RejectionOfCommand((UserEvent)run.Event, SignedAt + 60_000));
+        Assert.Equal("the signature has expired", _gate.RejectionOfCommand((UserEvent)run.Event, SignedAt + 60_001));
         _gate.Signers = Signers.None;
-        Assert.Equal("the key of anna was removed", _gate.RejectionOf(run, SignedAt));
+        Assert.Equal("the key of anna was removed", _gate.RejectionOfCommand((UserEvent)run.Event, SignedAt));
     }
 
     [Fact]
     public void A_look_at_a_command_names_its_signer_and_does_not_use_it_up()
     {
-        Assert.Equal("anna", _gate.Review(Event(), SignedAt + 1_000_000)!.Signer!.Name);
-        Assert.Null(_gate.Admit(Event(), SignedAt)!.Rejection);
+        Assert.Equal("anna", EventDispatcher.Review(_gate, Event(), SignedAt + 1_000_000)!.Signer!.Name);
+        Assert.Null(CommandAdmission.UseSignature(_gate, Event(), SignedAt).Rejection);
     }
 
     [Fact]

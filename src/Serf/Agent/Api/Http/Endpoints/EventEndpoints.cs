@@ -104,7 +104,9 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             {
                 UserEvent? found = events is [{ } first, ..] && first.Id == id ? first : null;
                 feed.Files = found?.Files;
-                string line = tail is not null && found?.Command is not null ? feeds.LineOf(found) : "";
+                string line = tail is not null && found is not null && EventKinds.PrecedesOutput(found)
+                    ? feeds.LineOf(found)
+                    : "";
                 feed.Start(id, isKnown: true, line);
             });
         });
@@ -133,12 +135,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             ?? (tail is null || wait != TimeSpan.Zero ? null : new HttpError(400, "output needs wait"));
         EventTarget? target = error is null && nodes.Count + tags.Count > 0 ? new(nodes, tags) : null;
         ByteString name = signature?.AddTo(request.Name) ?? request.Name;
-
-        // Both the name and the tags can carry the mark of a command.
-        if (error is null && new UserEvent(0, target?.AddTo(name) ?? name, null, false).Command is not null)
-        {
-            error = new HttpError(400, "a command cannot be sent over HTTP: use serf run");
-        }
+        error ??= EventKinds.RefusalOf(target?.AddTo(name) ?? name);
 
         // Checked before the event is sent, because a client resends the event after an error.
         if (error is null && wait > TimeSpan.Zero && agent.NotReadyReason is { } notReadyReason)

@@ -131,7 +131,7 @@ internal sealed class EventFeed(
 
     public void Publish(HistoryEntry run)
     {
-        if (!results.Contains(run.Kind) || (run.IsCommand && !WantsCommands))
+        if (!results.Contains(run.Kind) || !EventKinds.IsWanted(run, WantsCommands))
         {
             return;
         }
@@ -323,23 +323,7 @@ internal sealed class EventFeed(
         }
     }
 
-    private bool Wants(UserEvent userEvent)
-    {
-        if (userEvent.Command is not null)
-        {
-            return WantsCommands && (WantsFiles || userEvent.Files is not { IsFetchOnly: true });
-        }
-
-        for (int index = 0; index < filters.Count; index++)
-        {
-            if (filters[index].Names(userEvent))
-            {
-                return WantsFiles || userEvent.Files is null;
-            }
-        }
-
-        return false;
-    }
+    private bool Wants(UserEvent userEvent) => EventKinds.IsWanted(userEvent, filters, WantsCommands, WantsFiles);
 
     private bool WantsKind(string beginning) =>
         filters.Exists(filter => filter.Type.StartsWith(beginning, StringComparison.Ordinal));

@@ -4,6 +4,7 @@ using System.Text;
 using Serf.Agent.Json;
 using Serf.Agent.Store;
 using Serf.Cluster;
+using Serf.Cluster.Delivery;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
@@ -190,8 +191,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         }
 
         string id = userEvent.Id.ToString();
-        string kind = userEvent.Command is null ? "user" : HistoryEntry.CommandEvent;
-        BeginPiece(kind, userEvent.SentAt != 0 ? userEvent.SentAt : cameAt);
+        BeginPiece(EventKinds.TypeOf(userEvent), userEvent.SentAt != 0 ? userEvent.SentAt : cameAt);
         WriteFields(userEvent, id);
         EndPiece(Encoding.ASCII.GetBytes(id));
         _written = userEvent;
@@ -210,19 +210,12 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     private void WriteFields(UserEvent userEvent, string id)
     {
         _json.Text("id"u8, id);
-        if (userEvent.Command is null)
-        {
-            WorkerLine.WriteMessage(userEvent.Name, userEvent.LamportTime, userEvent.Payload, _json);
-        }
-        else
-        {
-            _json.Text("command"u8, userEvent.Payload ?? []);
-        }
-
+        EventKinds.WriteContent(userEvent, _json);
         ByteString sender = userEvent.Sender.IsEmpty ? NameOf(userEvent.Origin.Sender) : userEvent.Sender;
         WorkerLine.WriteSender(sender, _json);
-        WorkerLine.WriteSigner(Gate?.Review(userEvent, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), _json);
-        _ = userEvent.Files is { } files ? _json.Text("files"u8, files.IsFetchOnly ? "fetch" : "run") : _json;
+        long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        WorkerLine.WriteSigner(Gate is null ? null : EventDispatcher.Review(Gate, userEvent, now), _json);
+        EventKinds.WriteFiles(userEvent, _json);
         if (userEvent.Target is { } target)
         {
             _json.Text("target"u8, target.ToString());

@@ -102,7 +102,6 @@ internal sealed class LastEventsByName(IPastEvents past)
     /// <param name="CameAt">Milliseconds since 1970; 0 for an event that was read from the past.</param>
     public sealed record Entry(UserEvent Event, ulong Position, long CameAt)
     {
-        /// <summary>Commands do not displace the events of their name.</summary>
-        public ByteString Key => Event.Command is null ? Event.Name : RemoteCommand.TagName;
+        public ByteString Key => EventKinds.KeyOf(Event);
     }
 }

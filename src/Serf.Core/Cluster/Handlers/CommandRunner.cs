@@ -1,0 +1,152 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Delivery;
+using Serf.Cluster.History;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Handlers;
+
+/// <summary>
+/// Runs the commands of <c>serf run</c> (<c>docs/protocol/run.md</c>), as far as <see cref="CommandAdmission"/>
+/// allows. A command has no queue and no checkpoint, so nothing starts it later or again. On the handlers' thread.
+/// </summary>
+/// <param name="processes">Null if the host starts no commands.</param>
+internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host, ICommandHost? processes)
+    : RunLauncher<CommandRun>(observer, host)
+{
+    private readonly List<CommandRun> _runs = [];
+
+    // A request to stop can overtake its command. These are the hashes of the IDs: a signature does not cover the
+    // Lamport time, so a member can send a copy under another ID that arrives first.
+    private readonly RecentSet<ulong> _stopped = new(Limits.RunWatchCountMax);
+
+    /// <summary>The agent is shutting down. Running commands are stopped, and no other starts.</summary>
+    public bool IsClosed
+    {
+        get;
+        set
+        {
+            field = value;
+            if (value)
+            {
+                _runs.ForEach(run => processes!.Stop(run, FailureText.Interrupted));
+            }
+        }
+    }
+
+    /// <summary>Starts a command for this node that has just arrived, or reports why not.</summary>
+    public void Begin(HandlerInvocation invocation)
+    {
+        CommandRun run = new((UserEvent)invocation.Event);
+        string? rejection = Gate is null || processes is null
+            ? SignatureGate.NoCommands
+            : CommandAdmission.RejectionAtBegin(run.Event, invocation.SelfName, _runs.Count);
+        if (rejection is not null)
+        {
+            Drop(run, invocation, rejection);
+            return;
+        }
+
+        _runs.Add(run);
+        BeginRun(run, invocation with { Options = new(TimeSpan.FromSeconds(run.Event.Command!.TimeoutSeconds)) });
+    }
+
+    /// <summary>Ends a command as its timeout would, or keeps it from starting.</summary>
+    public void Stop(EventId id, string signer)
+    {
+        string failure = FailureText.StoppedBy(signer);
+        if (_stopped.Add(id.Hash) && _runs.Find(one => one.Event.Id.Hash == id.Hash) is { } run
+            && !TrySkipFetch(run, failure))
+        {
+            processes!.Stop(run, failure);
+        }
+    }
+
+    public override void Complete(CommandRun script, HandlerInvocation invocation, RunOutcome outcome)
+    {
+        Log(script, outcome.IsSuccess ? LogLevel.Info : LogLevel.Warn, outcome.Failure ?? "ok");
+        Observer.CommandEnded(invocation, script.Command, outcome);
+        Remove(script);
+    }
+
+    protected override RunOutcome? Check(CommandRun script, HandlerInvocation invocation) =>
+        CommandAdmission.FailureAtStart(
+            Gate!, script.Event, _stopped.Contains(script.Event.Id.Hash), IsClosed || Host.IsEnding, Host.WallTime)
+        is { } failure
+            ? new RunOutcome(failure) { IsFinal = true }
+            : null;
+
+    protected override void Launch(CommandRun script, HandlerInvocation invocation)
+    {
+        if (TryCompleteWithoutRun(script, invocation))
+        {
+            return;
+        }
+
+        processes!.MakeDirectory(script.Event.Id, script.Claim?.Files ?? [], (directory, error) =>
+        {
+            string? file = invocation.FilePath is { } path ? directory + path[path.LastIndexOf('/')..] : null;
+            script.RunningInvocation = invocation with { Directory = directory, FilePath = file };
+            if (error is null)
+            {
+                // A node that has lost the event would fetch it again, and report that it has refused to run it.
+                StartSynced(script, script.RunningInvocation, sync: null);
+            }
+            else
+            {
+                Complete(script, invocation, RunOutcome.Refused(error));
+            }
+        });
+    }
+
+    protected override void StartProgram(CommandRun script, HandlerInvocation invocation)
+    {
+        Log(script, LogLevel.Info, "starting");
+        processes!.Start(script, invocation);
+    }
+
+    protected override string FailureOfSave(string error) => FailureText.Refusal("cannot save the signature: " + error);
+
+    protected override void GiveBack(CommandRun script, HandlerInvocation invocation)
+    {
+        Drop(script, invocation, CommandAdmission.ShuttingDown);
+        Remove(script);
+    }
+
+    private void Drop(CommandRun run, HandlerInvocation invocation, string reason)
+    {
+        Log(run, LogLevel.Warn, FailureText.Refusal(reason));
+        Observer.Dropped(invocation, run.Command, FailureText.Refusal(reason));
+    }
+
+    private void Log(CommandRun run, LogLevel level, string state)
+    {
+        string signer = run.Event.Admission?.Signer is { } known ? $"of {known.Name}" : "of an unknown signer";
+        string subject = run.Event.Files is { IsFetchOnly: true } ? "Files for a command" : "Command";
+        Observer.Report(level, $"agent: {subject} {run.Event.Id} {signer}: {state}: {GoText.Quote(run.Command)}");
+    }
+
+    private void Remove(CommandRun run)
+    {
+        if (_runs.Remove(run) && run.RunningInvocation!.Directory is { } directory)
+        {
+            processes!.RemoveDirectory(directory);
+        }
+
+        EndRun(run);
+    }
+}
+
+/// <summary>The one run of a command.</summary>
+internal sealed class CommandRun(UserEvent command) : Script(ByteText.FromBytes(command.Payload))
+{
+    public UserEvent Event => command;
+
+    /// <summary>Commands must not wait for handlers. They have a limit of their own.</summary>
+    public override int ProcessCount => 0;
+
+    public override bool CopiesFiles => true;
+}

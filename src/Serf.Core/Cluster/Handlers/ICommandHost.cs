@@ -1,0 +1,23 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Files;
+
+namespace Serf.Cluster.Handlers;
+
+/// <summary>The processes and directories of <see cref="CommandRunner"/>.</summary>
+internal interface ICommandHost
+{
+    /// <summary>Makes the working directory of a command, with a copy of each file.</summary>
+    /// <param name="onCompleted">Receives its path, and null or an error. Possibly within this call.</param>
+    void MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted);
+
+    /// <summary>Starts the program. <see cref="Script.Complete"/> reports the end, possibly within this call.</summary>
+    void Start(CommandRun run, HandlerInvocation invocation);
+
+    /// <summary>Ends the program as its timeout would, if it has started.</summary>
+    /// <param name="failure">The failure of the run.</param>
+    void Stop(CommandRun run, string failure);
+
+    /// <summary>The command has ended, or will not start.</summary>
+    void RemoveDirectory(string path);
+}

@@ -1,0 +1,181 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Signing;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.Handlers;
+
+/// <summary>
+/// The steps from the beginning of a run to its program, which handlers and commands share: the wait for files, the
+/// wait for the disk, and the last check after each. One thread owns this.
+/// </summary>
+internal abstract partial class RunLauncher<TScript>(IHandlerObserver observer, IHandlerHost host) : IRunOwner
+    where TScript : Script
+{
+    // Runs that begin as soon as a file is synced.
+    private readonly List<(TScript Script, HandlerInvocation Invocation)> _syncing = [];
+
+    /// <summary>Null if no signatures are checked.</summary>
+    public virtual SignatureGate? Gate { get; set; }
+
+    /// <summary>No run begins for an older event; zero for no limit.</summary>
+    public TimeSpan AgeMax { get; set; }
+
+    /// <summary>The maximum number of processes that run at the same time, not counting workers.</summary>
+    public int ProcessCountMax { get; set; }
+
+    /// <summary>Runs in progress, those of workers included.</summary>
+    public virtual int Count => RunCount;
+
+    /// <summary>A run waits for the disk, and no event store would keep it for the next start.</summary>
+    public virtual bool IsSyncing => _syncing.Exists(static run => run.Invocation.Source is null);
+
+    /// <summary>Changes with the beginning and the end of each run.</summary>
+    public long ChangeCount { get; private set; }
+
+    protected IHandlerObserver Observer => observer;
+
+    protected IHandlerHost Host => host;
+
+    protected bool HasFreeProcess => ProcessCount < ProcessCountMax;
+
+    private int RunCount { get; set; }
+
+    private int ProcessCount { get; set; }
+
+    /// <summary>A run has ended.</summary>
+    public abstract void Complete(TScript script, HandlerInvocation invocation, RunOutcome outcome);
+
+    void IRunOwner.Complete(Script script, HandlerInvocation invocation, RunOutcome outcome) =>
+        Complete((TScript)script, invocation, outcome);
+
+    /// <summary>The agent is shutting down. Runs that have not begun are left to the next agent.</summary>
+    public virtual void End()
+    {
+        foreach ((TScript script, HandlerInvocation invocation) in _syncing)
+        {
+            GiveBack(script, invocation);
+        }
+
+        _syncing.Clear();
+        GiveBackFetches();
+    }
+
+    protected static string Describe(HandlerInvocation invocation) => invocation.Event is UserEvent userEvent
+        ? $"{userEvent.Name} {userEvent.Id}"
+        : invocation.Event.ToString();
+
+    /// <summary>The last check, for an event that has not expired.</summary>
+    /// <returns>Null if the program may start.</returns>
+    protected abstract RunOutcome? Check(TScript script, HandlerInvocation invocation);
+
+    /// <summary>The run has its files. It goes on with <see cref="Start"/> or <see cref="StartSynced"/>.</summary>
+    protected abstract void Launch(TScript script, HandlerInvocation invocation);
+
+    protected abstract void StartProgram(TScript script, HandlerInvocation invocation);
+
+    /// <summary>The run will not start before the agent exits.</summary>
+    protected abstract void GiveBack(TScript script, HandlerInvocation invocation);
+
+    /// <summary>The failure of a run whose signature cannot be saved.</summary>
+    protected virtual string FailureOfSave(string error) => error;
+
+    protected void BeginRun(TScript script, HandlerInvocation invocation)
+    {
+        RunCount++;
+        ChangeCount++;
+        ProcessCount += script.ProcessCount;
+        (script.Owner, script.RunningInvocation) = (this, invocation);
+        if (invocation.Event is UserEvent { Files: not null } withFiles)
+        {
+            AwaitFiles(script, invocation, withFiles);
+        }
+        else
+        {
+            Launch(script, invocation);
+        }
+    }
+
+    protected void EndRun(TScript script)
+    {
+        RunCount--;
+        ChangeCount++;
+        ProcessCount -= script.ProcessCount;
+        script.RunningInvocation = null;
+        ReleaseFiles(script);
+    }
+
+    protected void Start(TScript script, HandlerInvocation invocation)
+    {
+        if (!TryCompleteWithoutRun(script, invocation))
+        {
+            StartProgram(script, invocation);
+        }
+    }
+
+    /// <summary>Starts the run when the disk has its event and signature: it may power off the machine.</summary>
+    /// <param name="sync">Further work for the disk's thread; null for none.</param>
+    protected void StartSynced(TScript script, HandlerInvocation invocation, Action? sync)
+    {
+        _syncing.Add((script, invocation));
+        observer.RunOnDisk(() =>
+        {
+            string? error = Gate?.IsUnsaved(invocation) == true ? Gate.Save() : null;
+            sync?.Invoke();
+            host.Post(() =>
+            {
+                _syncing.Remove((script, invocation));
+                if (host.IsEnding)
+                {
+                    GiveBack(script, invocation);
+                }
+                else if (error is not null && !invocation.IsInterrupted)
+                {
+                    Complete(script, invocation, new RunOutcome(FailureOfSave(error), IsAttempt: false));
+                }
+                else
+                {
+                    Start(script, invocation);
+                }
+            });
+        });
+    }
+
+    /// <returns>False if the program is to run for the event.</returns>
+    protected bool TryCompleteWithoutRun(TScript script, HandlerInvocation invocation)
+    {
+        RunOutcome? known = invocation switch
+        {
+            { IsInterrupted: true } => invocation.Source!.InterruptedOutcome,
+            _ when IsExpired(script, invocation) => RunOutcome.Expired,
+            _ => Check(script, invocation),
+        };
+        if (known is { } outcome)
+        {
+            Complete(script, invocation, outcome);
+        }
+
+        return known is not null;
+    }
+
+    private bool IsExpired(TScript script, HandlerInvocation invocation)
+    {
+        if (invocation.Event is not UserEvent userEvent || userEvent.SentAt == 0)
+        {
+            return false;
+        }
+
+        long now = host.WallTime;
+        double ageMax = AgeMax.TotalMilliseconds;
+        if (now <= userEvent.ExpiresAt && (ageMax <= 0 || now - userEvent.SentAt <= ageMax))
+        {
+            return false;
+        }
+
+        observer.Report(
+            LogLevel.Info,
+            $"agent: Event {userEvent.Name} {userEvent.Id} has expired: "
+            + $"script '{script.Command}' does not run for it");
+        return true;
+    }
+}

@@ -1,0 +1,72 @@
+using System.Collections.Generic;
+using Serf.Agent.Json;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Primitives;
+
+namespace Serf.Agent.Api.Http.Endpoints;
+
+/// <summary>
+/// What HTTP clients may send and get to see of commands and files (<c>docs/http.md</c>). A client that acts on
+/// events must never take a command or a prefetch for one, so it gets them only on request.
+/// </summary>
+internal static class EventKinds
+{
+    /// <param name="wireName">Both the name and the target can carry the mark of a command.</param>
+    /// <returns>Null if a client may send the event.</returns>
+    public static HttpError? RefusalOf(ByteString wireName) => new UserEvent(0, wireName, null, false).Command is null
+        ? null
+        : new HttpError(400, "a command cannot be sent over HTTP: use serf run");
+
+    /// <summary>The type of the event's record.</summary>
+    public static string TypeOf(UserEvent userEvent) => userEvent.Command is null ? "user" : HistoryEntry.CommandEvent;
+
+    /// <summary>The name under which the last events are kept. Commands do not displace other events.</summary>
+    public static ByteString KeyOf(UserEvent userEvent) =>
+        userEvent.Command is null ? userEvent.Name : RemoteCommand.TagName;
+
+    /// <summary>The client may not know what runs, so a line describes the event before its output.</summary>
+    public static bool PrecedesOutput(UserEvent userEvent) => userEvent.Command is not null;
+
+    public static bool IsWanted(HistoryEntry run, bool wantsCommands) => wantsCommands || !run.IsCommand;
+
+    public static bool IsWanted(
+        UserEvent userEvent, IReadOnlyList<EventFilter> filters, bool wantsCommands, bool wantsFiles)
+    {
+        if (userEvent.Command is not null)
+        {
+            return wantsCommands && (wantsFiles || userEvent.Files is not { IsFetchOnly: true });
+        }
+
+        for (int index = 0; index < filters.Count; index++)
+        {
+            if (filters[index].Names(userEvent))
+            {
+                return wantsFiles || userEvent.Files is null;
+            }
+        }
+
+        return false;
+    }
+
+    public static void WriteContent(UserEvent userEvent, JsonWriter json)
+    {
+        if (userEvent.Command is null)
+        {
+            WorkerLine.WriteMessage(userEvent.Name, userEvent.LamportTime, userEvent.Payload, json);
+        }
+        else
+        {
+            json.Text("command"u8, userEvent.Payload ?? []);
+        }
+    }
+
+    public static void WriteFiles(UserEvent userEvent, JsonWriter json)
+    {
+        if (userEvent.Files is { } files)
+        {
+            json.Text("files"u8, files.IsFetchOnly ? "fetch" : "run");
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using Serf.Agent.Json;
+using Serf.Cluster.History;
+using Serf.Primitives.Text;
+
+namespace Serf.Agent.Results;
+
+/// <summary>
+/// The words for an event of the history. A command has nothing to do with the events or the queue of its name, so
+/// its signer stands in for that.
+/// </summary>
+internal static class HistoryText
+{
+    public static HistoryEntry WithShownName(HistoryEntry entry) => entry.IsCommand ? entry with { Name = "" } : entry;
+
+    /// <summary>Name and payload, as visible text.</summary>
+    public static string Brief(HistoryEntry entry)
+    {
+        string name = entry switch
+        {
+            { IsCommand: false } => entry.Name,
+            { Signer: "" } => "command:",
+            _ => $"command by {entry.Signer}:",
+        };
+        return VisibleText.Of($"{name} {ByteText.FromBytes(entry.Payload ?? [])}".TrimEnd());
+    }
+
+    /// <summary>Name and payload, for a line that shows the kind of the entry.</summary>
+    public static string Subject(HistoryEntry entry)
+    {
+        string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
+        return entry switch
+        {
+            { Kind: HistoryEntry.CommandEvent } => payload.TrimStart(),
+            { IsCommand: true } => "for the command" + payload,
+            _ => entry.Name + payload,
+        };
+    }
+
+    /// <summary>The payload in JSON, marked if it is a command line.</summary>
+    public static void WriteSubject(HistoryEntry entry, JsonWriter json)
+    {
+        if (entry.IsCommand)
+        {
+            json.Key("is_command"u8).Bool(true);
+        }
+
+        json.Text("payload"u8, entry.Payload ?? []);
+    }
+
+    /// <returns>Empty, or a clause that begins with a comma.</returns>
+    public static string SignerOf(HistoryEntry entry) => entry switch
+    {
+        { Signer.Length: > 0 } => $", signed by {entry.Signer}",
+        { IsCommand: true } => ", signer unknown",
+        _ => "",
+    };
+}
