@@ -17,8 +17,20 @@ internal sealed partial class SimHost
     private readonly MemberViewChecker _balancerView = new(hearsAll: false);
     private readonly MemberViewChecker _lateView = new();
     private readonly MemberBacklog _late = new(Limits.LateMemberCountMax);
+
+    // Before any coalescing.
+    private readonly Dictionary<ByteString, SerfEventKind> _lastEvents = new(ByteString.Comparer);
     private int _callCount;
     private bool _isTold;
+
+    /// <summary>The node has reported an event about this member.</summary>
+    public bool WasToldOf(ByteString name) => _lastEvents.ContainsKey(name);
+
+    /// <summary>The last such event has said that the member is there.</summary>
+    public bool WasToldAlive(ByteString name) =>
+        _lastEvents.TryGetValue(name, out SerfEventKind kind) && kind is SerfEventKind.MemberJoin or SerfEventKind.MemberUpdate;
+
+    void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _lastEvents[member.Name] = kind;
 
     private void Hear(MemberEvent memberEvent)
     {

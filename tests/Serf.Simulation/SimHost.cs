@@ -152,7 +152,7 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     public void SendUserEvent(ByteString name, byte[] payload, bool coalesce) => Enter(() =>
         Serf.SendUserEvent(name.Span, payload, coalesce, lifetime: 0, CheckSent, _world.Now));
 
-    private static void CheckSent(ulong time, EventRejection? refusal)
+    private static void CheckSent(EventId id, EventRejection? refusal)
     {
         if (refusal is not null)
         {

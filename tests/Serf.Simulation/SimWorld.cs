@@ -164,6 +164,16 @@ internal sealed class SimWorld
         Now = end;
     }
 
+    /// <summary>Does the next thing that is due.</summary>
+    public void Step()
+    {
+        if (_heap.TryDequeue(out Action? action, out Due due))
+        {
+            Now = new Instant(due.At);
+            action();
+        }
+    }
+
     private string? RunDuel()
     {
         Chaos.Skip();

@@ -416,7 +416,7 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
 
     public void Write(LogLevel level, string text) => Note((uint)level, ByteText.ToBytes(text));
 
-    private void NoteSent(ulong time, EventRejection? refusal) => Note(refusal is null ? 1u : 2u, default);
+    private void NoteSent(EventId id, EventRejection? refusal) => Note(refusal is null ? 1u : 2u, default);
 
     private EventStore OpenStore() => StoreLoader.Open(
         _folder, new StoreOptions { Node = ByteString.FromText("self"), SegmentSize = 1024, SizeMax = 8192 }, this);

@@ -16,7 +16,7 @@ namespace Serf.Cluster;
 internal sealed class EventTarget
 {
     /// <summary>Tag filters of one event. Every node compiles them for each event that has them.</summary>
-    private const int TagCountMax = 8;
+    public const int TagCountMax = 8;
 
     // A longer list of nodes is compressed, because it would leave too little of the largest event.
     private const int PlainNodesSizeMax = 6000;

@@ -25,6 +25,9 @@ internal interface IPartObserver
     /// <returns>Null if this node may send a user event of this name.</returns>
     EventRejection? RejectionOf(ReadOnlySpan<byte> wireName);
 
+    /// <returns>The name with a <see cref="SenderMark"/>; empty if this node sends the event without one.</returns>
+    ByteString MarkedName(ReadOnlySpan<byte> wireName);
+
     /// <returns>Whether such an event is a job that this node can run, and no other kind of handler wants.</returns>
     bool IsOwnJob(ReadOnlySpan<byte> wireName);
 

@@ -86,7 +86,7 @@ internal sealed class UserEvent : SerfEvent
 
     public ulong LamportTime { get; }
 
-    /// <summary>The name as it is sent and stored: with the signature and the target, if any.</summary>
+    /// <summary>The name as it is sent and stored: with any signature, target and sender mark.</summary>
     public ByteString WireName { get; }
 
     /// <summary>Null for none.</summary>
@@ -191,10 +191,15 @@ internal sealed class UserEvent : SerfEvent
         public NameParts(ByteString wireName)
         {
             MergeName = Signed = Signature.TakeFrom(wireName, out Signature? signature);
-            (Name, Signature) = (EventTarget.NameIn(Signed), signature);
-            ReadOnlySpan<byte> rest = Signed.Span[Name.Length..];
+            if (signature is null && SenderMark.IsIn(wireName.Span))
+            {
+                MergeName = ByteString.Copy(SenderMark.RemoveFrom(wireName.Span));
+            }
+
+            (Name, Signature) = (EventTarget.NameIn(MergeName), signature);
+            ReadOnlySpan<byte> rest = MergeName.Span[Name.Length..];
             if ((rest.IndexOf(EventFiles.TagName.Span) >= 0 || rest.IndexOf(RemoteCommand.TagName.Span) >= 0)
-                && EventTarget.In(Signed) is { HasOptions: true } target)
+                && EventTarget.In(MergeName) is { HasOptions: true } target)
             {
                 (Files, Command, MergeName) = (target.Files, target.Command, target.AddFiltersTo(Name));
                 MayCoalesce = target.MayCoalesce;

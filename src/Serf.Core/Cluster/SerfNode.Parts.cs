@@ -16,16 +16,15 @@ internal sealed partial class SerfNode : IPartObserver
         _once.OnMemberChanged(kind, member, now);
         _membership.Persisted.Record(member.Name.Span);
         _results.Selection.OnMemberEvent(kind, member);
-        if (kind == SerfEventKind.MemberReap)
-        {
-            _workQueue.OnMemberReaped(member);
-        }
+        _workQueue.OnMemberEvent(kind, member);
     }
 
     void IPartObserver.OnLeaveIntent(ReadOnlySpan<byte> name, bool isMember, Instant now) =>
         _once.OnLeave(name, isMember, now);
 
     EventRejection? IPartObserver.RejectionOf(ReadOnlySpan<byte> wireName) => _workQueue.RejectionOf(wireName);
+
+    ByteString IPartObserver.MarkedName(ReadOnlySpan<byte> wireName) => _workQueue.MarkedName(wireName);
 
     bool IPartObserver.IsOwnJob(ReadOnlySpan<byte> wireName) => _workQueue.IsOwnJob(wireName);
 

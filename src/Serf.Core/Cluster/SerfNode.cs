@@ -318,13 +318,13 @@ internal sealed partial class SerfNode
     /// it.
     /// </param>
     /// <param name="onCompleted">
-    /// Called with the Lamport time of the event, and null or the reason why it was refused. With an event
+    /// Called with the ID of the event, and null or the reason why it was refused. With an event
     /// store, the call comes once the event is on disk, so a success survives even if all processes die.
     /// Without one, the call comes before this method returns.
     /// </param>
     public void SendUserEvent(
         ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime,
-        Action<ulong, EventRejection?> onCompleted, Instant now) =>
+        Action<EventId, EventRejection?> onCompleted, Instant now) =>
         _events.Processor.Send(name, payload, coalesce, lifetime, onCompleted, now);
 
     /// <summary>

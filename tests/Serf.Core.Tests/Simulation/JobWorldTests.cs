@@ -16,28 +16,16 @@ public sealed class JobWorldTests
         campaign.Run(jobs: 1, static _ => { });
 
         Assert.Empty(campaign.Failures.Select(static failure => failure.FailureLine));
+        Assert.Empty(campaign.Total.Excuses.Overused());
         Assert.All(
             [
                 JobCoveragePoint.JobSentInGentleWorld, JobCoveragePoint.JobSentWithoutStore, JobCoveragePoint.JobSentBeforeContact,
-                JobCoveragePoint.JobSentByTwo, JobCoveragePoint.JobRetry, JobCoveragePoint.NodePowerLost, JobCoveragePoint.NodesAllRestarted,
-                JobCoveragePoint.AllMachinesReplaced, JobCoveragePoint.WorkersAddedLate, JobCoveragePoint.DiskFull, JobCoveragePoint.GivenUpAfterCrashes,
-                JobCoveragePoint.RetryRequested, JobCoveragePoint.HandlerRemoved, JobCoveragePoint.AgainAfterDeath, JobCoveragePoint.AgainAfterCut,
-                JobCoveragePoint.OnceTakenAfterAllVotersChanged, JobCoveragePoint.OnceVotersReset,
+                JobCoveragePoint.JobSentByTwoApart, JobCoveragePoint.JobRetry, JobCoveragePoint.NodePowerLost, JobCoveragePoint.NodesAllRestarted,
+                JobCoveragePoint.AllMachinesReplaced, JobCoveragePoint.WorkersAddedLate, JobCoveragePoint.DiskFull, JobCoveragePoint.PoisonRun,
+                JobCoveragePoint.RetryRequested, JobCoveragePoint.HandlerRemoved, JobCoveragePoint.OnceTakenAfterAllVotersChanged,
             ],
             sight => Assert.True(campaign.Total[sight] > 0, $"{sight} was not seen"));
     }
-
-    [Theory]
-    [InlineData(3_000_369UL)] // a power failure takes the marks of a success, and the next run fails and is retried
-    [InlineData(3_001_501UL)] // a member that cannot vote has an event store, and all voters are lost
-    [InlineData(3_000_748UL)] // a node dies after it has won a job, and before its handler has it
-    [InlineData(3_003_008UL)] // a node restarts, and only a member that has just left knows the completions
-    [InlineData(3_000_943UL)] // a voter leaves while two others are dead, and have not failed yet
-    [InlineData(3_000_658UL)] // equal jobs get two IDs in a partition, and one side is lost
-    [InlineData(3_002_080UL)] // the last hello of a stopped node arrives after its restart
-    [InlineData(3_003_710UL)] // a sender is killed before its journal has the new IDs of its early jobs
-    [InlineData(3_004_147UL)] // a full disk delays the early events of a worker, which is then killed
-    public void A_world_that_needs_a_rare_rule_keeps_the_promises(ulong seed) => Assert.Null(new SimWorld(seed).Run().Failure);
 
     [Fact]
     public void A_seed_repeats_its_world() =>

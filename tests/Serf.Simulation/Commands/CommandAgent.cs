@@ -84,7 +84,7 @@ internal sealed class CommandAgent : ISimAgent, IStoreRunner, IHandlerResultStor
     /// <param name="sent">Is not called if the node refuses the event, or ends first.</param>
     public void Send(ByteString wireName, byte[] payload, Action<EventId> sent) => Host.Enter(() => Host.Serf.SendUserEvent(
         wireName.Span, payload, coalesce: false, lifetime: 0,
-        (time, rejection) => _cluster.After(0, () => (rejection is null ? sent : null)?.Invoke(EventId.Of(time, wireName.Span, payload))),
+        (id, rejection) => _cluster.After(0, () => (rejection is null ? sent : null)?.Invoke(id)),
         World.Now));
 
     /// <param name="isOrderly">The agent has got a signal.</param>

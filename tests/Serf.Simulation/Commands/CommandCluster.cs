@@ -48,7 +48,8 @@ internal sealed class CommandCluster : ScriptedCluster
 
     /// <returns>Null if the event differs from all that were planned.</returns>
     public SentCommand? Find(UserEvent userEvent) =>
-        Sends.Find(send => send.Payload.AsSpan().SequenceEqual(userEvent.Payload) && send.WireName == userEvent.WireName);
+        Sends.Find(send => send.Payload.AsSpan().SequenceEqual(userEvent.Payload)
+            && send.WireName.Equals(SenderMark.RemoveFrom(userEvent.WireName.Span)));
 
     /// <summary>Sends a command for the first time, or as a replay.</summary>
     public void Send(CommandAgent sender, SentCommand send, Action<EventId>? sent = null)

@@ -1,5 +1,4 @@
 using System;
-using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
@@ -21,11 +20,6 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     private static readonly TimeSpan _diskTime = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan _diskStall = TimeSpan.FromMilliseconds(700);
 
-    // The journal is written anew this long after a full disk.
-    private static readonly TimeSpan _recoveryTime = TimeSpan.FromSeconds(7);
-
-    // The open jobs at the last calls of NoteKept.
-    private readonly Queue<List<SimJob>> _seen = [];
     private readonly SimWorld _world;
     private readonly JobWorld _jobWorld;
     private readonly bool _expectsPeers;
@@ -33,18 +27,16 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     private readonly JobLane _replies;
     private readonly JobHandlers? _handlers;
     private EventStore? _store;
-    private Instant _frozenAt;
 
     public JobAgent(SimWorld world, JobWorld jobWorld, JobMachine machine, bool expectsPeers)
     {
         (_world, _jobWorld, Machine, _expectsPeers, StartedAt) = (world, jobWorld, machine, expectsPeers, world.Now);
         NodeAddress address = NodeAddress.FromIPv4(0x0A000001 + (uint)machine.Slot, 7946);
         Host = new SimHost(world, machine.Slot, address, Tags.Empty, world.Random.Seed(), machine.Snapshot, agent: this);
+        Record.NoteStart(Host, machine.Release, hasStore: machine.Disk is not null);
         _disk = new JobLane(world, Host, _diskTime, _diskStall);
         _replies = new JobLane(world, Host, _diskTime / 4, _diskTime);
         _handlers = machine.HasHandlers ? new JobHandlers(world, jobWorld, this, _store!) : null;
-        Machine.Marks.Clear();
-        RecallMarks();
     }
 
     public JobMachine Machine { get; }
@@ -57,63 +49,27 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
 
     public Instant StartedAt { get; }
 
-    public Instant EndedAt { get; private set; } = Instant.Never;
-
-    public bool IsKilled { get; private set; }
-
     /// <summary>It has got its signal.</summary>
     public bool IsEnding { get; private set; }
 
     /// <summary>The handlers have a job or wait for one.</summary>
     public bool IsBusy => _handlers?.IsBusy == true;
 
+    /// <summary>Gets each packet that the node sends; null for nobody.</summary>
+    public Action<byte[]>? PacketSent { get; set; }
+
+    private JobRecorder Record => _jobWorld.Record;
+
     public override string ToString() => Machine.ToString();
-
-    public List<UserEvent> StoredEvents() => _store is null ? [] : SimStore.ReadAll(_store);
-
-    /// <summary>A job's entries in the node's table: two for equal jobs.</summary>
-    public List<JobInfo> EntriesOf(SimJob job) => [.. job.Ids.Select(Host.Serf.Jobs.Find).OfType<JobInfo>()];
-
-    /// <summary>Notes the jobs whose end the node has from its journal, or from another node's table.</summary>
-    public void RecallMarks()
-    {
-        foreach (SimJob job in _jobWorld.Checker.Jobs.Where(job => job.Turns.Count > 0 && !Machine.Marks.ContainsKey(job)))
-        {
-            if (job.Ids.Any(id => Host.Serf.Jobs.FindEnd(id) is not null))
-            {
-                Machine.Marks[job] = _world.Now;
-                _jobWorld.NoteKnower(job, Machine);
-            }
-        }
-    }
-
-    /// <summary>Notes the jobs that the node has had for so long that they are on its disk.</summary>
-    public void NoteKept()
-    {
-        bool isSound = Machine is { SharesWork: true, Disk: not null } && Machine.DiskFullAt + _recoveryTime < _world.Now
-            && !WasFrozenSince(_world.Now + -_recoveryTime);
-        Machine.Kept.UnionWith(isSound && _seen.Count > 1 ? _seen.Dequeue() : []);
-        _seen.Enqueue(OpenJobs());
-        if (!isSound)
-        {
-            _seen.Clear();
-        }
-    }
-
-    public bool WasFrozenSince(Instant since) => _frozenAt >= since;
-
-    public bool HasTold(SimJob job) => _jobWorld.Knowers(job).Any(other => other != Machine);
 
     public void Note(string text) => _world.Log?.Invoke(Host, LogLevel.Debug, $"simulation: {text}");
 
-    public void Send(SimJob job)
+    /// <inheritdoc cref="JobRecorder.Send"/>
+    public SimJob Send(SimJob? twin = null)
     {
+        SimJob job = Record.Send(Host, coalesce: _world.Random.Below(2) == 0, twin);
         Note($"sends {job}");
-        Host.BeginUserEvent(ByteString.FromText(SimJob.Name), JobChecker.PayloadOf(job), _world.Random.Below(2) == 0, fault =>
-        {
-            job.ConfirmedCount += fault is null ? 1 : 0;
-            job.ConfirmedAt = _world.Now;
-        });
+        return job;
     }
 
     public void Reload() => Host.Enter(() => _handlers!.Configure());
@@ -121,8 +77,8 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     public void Freeze(TimeSpan time)
     {
         Note($"is frozen for {time.TotalSeconds:F3}s");
-        _frozenAt = _world.Now + time;
         Host.Pause();
+        Record.NoteFreeze(Host, _world.Now + time);
         _world.Schedule(time, Host.Resume);
     }
 
@@ -132,6 +88,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     {
         Note(leaves ? "is about to leave" : "is about to stop");
         IsEnding = true;
+        Record.NoteSignal(Host);
         Instant since = _world.Now;
         TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
         _handlers?.LeaveStored();
@@ -139,7 +96,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
 
         void Finished()
         {
-            Host.Require(_jobWorld.Checker.End(this, _handlers?.Turns ?? [], since));
+            Host.Require(_jobWorld.Checker.End(Host, since));
             if (leaves)
             {
                 Host.Leave(() => Stop(ended));
@@ -154,9 +111,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     public void Kill(bool isPowerLost)
     {
         Note(isPowerLost ? "loses power" : "is killed");
-        IsKilled = true;
-        Host.Serf.Jobs.List(default, JobPhase.Running, int.MaxValue).FindAll(static info => info.IsHeldHere)
-            .ForEach(info => _jobWorld.Checker.Find(info.Id).DeathCount++);
+        Record.NoteEnd(Host, isKilled: true);
         Remove(isSilent: isPowerLost);
         Machine.Snapshot?.Crash(isPowerLost);
         if (isPowerLost)
@@ -197,29 +152,23 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     {
         if (_world.Log is not null)
         {
-            Note($"gets {_jobWorld.Checker.Find(userEvent.Id)} as {userEvent.Id} at {userEvent.Position}");
+            Note($"gets {Record.Find(userEvent)} as {userEvent.Id} at {userEvent.Position}");
         }
 
-        _jobWorld.Checker.Find(userEvent.Id).Ids.Add(userEvent.Id);
+        Record.NoteEvent(Host, userEvent);
         _jobWorld.NoteWork();
         _handlers?.Take(userEvent, isMerging);
     }
 
     void ISimAgent.NoteMark(HistoryEntry done)
     {
-        SimJob job = _jobWorld.Checker.Find(done.Id);
-        Note($"knows that {job} is done as {done.Id}");
-        job.Ids.Add(done.Id);
-        if (done.Detail == "ok" || !job.WasRetried)
-        {
-            Machine.Marks.TryAdd(job, _world.Now);
-        }
-
-        _jobWorld.NoteKnower(job, Machine);
+        Record.NoteJobEnded(Host, done);
+        Note($"knows that {Record.Find(done.Id)} is done as {done.Id}");
     }
 
     void ISimAgent.NotePacket(ReadOnlySpan<byte> packet)
     {
+        PacketSent?.Invoke(packet.ToArray());
         if (_jobWorld.IsAtRest || _world.Log is not null)
         {
             new PacketReader([]).Read(packet, this);
@@ -233,10 +182,10 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
             Note(message switch
             {
                 LeaseRequest question => $"asks {question.Token:x} {question.Kind} {question.Count}: "
-                    + string.Join(", ", question.Ids.Select(_jobWorld.Checker.Find)),
+                    + string.Join(", ", question.Ids.Select(id => Record.Find(id))),
                 LeaseResponse answer => $"answers {answer.Token:x}: {string.Join(", ", answer.Jobs.Select(one => one.State))}",
                 JobUpdates news => "tells " + string.Join(", ", news.Updates.Select(
-                    one => $"{_jobWorld.Checker.Find(one.Id)} {one.Completion?.OutcomeText} {one.State?.Turn} {one.State?.Phase}")),
+                    one => $"{Record.Find(one.Id)} {one.Completion?.OutcomeText} {one.State?.Turn} {one.State?.Phase}")),
                 _ => $"sends {message.Type}",
             });
             Host.Require(_jobWorld.IsAtRest && message is not (JobHello or StreamedMessage { Inner: JobHello }) ? $"it sends {message.Type} at rest" : null);
@@ -252,8 +201,6 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
         return _ => ended(fault);
     });
 
-    private List<SimJob> OpenJobs() => [.. _jobWorld.Checker.Jobs.Where(job => !Machine.Kept.Contains(job) && EntriesOf(job).Count > 0)];
-
     private void Stop(Action ended)
     {
         if (Host.IsStopped)
@@ -262,8 +209,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
         }
 
         Note("has ended");
-        bool keeps = Machine is { SharesWork: true, Disk: not null } && Machine.DiskFullAt + _recoveryTime < _world.Now;
-        Machine.Kept.UnionWith(keeps ? OpenJobs() : []);
+        Record.NoteEnd(Host, isKilled: false);
         Host.Serf.Shutdown(_world.Now);
         Machine.Snapshot?.Finish();
         _handlers?.Finish();
@@ -276,6 +222,6 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     private void Remove(bool isSilent)
     {
         _world.Remove(Host, isSilent);
-        (Machine.Agent, EndedAt) = (null, _world.Now);
+        Machine.Agent = null;
     }
 }

@@ -1,69 +1,44 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.Linq;
-using System.Text;
-using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Jobs;
 
 /// <summary>
-/// The promises of the work queue. A job that begins again, or never ends, needs an excuse that concerns this job
-/// and the nodes that had it. Gentle worlds have none for a second run.
+/// The promises of the work queue. A job that begins again, or never ends, needs one of the <see cref="JobExcuses"/>,
+/// and the <see cref="JobRecorder"/> must show its cause for this job and the nodes that had it. What a node says about
+/// a job is never an excuse: it is checked against that record too. Methods return null, or what is wrong.
 /// </summary>
-internal sealed class JobChecker(SimWorld world, JobWorldOptions options, JobMachine[] machines, JobLinks links)
+/// <param name="isGentle">Nodes only join, leave and restart in order. Only a failed run excuses another.</param>
+internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGentle)
 {
     // A mark that comes during a claim may come after its node has answered.
     private static readonly TimeSpan _claimTime = TimeSpan.FromSeconds(1);
 
-    // The store syncs each second, and the disk may be slow.
-    private static readonly TimeSpan _syncTime = TimeSpan.FromSeconds(2);
+    private JobLinks Links => record.Links;
 
-    private readonly List<SimJob> _jobs = [];
-    private readonly Dictionary<ulong, SimJob> _byHash = [];
-
-    public IReadOnlyList<SimJob> Jobs => _jobs;
-
-    public SimJob Add(params JobAgent[] senders)
+    /// <summary>A handler gets a job.</summary>
+    public JobTurn Give(SimJob job, SimHost host)
     {
-        SimJob job = new(_jobs.Count, senders, world.Now);
-        _jobs.Add(job);
-        if (senders is [{ Machine.Slot: int first }, { Machine.Slot: int second }])
+        JobLife agent = record.Of(host);
+        Links.Look();
+        Instant? waitingSince = Links.WaitingSince(agent);
+        world.Report.See(waitingSince is null ? JobCoveragePoint.JobTaken : JobCoveragePoint.JobTakenOnSmallerSide);
+        if (job.Arrivals.Exists(news => news.At < waitingSince))
         {
-            bool isUnsure = links.AreApart(first, second) || world.Options.Loss > 0;
-            world.Schedule(_syncTime, () => job.MayMissTwin = isUnsure || links.WereTroubled(first, second, job.SentAt));
+            host.Require($"it takes {job}, which is older than the partition that has left it on the smaller side");
         }
 
-        _byHash.Add(EventId.Of(0, Encoding.ASCII.GetBytes(SimJob.Name), PayloadOf(job)).Hash, job);
-        return job;
-    }
+        Excuse?[] rifts = [.. Enumerable.Range(0, world.Options.NodeCount).Select(slot => Links.RiftOf(agent.Slot, slot))];
 
-    public static byte[] PayloadOf(SimJob job) => Encoding.ASCII.GetBytes(job.Number.ToString(CultureInfo.InvariantCulture));
-
-    public SimJob Find(EventId id) => _byHash[id.Hash];
-
-    /// <summary>A node gets a job.</summary>
-    public JobTurn Give(SimJob job, JobAgent agent)
-    {
-        int slot = agent.Machine.Slot;
-        job.TakeCount++;
-        links.Look();
-        JobCoveragePoint?[] rifts = [.. machines.Select(other => other.Slot == slot ? null : links.RiftOf(slot, other.Slot))];
-        List<JobAgent> witnesses = [];
-        foreach (JobMachine other in machines)
-        {
-            // A node that has only just started is not alive yet in the eyes of the others.
-            if (other.Agent is { } living && other.Marks.TryGetValue(job, out Instant at) && at + _claimTime <= world.Now
-                && (other.Slot == slot || rifts[other.Slot] is not null || !links.AreApart(slot, other.Slot)))
-            {
-                witnesses.Add(living);
-            }
-        }
-
-        return new JobTurn(job, agent, world.Now) { Rifts = rifts, Witnesses = witnesses };
+        // A node that has only just started, or has left, is not alive in the eyes of the others.
+        List<JobLife> witnesses = [.. record.Agents.Where(other => MustKnowEnd(other, job)
+            && (rifts[other.Slot] is not null || !Links.AreApart(agent.Slot, other.Slot)))];
+        JobTurn turn = new(job, agent, world.Now) { Rifts = rifts, Witnesses = witnesses, IsInMinority = waitingSince is not null };
+        job.Grants.Add(turn);
+        return turn;
     }
 
     /// <summary>A run begins.</summary>
@@ -77,25 +52,17 @@ internal sealed class JobChecker(SimWorld world, JobWorldOptions options, JobMac
 
         turn.IsRunning = true;
         world.Report.See(job.Turns.Count == 0 ? JobCoveragePoint.JobRun : JobCoveragePoint.JobRetry);
-        List<JobCoveragePoint?> excuses = job.Turns.ConvertAll(earlier => Excuse(earlier, turn));
-        if (job is { Senders.Length: > 1, Turns.Count: > 1 } && !options.IsGentle
-            && (world.Options.Loss > JobWorldOptions.GentleLossMax || job.Senders.Any(static sender => sender.IsKilled)
-                || job.Turns.Exists(static one => one.Agent.IsKilled)
-                || job.Turns.Append(turn).Any(one => WereSendersTroubled(job, one.Agent))))
-        {
-            excuses = excuses.ConvertAll<JobCoveragePoint?>(static excuse => excuse ?? JobCoveragePoint.AgainAsTwin);
-        }
-
-        if (excuses.Count(static excuse => excuse is null) >= job.Senders.Length)
+        List<Excuse?> excuses = job.Turns.ConvertAll(earlier => ExcuseFor(earlier, turn));
+        if (excuses.Count(static excuse => excuse is null) >= job.CopyCount)
         {
             JobTurn earlier = job.Turns[excuses.LastIndexOf(null)];
-            return $"{job} of {string.Join<JobAgent>(" and ", job.Senders)} begins again, although {earlier.Agent} "
+            return $"{job} of {job.Sender} begins again, although {earlier.Agent} "
                 + $"{(earlier.IsDone ? "has done" : "has")} it since {(earlier.GivenAt - SimWorld.Origin).TotalSeconds:F3}s";
         }
 
-        if (job.Turns.Count >= job.Senders.Length)
+        if (excuses is [.., { } last])
         {
-            world.Report.See(excuses.FindLast(static excuse => excuse is not null)!.Value);
+            world.Report.Excuses.Use(last);
         }
 
         job.Turns.Add(turn);
@@ -103,170 +70,166 @@ internal sealed class JobChecker(SimWorld world, JobWorldOptions options, JobMac
     }
 
     /// <summary>A run has ended. Without faults, attempts are counted exactly, on whichever nodes they run.</summary>
-    public string? EndRun(JobTurn turn)
+    /// <param name="isOver">The handler will not try again.</param>
+    /// <param name="retryCount">Its <c>retries</c>.</param>
+    public string? EndRun(JobTurn turn, bool isSuccess, bool isOver, int retryCount)
     {
         SimJob job = turn.Job;
-        job.FailureCount += turn.HasFailed ? 1 : 0;
-        return options.IsGentle && job is { Senders.Length: 1, WasRetried: false } && turn.HasFailed
-            && turn.IsDone != (job.FailureCount > turn.Agent.Machine.Retries.Count)
-                ? $"{job} is {(turn.IsDone ? "given up" : "retried")} after {job.FailureCount} failures"
-                : null;
-    }
-
-    /// <summary>An operator has retried a failed job.</summary>
-    public void NoteRetry(SimJob job)
-    {
-        job.WasRetried = true;
-        job.Turns.FindAll(static turn => turn.HasFailed).ForEach(static turn => turn.IsDone = false);
-
-        // A power failure may have taken all marks of an earlier success. Those of the failure do not replace them.
-        bool hasSucceeded = job.Turns.Exists(static turn => turn.IsDone);
-        foreach (JobMachine machine in machines.Where(
-            one => !hasSucceeded || (one.Agent is { } agent && job.Ids.All(id => agent.Host.Serf.Jobs.FindEnd(id) is null))))
-        {
-            machine.Marks.Remove(job);
-        }
-    }
-
-    /// <summary>A machine is gone for good, and could not be expected to hand over its jobs.</summary>
-    public void NoteLoss() => _jobs.ForEach(
-        job => job.IsOrphaned |= !machines.Any(machine => !machine.IsRetired && machine.Kept.Contains(job))
-            || (job.Ids.Count > 1 && !job.Ids.All(IsKept)));
-
-    /// <summary>An agent has waited for its jobs, and now leaves or stops.</summary>
-    /// <param name="since">When it began to wait.</param>
-    public string? End(JobAgent agent, IEnumerable<JobTurn> turns, Instant since)
-    {
-        int slot = agent.Machine.Slot;
-        links.Look();
-        bool hasPeer = machines.Any(other => other.Slot != slot && other is { SharesWork: true, Agent: { Host.IsLeaving: false } living }
-            && living.StartedAt + _syncTime < since && !links.AreApart(slot, other.Slot)
-            && !links.WereTroubled(slot, other.Slot, since + -_syncTime));
-        foreach (JobTurn turn in turns)
-        {
-            if (turn is { IsRunning: true, Job.IsPoison: false } && !agent.WasFrozenSince(since))
-            {
-                return $"it ends while it runs {turn.Job}";
-            }
-
-            if (turn.IsDone && hasPeer && !agent.WasFrozenSince(since) && !agent.HasTold(turn.Job))
-            {
-                return $"it ends, and no other node knows that {turn.Job} is done";
-            }
-        }
-
-        return null;
-    }
-
-    /// <summary>The cluster is calm, and no handler has work.</summary>
-    /// <param name="counts">The excuses go into the report.</param>
-    /// <returns>A job that should have run, or null.</returns>
-    public string? Unrun(bool counts)
-    {
-        ILookup<SimJob, EventId>? stored = null;
-        foreach (SimJob job in _jobs)
-        {
-            List<List<JobInfo>> views = [.. machines.Where(static one => one is { SharesWork: true, Agent: not null })
-                .Select(one => one.Agent!.EntriesOf(job))];
-            if (views.Exists(view => view.Count != views[0].Count))
-            {
-                return $"the nodes disagree on whether {job} has failed";
-            }
-
-            List<JobInfo> failed = views[0];
-            bool hasCrashed = failed.Exists(static info => info.State.CrashCount >= 3);
-            if (hasCrashed && (options.IsGentle || Math.Max(job.TakeCount, job.DeathCount) < 3))
-            {
-                return $"{job} is given up after {job.TakeCount} turns";
-            }
-
-            int doneCount = job.Turns.Count(static turn => turn is { IsDone: true, HasFailed: false }) + failed.Count;
-            if (doneCount >= job.ConfirmedCount && !hasCrashed)
-            {
-                continue;
-            }
-
-            stored ??= machines.Where(static machine => machine.SharesWork)
-                .SelectMany(machine => machine.Agent?.StoredEvents() ?? []).Select(one => one.Id).Distinct().ToLookup(Find);
-            JobCoveragePoint? excuse = doneCount >= job.ConfirmedCount ? JobCoveragePoint.GivenUpAfterCrashes
-                : job.IsOrphaned ? JobCoveragePoint.UnrunWithItsMachines
-                : doneCount > 0 ? (job.Ids.Count == 1 && (job.MayMissTwin || !IsUndisturbed(job)) ? JobCoveragePoint.UnrunTwin : null)
-                : stored.Contains(job) || machines.Any(machine => machine.Kept.Contains(job) && (machine.Agent is not null || machine.IsRetired)) ? null
-                : job.Senders.All(static sender => sender.Machine.Disk is null) ? JobCoveragePoint.UnrunWithoutStore
-                : job.Senders.Any(static sender => !sender.Machine.SharesWork) ? JobCoveragePoint.UnrunOutsideTheQueue
-                : job.Senders.Any(static sender => sender.Machine is { Agent: null, IsRetired: false }) ? JobCoveragePoint.UnrunWithItsSender
-                : null;
-            if (excuse is null || (options.IsGentle && doneCount == 0 && IsUndisturbed(job)))
-            {
-                return $"{job} of {string.Join<JobAgent>(" and ", job.Senders)} has run {doneCount} times";
-            }
-
-            if (counts)
-            {
-                world.Report.See(excuse.Value);
-            }
-        }
-
-        return null;
-    }
-
-    // Equal jobs with several IDs are separate, and each may be lost on its own.
-    private bool IsKept(EventId id) => machines.Any(machine => machine is { IsRetired: false, Agent.Host.Serf.Jobs: { } jobs }
-        && (jobs.Find(id) is not null || jobs.FindEnd(id) is not null));
-
-    private static bool IsUndisturbed(SimJob job) =>
-        job.Senders.All(sender => sender.Host.HasJoined && sender.EndedAt > job.ConfirmedAt + _syncTime);
-
-    private bool WereSendersTroubled(SimJob job, JobAgent other) =>
-        job.Senders.Any(sender => links.WereTroubled(sender.Machine.Slot, other.Machine.Slot, job.SentAt));
-
-    private JobCoveragePoint? Excuse(JobTurn earlier, JobTurn later)
-    {
-        // If both senders of equal jobs run the first ID, a failure there does not count for the second ID.
-        if ((earlier.ReturnedAt <= later.GivenAt && !earlier.IsDone && !earlier.IsRunning)
-            || earlier is { HasFailed: true, Job.Senders.Length: > 1 })
-        {
-            return JobCoveragePoint.AgainAfterFailedRun;
-        }
-
-        bool hasEnded = earlier.Agent.EndedAt <= later.GivenAt;
-        if (options.IsGentle)
+        (turn.IsRunning, turn.IsDone, turn.HasFailed) = (false, isOver, !isSuccess);
+        if (isSuccess)
         {
             return null;
         }
 
+        job.FailureCount++;
+        world.Report.Excuses.Count(JobExcuses.FailedRuns);
+        return isGentle && !job.WasRetried && isOver != (job.FailureCount > retryCount)
+            ? $"{job} is {(isOver ? "given up" : "retried")} after {job.FailureCount} failures"
+            : null;
+    }
+
+    /// <summary>An agent has waited for its jobs, and now leaves or stops.</summary>
+    /// <param name="since">When it began to wait.</param>
+    public string? End(SimHost host, Instant since)
+    {
+        JobLife agent = record.Of(host);
+        if (since <= agent.FrozenUntil)
+        {
+            return null;
+        }
+
+        Links.Look();
+        Instant calmFrom = since + -JobDisks.SyncTime;
+        List<JobLife> others = [.. record.Agents.Where(other => other != agent && other.SharesWork)];
+        bool hasPeer = others.Exists(other => !other.Host.IsLeaving && other.StartedAt < calmFrom
+            && !Links.AreApart(agent.Slot, other.Slot) && !Links.WereTroubled(agent.Slot, other.Slot, calmFrom));
+        foreach (JobTurn turn in record.Jobs.SelectMany(static job => job.Turns).Where(turn => turn.Agent == agent))
+        {
+            SimJob job = turn.Job;
+            if (turn.IsRunning && !job.IsPoison)
+            {
+                return $"it ends while it runs {job}";
+            }
+
+            // A node reports no end for a job whose tombstone it has fetched.
+            if (turn.IsDone && hasPeer && !job.Ends.Exists(end => end.News.Agent.Slot != agent.Slot)
+                && !others.Exists(other => job.Ids.Any(id => other.Host.Serf.Jobs.FindEnd(id) is not null)))
+            {
+                return $"it ends, and no other node knows that {job} is done";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>The cluster is calm, and no handler has work. Each accepted job has succeeded, or is listed as failed.</summary>
+    /// <param name="counts">The excuses go into the report.</param>
+    public string? Unrun(bool counts)
+    {
+        List<HashSet<SimJob>> lists = [.. record.Agents.Where(static agent => agent.Release.IsAtLeast118).Select(agent =>
+            agent.Host.Serf.Jobs.List(default, JobPhase.Failed, int.MaxValue).Select(info => record.Find(info.Event)).ToHashSet())];
+        foreach (SimJob job in record.Jobs)
+        {
+            bool isFailed = lists.Exists(list => list.Contains(job));
+            if (isFailed && !lists.TrueForAll(list => list.Contains(job)))
+            {
+                return $"the nodes disagree on whether {job} has failed";
+            }
+
+            int successCount = job.Turns.Count(static turn => turn is { IsDone: true, HasFailed: false });
+            bool isGivenUp = job.Turns.Exists(static turn => turn is { IsDone: true, HasFailed: true });
+            bool isEnded = isFailed ? isGivenUp || job.WasRetried : successCount >= job.CopyCount || job.AcceptedAt == Instant.Never;
+            if (isEnded)
+            {
+                continue;
+            }
+
+            if ((isFailed ? ExcuseForGivingUp(job) : ExcuseForLoss(job)) is not { } excuse)
+            {
+                return isFailed
+                    ? $"{job} is given up after {job.Grants.Count} turns"
+                    : $"{job} of {job.Sender} has succeeded {successCount} times";
+            }
+
+            if (counts)
+            {
+                world.Report.Excuses.Use(excuse);
+            }
+        }
+
+        return null;
+    }
+
+    private static Excuse? RiftToSender(JobTurn turn) => turn.Rifts[turn.Job.Sender.Slot];
+
+    private bool MustKnowEnd(JobLife agent, SimJob job) => job.Ends.Exists(end =>
+        end.News.Agent == agent ? end.News.At + _claimTime <= world.Now : record.Disks.MustHave(agent.Slot, end.News));
+
+    // A worker can also die, or seem to, after it has won the job and before its handler has it.
+    private Excuse? ExcuseForGivingUp(SimJob job)
+    {
+        int killCount = record.Lives.Count(agent => agent.IsKilled && job.SentAt < agent.EndedAt && agent.WorkerSince < agent.EndedAt
+            && !job.Grants.Exists(turn => turn.Agent == agent));
+        return !isGentle && job.Grants.Count + killCount >= JobAttempts.CrashCountMax ? JobExcuses.GivenUpAfterCrashes : null;
+    }
+
+    private Excuse? ExcuseForLoss(SimJob job)
+    {
+        JobLife sender = job.Sender;
+        if (!sender.KeepsJobs && job.Arrivals.Count == 0)
+        {
+            bool wasUndisturbed = sender.Host.HasJoined && job.AcceptedAt + JobDisks.SyncTime < sender.EndedAt;
+            return isGentle && wasUndisturbed ? null : JobExcuses.UnrunWithoutStore;
+        }
+
+        // A sender syncs a job before it accepts it.
+        bool survives = record.Agents.Any(agent => (sender.KeepsJobs && agent.Slot == sender.Slot)
+            || job.Arrivals.Exists(news => record.Disks.MustHave(agent.Slot, news)));
+        return isGentle || survives ? null : JobExcuses.UnrunWithItsMachines;
+    }
+
+    private Excuse? ExcuseFor(JobTurn earlier, JobTurn later)
+    {
+        if (earlier.ReturnedAt <= later.GivenAt && earlier is { IsDone: false, IsRunning: false })
+        {
+            return JobExcuses.AgainAfterFailedRun;
+        }
+
+        if (isGentle)
+        {
+            return null;
+        }
+
+        bool hasEnded = earlier.Agent.EndedAt <= later.GivenAt;
         if (hasEnded && !earlier.IsDone)
         {
-            return earlier.Agent.IsKilled || earlier.Agent.WasFrozenSince(earlier.GivenAt) ? JobCoveragePoint.AgainAfterDeath : null;
-        }
+            if (earlier.Agent.IsKilled)
+            {
+                return JobExcuses.AgainAfterDeath;
+            }
 
-        // The witnesses of equal jobs may know only the other ID.
-        if (earlier.Job.Senders.Length > 1 && later.Rifts[earlier.Agent.Machine.Slot] is { } apart)
-        {
-            return apart;
+            return earlier.GivenAt <= earlier.Agent.FrozenUntil ? JobExcuses.AgainAfterFreeze : null;
         }
-
-        List<JobAgent> witnesses = hasEnded ? [.. later.Witnesses] : [earlier.Agent, .. later.Witnesses];
 
         // A node that left before the other one started has never been its member.
-        witnesses.RemoveAll(witness => witness.Host.Serf.LocalMember is { Status: MemberStatus.Left } left
-            && !later.Agent.Host.Serf.Members().Any(member => member.Name == left.Name));
+        List<JobLife> witnesses = hasEnded ? [.. later.Witnesses] : [earlier.Agent, .. later.Witnesses];
+        witnesses.RemoveAll(witness => witness.Host.IsLeaving && !later.Agent.Host.WasToldOf(witness.Host.Name));
         if (witnesses.Count == 0)
         {
-            return JobCoveragePoint.AgainAsNobodyKnew;
+            return JobExcuses.AgainAsNobodyKnew;
         }
 
         // A sender gives a job out without asking anybody. It must have missed the other claim.
-        JobCoveragePoint? rift = witnesses.TrueForAll(witness => later.Rifts[witness.Machine.Slot] is not null)
-            ? later.Rifts[witnesses[0].Machine.Slot]
+        Excuse? rift = witnesses.TrueForAll(witness => later.Rifts[witness.Slot] is not null)
+            ? later.Rifts[witnesses[0].Slot]
             : RiftToSender(earlier);
 
         // Both have asked at the same time, and one of them has left out the node that knew of both.
-        return rift ?? (later.GivenAt < earlier.GivenAt + _claimTime
-            ? earlier.Rifts[later.Agent.Machine.Slot] ?? RiftToSender(later)
-            : null);
-    }
+        if (rift is null && later.GivenAt < earlier.GivenAt + _claimTime)
+        {
+            rift = earlier.Rifts[later.Agent.Slot] ?? RiftToSender(later);
+        }
 
-    private static JobCoveragePoint? RiftToSender(JobTurn turn) =>
-        turn.Job.Senders.Select(sender => turn.Rifts[sender.Machine.Slot]).FirstOrDefault(static rift => rift is not null);
+        return rift == JobExcuses.AgainAfterCut && (earlier.IsInMinority || later.IsInMinority) ? null : rift;
+    }
 }

@@ -38,9 +38,6 @@ internal sealed class JobHandlers : HandlerThread, IHandlerHost, IHandlerObserve
         PlanSave();
     }
 
-    /// <summary>All of this life.</summary>
-    public List<JobTurn> Turns { get; } = [];
-
     public bool IsBusy => Runs.Count > 0;
 
     public long WallTime => SimStore.TimeOf(World.Now);
@@ -55,6 +52,7 @@ internal sealed class JobHandlers : HandlerThread, IHandlerHost, IHandlerObserve
     {
         (List<HandlerRule> rules, ulong end) = (Machine.Rules(), _end);
         _agent.Note($"has the handlers {string.Join(", ", rules.Select(rule => rule.Command))}");
+        _jobWorld.Record.NoteHandlers(_agent.Host, isWorker: rules.Count > 0);
         _agent.Host.Serf.ConfigureJobs(rules, Runs.ProcessCountMax, World.Now);
         Post(() => Runs.Configure(rules, end));
     }
@@ -86,8 +84,8 @@ internal sealed class JobHandlers : HandlerThread, IHandlerHost, IHandlerObserve
         _agent.Note($"begins {turn.Job}");
         _agent.Host.Require(_jobWorld.Checker.Begin(turn));
         bool isLong = World.Chaos.IsOn && random.Happens(_jobWorld.Options.LongRuns);
-        TimeSpan time = random.Between(TimeSpan.Zero, isLong ? _longRun : _jobWorld.Options.RunTime);
-        bool fails = (Machine.IsBroken && World.Chaos.IsOn) || random.Happens(_jobWorld.Options.FailingRuns);
+        TimeSpan time = turn.Job.RunTime ?? random.Between(TimeSpan.Zero, isLong ? _longRun : _jobWorld.Options.RunTime);
+        bool fails = turn.Job.Fails || (Machine.IsBroken && World.Chaos.IsOn) || random.Happens(_jobWorld.Options.FailingRuns);
         RunOutcome outcome = new(fails ? "exit status 1" : null) { Duration = time };
         if (turn.Job.IsPoison)
         {
@@ -110,8 +108,7 @@ internal sealed class JobHandlers : HandlerThread, IHandlerHost, IHandlerObserve
         {
             JobTurn turn = _turns[invocation.Lease!];
             _agent.Note($"ends {turn.Job}: {outcome.Failure ?? "ok"}{(isOver ? "" : ", to be tried again")}");
-            (turn.IsRunning, turn.IsDone, turn.HasFailed) = (false, isOver, !outcome.IsSuccess);
-            _agent.Host.Require(_jobWorld.Checker.EndRun(turn));
+            _agent.Host.Require(_jobWorld.Checker.EndRun(turn, outcome.IsSuccess, isOver, Machine.Retries.Count));
         }
     }
 
@@ -188,9 +185,9 @@ internal sealed class JobHandlers : HandlerThread, IHandlerHost, IHandlerObserve
         {
             foreach (HandlerInvocation run in runs)
             {
-                SimJob job = owner._jobWorld.Checker.Find(((UserEvent)run.Event).Id);
+                SimJob job = owner._jobWorld.Record.Find((UserEvent)run.Event);
                 owner._agent.Note($"takes {job}, attempt {run.Attempt}");
-                owner.Turns.Add(owner._turns[run.Lease!] = owner._jobWorld.Checker.Give(job, owner._agent));
+                owner._turns[run.Lease!] = owner._jobWorld.Checker.Give(job, owner._agent.Host);
             }
 
             handler.Give(runs);

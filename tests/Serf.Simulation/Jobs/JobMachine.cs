@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
-using Serf.Primitives;
 using Serf.Simulation.Handlers;
 
 namespace Serf.Simulation.Jobs;
@@ -22,15 +21,24 @@ internal sealed class JobMachine
         SimRandom random = world.Random;
         Slot = slot;
         IsReplacement = slot >= options.OriginalCount;
+        IsBroken = slot == options.BrokenSlot;
+        AwaitsHandlers = options.HasLateWorkers;
+        Snapshot = world.Options.HasSnapshots ? new SimDisk(world) : null;
+        Processes = new SimProcesses(world);
+        if (options.Roles?[slot] is { } role)
+        {
+            Release = role == JobRole.FirstRelease ? Releases.V1_1 : ProgramRelease.Current;
+            Disk = role == JobRole.WithoutStore ? null : new JobDisk(random);
+            (_versions, _concurrency) = (new int[role == JobRole.Worker ? 1 : 0], 1);
+            Retries = new HandlerRetryPolicy(0, KeepsOrder: false, TimeSpan.Zero);
+            return;
+        }
+
         int kind = slot < options.FounderCount || IsReplacement ? random.Below(6) : random.Below(options.HasLateWorkers ? 9 : 10);
         Release = kind == 9 ? _earlier[random.Below(_earlier.Length)] : ProgramRelease.Current;
         Disk = kind == 8 || (!SharesWork && random.Below(2) == 0) ? null : new JobDisk(random);
         _versions = new int[kind == 8 || !SharesWork || (kind == 0 && slot > 0 && !IsReplacement) ? 0 : kind == 1 ? 2 : 1];
         _concurrency = random.Below(4) == 0 ? 2 : 1;
-        IsBroken = slot == options.BrokenSlot;
-        AwaitsHandlers = options.HasLateWorkers;
-        Snapshot = world.Options.HasSnapshots ? new SimDisk(world) : null;
-        Processes = new SimProcesses(world);
         Retries = new HandlerRetryPolicy(random.Below(3), KeepsOrder: random.Below(2) == 0, TimeSpan.Zero);
     }
 
@@ -50,12 +58,6 @@ internal sealed class JobMachine
 
     /// <summary>No handler is configured yet.</summary>
     public bool AwaitsHandlers { get; set; }
-
-    /// <summary>The jobs that have been safe on its disk.</summary>
-    public HashSet<SimJob> Kept { get; } = [];
-
-    /// <summary>The end of the last time in which its disk was full.</summary>
-    public Instant DiskFullAt { get; set; } = SimWorld.Origin + -TimeSpan.FromMinutes(1);
 
     public ProgramRelease Release { get; }
 
@@ -82,12 +84,6 @@ internal sealed class JobMachine
     public JobAgent? Agent { get; set; }
 
     public int LifeCount { get; set; }
-
-    /// <summary>From here on the node is a member, and its files show that after any failure.</summary>
-    public Instant SettledAt { get; set; } = Instant.Never;
-
-    /// <summary>Since when the node has a done mark of a job.</summary>
-    public Dictionary<SimJob, Instant> Marks { get; } = [];
 
     public void EditHandler() => _versions[^1]++;
 

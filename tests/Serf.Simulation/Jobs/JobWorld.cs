@@ -24,12 +24,13 @@ internal sealed class JobWorld
     private readonly SimWorld _world;
     private readonly SimRandom _random;
     private readonly JobMachine[] _machines;
-    private readonly JobLinks _links;
     private readonly OnceCallChecker _once;
-    private readonly Dictionary<SimJob, List<JobMachine>> _knowers = [];
 
     // Nodes that have started, and have not tried to join yet.
     private readonly HashSet<JobAgent> _loners = [];
+
+    // Machines that are members, and whose files show that after any failure.
+    private readonly HashSet<JobMachine> _settled = [];
 
     // Nodes that are down, and will start again.
     private int _startCount;
@@ -45,19 +46,16 @@ internal sealed class JobWorld
     {
         (_world, _random, Options) = (world, world.Random, options);
         _machines = [.. Enumerable.Range(0, world.Options.NodeCount).Select(slot => new JobMachine(world, slot, options))];
-        _links = new JobLinks(world);
         _once = new OnceCallChecker(world);
-        Checker = new JobChecker(world, options, _machines, _links);
-        world.FoundDead = (judge, name) =>
-        {
-            if (Agents.FirstOrDefault(agent => agent.Host.Name == name) is { } judged)
-            {
-                _links.NoteVerdict(judge.Slot, judged.Machine.Slot);
-            }
-        };
+        Record = new JobRecorder(world);
+        Checker = new JobChecker(world, Record, options.IsGentle);
     }
 
     public JobWorldOptions Options { get; }
+
+    public IReadOnlyList<JobMachine> Machines => _machines;
+
+    public JobRecorder Record { get; }
 
     public JobChecker Checker { get; }
 
@@ -66,13 +64,8 @@ internal sealed class JobWorld
 
     private IEnumerable<JobAgent> Agents => _machines.Select(machine => machine.Agent).OfType<JobAgent>();
 
-    /// <summary>The nodes that have ever had a done mark of a job.</summary>
-    public List<JobMachine> Knowers(SimJob job) => _knowers.GetValueOrDefault(job) ?? (_knowers[job] = []);
-
     /// <summary>The cluster is not at rest. A node may fetch a missed job long after all others have finished.</summary>
     public void NoteWork() => _busyAt = _world.Now;
-
-    public void NoteKnower(SimJob job, JobMachine machine) => Knowers(job).Add(machine);
 
     /// <returns>Null, or what went wrong.</returns>
     public string? Run()
@@ -90,11 +83,10 @@ internal sealed class JobWorld
         }
 
         Watch();
-        WatchTables();
         _world.RunUntil(_world.Now + _settling);
         Repeat(Options.Jobs, () => Send(Draw(), 1));
         Repeat(Options.Twins, SendTwins);
-        Repeat(rate: 1, () => _once.Call(Draw()));
+        Repeat(rate: 1, () => CallOnce(Draw()));
         Repeat(Options.Reloads, Reload);
         Repeat(options.Leaves, EndOne);
         Repeat(options.Crashes, KillOne);
@@ -103,14 +95,20 @@ internal sealed class JobWorld
         Repeat(options.Partitions, Partition);
         _world.Schedule(Within(options.Chaos), () => Send(Draw(), Options.Backlog));
         Repeat(Options.FullDisks, FillDisk);
-        Repeat(Options.Retries, RetryOne);
+        Repeat(Options.Retries, () => RetryOne(Draw()));
         _world.Schedule(Within(options.Chaos), RestartAll);
         _world.Schedule(Within(options.Chaos), AddWorkers);
         _world.RunUntil(_world.Now + (options.Chaos / 2) + _settling);
         Replace();
         _world.RunUntil(_world.Now + (options.Chaos / 2));
-        return RunCalm() ?? _once.Examine([.. Agents], mayReset: !Options.IsGentle);
+        return Finish();
     }
+
+    /// <summary>Ends all faults, and waits until all jobs have ended.</summary>
+    /// <returns>Null, or what went wrong.</returns>
+    public string? Finish() => RunCalm() ?? _once.Examine([.. Agents], mayReset: !Options.IsGentle);
+
+    public void CallOnce(JobAgent? agent) => _once.Call(agent);
 
     /// <summary>A job kills the agent that runs it.</summary>
     public void Poison(JobAgent agent)
@@ -156,24 +154,11 @@ internal sealed class JobWorld
         machine.IsRetired = true;
         if (machine.Agent is { IsEnding: false, Host.IsPaused: false } agent && (Options.IsGentle || _random.Below(2) == 0))
         {
-            End(agent, NoteLoss);
-            return;
+            End(agent, static () => { });
         }
-
-        if (machine.Agent is { } living)
+        else if (machine.Agent is { } living)
         {
             Kill(living, _random.Below(2) == 0);
-        }
-
-        Checker.NoteLoss();
-    }
-
-    // In a gentle world, a node that stops always finds a member for its jobs.
-    private void NoteLoss()
-    {
-        if (!Options.IsGentle)
-        {
-            Checker.NoteLoss();
         }
     }
 
@@ -194,18 +179,19 @@ internal sealed class JobWorld
             TimeSpan time = Within(_second * 9);
             See(JobCoveragePoint.DiskFull);
             agent.Note($"has a full disk for {time.TotalSeconds:F3}s");
-            (disk.IsFull, machine.DiskFullAt) = (true, _world.Now + time);
+            disk.IsFull = true;
+            Record.Disks.NoteFull(machine.Slot, _world.Now + time);
             _world.Schedule(time, () => disk.IsFull = false);
         }
     }
 
-    private void RetryOne()
+    public void RetryOne(JobAgent? agent)
     {
-        if (Draw() is { } agent && agent.Host.Serf.Jobs.List(default, JobPhase.Failed, 1) is [{ } job])
+        if (agent is not null && agent.Host.Serf.Jobs.List(default, JobPhase.Failed, 1) is [{ } job])
         {
             See(JobCoveragePoint.RetryRequested);
-            agent.Note($"retries {Checker.Find(job.Id)}");
-            Checker.NoteRetry(Checker.Find(job.Id));
+            agent.Note($"retries {Record.Find(job.Event)}");
+            Record.NoteRetry(job.Id);
             agent.Host.Enter(() => agent.Host.Require(agent.Host.Serf.Jobs.Retry(job.Id, new RetryRequest(_random.Seed() | 1), _world.Now)));
         }
     }
@@ -268,20 +254,8 @@ internal sealed class JobWorld
         return _startCount > 0 ? "a node is about to start" : Checker.Unrun(counts: false);
     }
 
-    private void WatchTables()
-    {
-        foreach (JobAgent agent in Agents)
-        {
-            agent.RecallMarks();
-            agent.NoteKept();
-        }
-
-        _world.Schedule(_second, WatchTables);
-    }
-
     private void Watch()
     {
-        _links.Look();
         foreach (JobAgent agent in Agents)
         {
             WorkQueueSizes tables = agent.Host.Serf.JobTables;
@@ -289,12 +263,10 @@ internal sealed class JobWorld
             // A node has up to four slots.
             bool isLarge = tables.Held > 4 * LeaseRequest.JobsPerMessageMax || tables.Rounds > 4 * (_machines.Length + 1) || tables.Leases > LeaseGrantor.LeaseCountMax;
             agent.Host.Require(isLarge ? $"it keeps {tables}" : null);
-            if (agent.Machine.SettledAt == Instant.Never && agent.Host is { HasJoined: true, IsPaused: false }
-                && agent.Host.Serf.Swim.AliveCount > 1 && !agent.IsEnding)
+            if (Agents.Any(other => other != agent && other.Machine.Disk is not null
+                && Record.Disks.MustHave(agent.Machine.Slot, new JobNews(Record.Of(other.Host), SimWorld.Origin))))
             {
-                _world.Schedule(_second * 2, () => agent.Machine.SettledAt = agent.Host is { IsStopped: false, IsPaused: false }
-                    ? Instant.Min(agent.Machine.SettledAt, _world.Now)
-                    : agent.Machine.SettledAt);
+                _settled.Add(agent.Machine);
             }
         }
 
@@ -303,28 +275,39 @@ internal sealed class JobWorld
 
     private void Start(JobMachine machine)
     {
+        bool isLoner = machine is { LifeCount: 0, IsReplacement: false } && machine.Slot >= Options.FounderCount && _random.Below(2) == 0;
+        JobAgent agent = Start(machine, isLoner, mayWorkAlone: isLoner && _random.Below(3) > 0);
+        if (isLoner)
+        {
+            Send(agent, 1 + _random.Below(8));
+            _world.Schedule(Within(_second * 8), () => Join(agent));
+        }
+    }
+
+    /// <param name="isLoner">It waits for <see cref="Join"/>.</param>
+    /// <param name="mayWorkAlone">Nothing in its configuration says that it will join.</param>
+    public JobAgent Start(JobMachine machine, bool isLoner, bool mayWorkAlone = false)
+    {
         bool isFirst = machine.LifeCount++ == 0;
-        bool isLoner = isFirst && machine.Slot >= Options.FounderCount && !machine.IsReplacement && _random.Below(2) == 0;
-        bool expectsPeers = !isFirst || (isLoner ? _random.Below(3) == 0 : machine.Slot > 0);
+        bool expectsPeers = !isFirst || (machine.Slot > 0 && !mayWorkAlone);
         JobAgent agent = machine.Agent = new JobAgent(_world, this, machine, expectsPeers);
         agent.Note($"starts, store={machine.Disk is not null} release={machine.Release} expects-peers={expectsPeers}");
         _world.Put(agent.Host);
         agent.Host.Start();
         agent.Host.HasJoined = isFirst && machine.Slot == 0;
-        _links.Look();
         if (isLoner)
         {
             _loners.Add(agent);
-            Send(agent, 1 + _random.Below(8));
-            _world.Schedule(Within(_second * 8), () => Join(agent));
         }
         else if (expectsPeers)
         {
             Join(agent);
         }
+
+        return agent;
     }
 
-    private void Join(JobAgent agent)
+    public void Join(JobAgent agent)
     {
         List<JoinTarget> targets = [.. _random.Shuffled([.. Agents]).Where(other => other != agent && !_loners.Contains(other))
             .Take(3).Select(other => new JoinTarget(other.Host.Address.ToString(), other.Host.Address, null))];
@@ -345,14 +328,11 @@ internal sealed class JobWorld
         _world.Schedule(wait, () =>
         {
             _startCount--;
-            if (machine.IsRetired)
+            if (!machine.IsRetired)
             {
-                NoteLoss();
-                return;
+                Start(machine);
+                _steadyAt = _world.Now + _settling;
             }
-
-            Start(machine);
-            _steadyAt = _world.Now + _settling;
         });
     }
 
@@ -379,9 +359,7 @@ internal sealed class JobWorld
 
         for (int index = 0; index < count; index++)
         {
-            SimJob job = Checker.Add(agent);
-            job.IsPoison = _random.Happens(Options.Poison);
-            agent.Send(job);
+            agent.Send().IsPoison = _random.Happens(Options.Poison);
             See(JobCoveragePoint.JobSent);
             See(JobCoveragePoint.JobSentInGentleWorld, Options.IsGentle);
             See(JobCoveragePoint.JobSentWithoutStore, agent.Machine.Disk is null);
@@ -389,16 +367,15 @@ internal sealed class JobWorld
         }
     }
 
-    // Only senders with a store notice each other.
+    // One of the two must be able to mark its job: it has a store, has met the cluster, and no member predates targets.
     private void SendTwins()
     {
-        if (_random.Shuffled([.. Agents.Where(agent => IsSteady(agent) && agent.Machine is { Disk: not null, SharesWork: true })])
-            is [{ } first, { } second, ..])
+        if (Draw() is { } first && Draw() is { } second && first != second && Record.Of(first.Host) is { Release.IsAtLeast119: true, KeepsJobs: true }
+            && _settled.Contains(first.Machine) && Array.TrueForAll(_machines, static machine => machine.SharesWork))
         {
             See(JobCoveragePoint.JobSentByTwo);
-            SimJob job = Checker.Add(first, second);
-            first.Send(job);
-            second.Send(job);
+            See(JobCoveragePoint.JobSentByTwoApart, Record.Links.WereTroubled(first.Machine.Slot, second.Machine.Slot, _world.Now));
+            second.Send(twin: first.Send());
         }
     }
 
@@ -486,7 +463,6 @@ internal sealed class JobWorld
         {
             See(JobCoveragePoint.NodeFrozen);
             agent.Freeze(Within(_random.Below(2) == 0 ? _second * 4 : _second * 20));
-            _links.Look();
         }
     }
 
@@ -516,12 +492,8 @@ internal sealed class JobWorld
             }
         }
 
-        _links.Look();
+        Record.Links.Look();
     }
-
-    private bool IsSteady(JobAgent agent) =>
-        agent is { IsEnding: false, Host.IsPaused: false } && agent.Machine.SettledAt <= _world.Now
-        && agent.StartedAt + _settling < _world.Now;
 
     private JobAgent? Draw() =>
         _random.Shuffled([.. Agents]) is [{ IsEnding: false, Host.IsPaused: false } agent, ..] ? agent : null;

@@ -12,10 +12,10 @@ internal sealed record JobWorldOptions
     public const ulong LastSeed = 3_999_999;
 
     /// <summary>The most packets that a gentle world loses.</summary>
-    public const double GentleLossMax = 0.15;
+    private const double GentleLossMax = 0.15;
 
     /// <summary>Nodes only join, leave and restart in order, and packets get lost. No job may run twice.</summary>
-    public required bool IsGentle { get; init; }
+    public bool IsGentle { get; init; }
 
     /// <summary>The first nodes. They have stores, and the others join later.</summary>
     public required int FounderCount { get; init; }
@@ -23,41 +23,44 @@ internal sealed record JobWorldOptions
     /// <summary>The founders and the late nodes. All further machines replace earlier ones.</summary>
     public required int OriginalCount { get; init; }
 
+    /// <summary>By slot, for a <see cref="JobScript"/>; null to draw them.</summary>
+    public JobRole[]? Roles { get; init; }
+
     /// <summary>No node has a handler when the first jobs are sent.</summary>
-    public required bool HasLateWorkers { get; init; }
+    public bool HasLateWorkers { get; init; }
 
     /// <summary>The machine on which all runs fail; -1 for none.</summary>
-    public required int BrokenSlot { get; init; }
+    public int BrokenSlot { get; init; } = -1;
 
     /// <summary>Probability that a job kills each agent that runs it.</summary>
-    public required double Poison { get; init; }
+    public double Poison { get; init; }
 
-    public required double FullDisks { get; init; }
+    public double FullDisks { get; init; }
 
     /// <summary>An operator retries a failed job.</summary>
-    public required double Retries { get; init; }
+    public double Retries { get; init; }
 
-    public required double Jobs { get; init; }
+    public double Jobs { get; init; }
 
     /// <summary>The number of jobs that are sent at once, one time.</summary>
-    public required int Backlog { get; init; }
+    public int Backlog { get; init; }
 
     /// <summary>Most runs take up to this time.</summary>
     public required TimeSpan RunTime { get; init; }
 
     /// <summary>Probability that a run takes some seconds.</summary>
-    public required double LongRuns { get; init; }
+    public double LongRuns { get; init; }
 
     /// <summary>Probability that a run fails.</summary>
-    public required double FailingRuns { get; init; }
+    public double FailingRuns { get; init; }
 
     /// <summary>Two nodes send equal jobs at the same time.</summary>
-    public required double Twins { get; init; }
+    public double Twins { get; init; }
 
-    public required double Reloads { get; init; }
+    public double Reloads { get; init; }
 
     /// <summary>All nodes restart at once, one time.</summary>
-    public required bool RestartsAll { get; init; }
+    public bool RestartsAll { get; init; }
 
     /// <returns>Null for the seed of another kind of world.</returns>
     public static SimOptions? Draw(SimRandom random, ulong seed)

@@ -1,47 +1,59 @@
+using System;
 using System.Collections.Generic;
+using System.Globalization;
+using System.Text;
 using Serf.Cluster;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Jobs;
 
-/// <summary>A job as the checker knows it. Its payload is its number.</summary>
-/// <param name="senders">Two for equal jobs, which are to run twice.</param>
-internal sealed class SimJob(int number, JobAgent[] senders, Instant sentAt)
+/// <summary>A job as the checker knows it.</summary>
+/// <param name="payload">Its own number, or that of an earlier job that it equals.</param>
+internal sealed class SimJob(int number, int payload, JobLife sender, Instant sentAt)
 {
     public const string Name = "queue";
 
     public int Number { get; } = number;
 
-    public JobAgent[] Senders { get; } = senders;
+    public byte[] Payload { get; } = Encoding.ASCII.GetBytes(payload.ToString(CultureInfo.InvariantCulture));
+
+    public JobLife Sender { get; } = sender;
 
     public Instant SentAt { get; } = sentAt;
 
-    /// <summary>Its two senders may not have heard of each other.</summary>
-    public bool MayMissTwin { get; set; }
+    /// <summary>When its sender has reported success.</summary>
+    public Instant AcceptedAt { get; set; } = Instant.Never;
+
+    /// <summary>
+    /// Above 1 for equal jobs that are sent beside a member of HashiCorp Serf. Nothing tells their runs apart.
+    /// </summary>
+    public int CopyCount { get; set; } = 1;
 
     /// <summary>Its run kills the agent.</summary>
     public bool IsPoison { get; set; }
 
-    /// <summary>All machines that had it on their disks are gone for good.</summary>
-    public bool IsOrphaned { get; set; }
+    /// <summary>How long its runs take; null to draw that.</summary>
+    public TimeSpan? RunTime { get; set; }
+
+    /// <summary>Its runs fail.</summary>
+    public bool Fails { get; set; }
 
     /// <summary>Those under which nodes have received it.</summary>
     public HashSet<EventId> Ids { get; } = [];
 
-    /// <summary>How often a node has taken it, whether or not a run began.</summary>
-    public int TakeCount { get; set; }
+    /// <summary>The agents that keep jobs, and have delivered its event.</summary>
+    public List<JobNews> Arrivals { get; } = [];
 
-    /// <summary>Nodes that have died while they held it, also before a handler had taken it.</summary>
-    public int DeathCount { get; set; }
+    /// <summary>The agents that have reported its end. A requested retry cancels the reports of a failure.</summary>
+    public List<(JobNews News, bool IsSuccess)> Ends { get; } = [];
 
-    /// <summary>Its failed runs since it was sent, or since an operator retried it.</summary>
+    /// <summary>Its failed runs since it was sent.</summary>
     public int FailureCount { get; set; }
 
     public bool WasRetried { get; set; }
 
-    public int ConfirmedCount { get; set; }
-
-    public Instant ConfirmedAt { get; set; }
+    /// <summary>All of them, whether or not a run began.</summary>
+    public List<JobTurn> Grants { get; } = [];
 
     /// <summary>Those in which a run has begun.</summary>
     public List<JobTurn> Turns { get; } = [];
@@ -49,14 +61,20 @@ internal sealed class SimJob(int number, JobAgent[] senders, Instant sentAt)
     public override string ToString() => $"item {Number}";
 }
 
+/// <summary>An agent has learned something about a job.</summary>
+internal readonly record struct JobNews(JobLife Agent, Instant At);
+
 /// <summary>One node has a job: from the moment it gets it until the job ends or goes back.</summary>
-internal sealed record JobTurn(SimJob Job, JobAgent Agent, Instant GivenAt)
+internal sealed record JobTurn(SimJob Job, JobLife Agent, Instant GivenAt)
 {
     /// <summary>By slot, why the node did not count on another one then; null where it did.</summary>
-    public required JobCoveragePoint?[] Rifts { get; init; }
+    public required Excuse?[] Rifts { get; init; }
 
-    /// <summary>The living nodes that knew a done mark by then.</summary>
-    public required List<JobAgent> Witnesses { get; init; }
+    /// <summary>The running nodes that must have known by then that the job had ended.</summary>
+    public required List<JobLife> Witnesses { get; init; }
+
+    /// <summary>The node was on the smaller side of a partition, and the first seconds were over.</summary>
+    public required bool IsInMinority { get; init; }
 
     public bool IsRunning { get; set; }
 

@@ -1,7 +1,10 @@
 using System.Collections.Generic;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Events;
 
@@ -85,16 +88,20 @@ internal sealed class EarlyEvents(
         bool isBehind = _held.TryPeek(out UserEvent? first) && first.LamportTime < clusterTime;
         while (_held.TryDequeue(out UserEvent? early))
         {
-            UserEvent sent = isBehind
-                ? new UserEvent(eventState.Clock.Increment(), early.WireName, early.Payload, early.Coalesce)
-                {
-                    Sender = early.Sender,
-                }
-                : early;
+            ulong time = isBehind ? eventState.Clock.Increment() : early.LamportTime;
+            UserEvent sent = new(time, NameOf(early), early.Payload, early.Coalesce) { Sender = early.Sender };
 
             // The buffer gets the event under its new time, so that its echo is not delivered here again.
             eventState.Offer(sent);
             broadcasts.AddEvent(sent);
         }
+    }
+
+    // Only now does a node without a store know whether its cluster has stores, and so can have queues.
+    private ByteString NameOf(UserEvent early)
+    {
+        ByteString marked = unsent is null ? node.Observer.MarkedName(early.WireName.Span) : default;
+        UserEventMessage longest = new() { LamportTime = ulong.MaxValue, Name = marked.Span, Payload = early.Payload };
+        return marked.IsEmpty || WireCodec.SizeOf(longest) > Limits.UserEventSizeMax ? early.WireName : marked;
     }
 }

@@ -55,7 +55,7 @@ internal sealed class UserEventProcessor(
     /// <param name="onCompleted">See <see cref="SerfNode.SendUserEvent"/>.</param>
     public void Send(
         ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime,
-        Action<ulong, EventRejection?> onCompleted, Instant now)
+        Action<EventId, EventRejection?> onCompleted, Instant now)
     {
         UserEventMessage message = new()
         {
@@ -67,10 +67,17 @@ internal sealed class UserEventProcessor(
         EventRejection? rejection = stored is null && lifetime > 0
             ? EventRejection.Invalid("an event that expires needs an agent with an event store")
             : Error(message) ?? node.Observer.RejectionOf(name);
-        if (rejection is null && stored is not null)
+        if (rejection is not null)
+        {
+            onCompleted(default, rejection);
+            return;
+        }
+
+        ByteString marked = MarkedName(message);
+        if (stored is not null)
         {
             stored.Send(
-                ByteString.Copy(name),
+                marked.IsEmpty ? ByteString.Copy(name) : marked,
                 payload,
                 coalesce,
                 lifetime,
@@ -78,14 +85,16 @@ internal sealed class UserEventProcessor(
                 {
                     Spread(sent, now);
                     node.Later(_ => onCompleted(
-                        sent?.LamportTime ?? 0,
+                        sent?.Id ?? default,
                         unwritten is null ? null : new EventRejection(EventRejectionKind.Unwritten, unwritten)));
                 },
                 now);
         }
         else
         {
-            onCompleted(message.LamportTime, rejection ?? SendNow(message, payload, now));
+            message.Name = marked.IsEmpty ? name : marked.Span;
+            rejection = SendNow(message, payload, now, out EventId id);
+            onCompleted(id, rejection);
         }
     }
 
@@ -108,8 +117,8 @@ internal sealed class UserEventProcessor(
                 Payload = collision.Payload,
                 Coalesce = collision.Coalesce,
             };
-            EventRejection? rejection = SendNow(message, collision.Payload, now);
-            End(id with { Time = message.LamportTime }, rejection?.Text);
+            EventRejection? rejection = SendNow(message, collision.Payload, now, out EventId resent);
+            End(resent, rejection?.Text);
             return;
         }
 
@@ -146,12 +155,12 @@ internal sealed class UserEventProcessor(
     }
 
     // Used on a node without an event store. The sender's name does not count towards the size limit.
-    private EventRejection? SendNow(UserEventMessage message, byte[]? payload, Instant now)
+    private EventRejection? SendNow(UserEventMessage message, byte[]? payload, Instant now, out EventId id)
     {
+        id = EventId.Of(eventState.Clock.Increment(), message.Name, message.Payload);
         if (!eventState.IsContacted)
         {
-            UserEvent sent = new(
-                eventState.Clock.Increment(), ByteString.Copy(message.Name), payload, message.Coalesce)
+            UserEvent sent = new(id.Time, ByteString.Copy(message.Name), payload, message.Coalesce)
             {
                 Sender = node.Name,
             };
@@ -162,7 +171,7 @@ internal sealed class UserEventProcessor(
         }
 
         message.Sender = node.Name.Span;
-        collisions.RecordOwn(EventId.Of(eventState.Clock.Increment(), message.Name, message.Payload));
+        collisions.RecordOwn(id);
         if (!Accept(message, now))
         {
             return new EventRejection(
@@ -335,10 +344,7 @@ internal sealed class UserEventProcessor(
             ?? SizeError("encoded user event", encodedSize, exemptSize, "after");
         if (error is null && stored is not null)
         {
-            UserEventMessage longest = message;
-            longest.LamportTime = ulong.MaxValue;
-            longest.Origin = _longestOrigin;
-            error = SaneSizeError("encoded user event", WireCodec.SizeOf(longest), "after");
+            error = SaneSizeError("encoded user event", LongestSizeOf(message), "after");
         }
 
         if (error is not null)
@@ -354,6 +360,25 @@ internal sealed class UserEventProcessor(
             ? new EventRejection(
                 EventRejectionKind.Overload, "event queue is full: too many events wait to be sent")
             : null;
+    }
+
+    private int LongestSizeOf(UserEventMessage message)
+    {
+        if (stored is not null)
+        {
+            message.LamportTime = ulong.MaxValue;
+            message.Origin = _longestOrigin;
+        }
+
+        return WireCodec.SizeOf(message);
+    }
+
+    // The mark does not count towards the configured limit, but no member accepts more than the protocol's.
+    private ByteString MarkedName(UserEventMessage message)
+    {
+        ByteString marked = node.Observer.MarkedName(message.Name);
+        message.Name = marked.Span;
+        return marked.IsEmpty || LongestSizeOf(message) > Limits.UserEventSizeMax ? default : marked;
     }
 
     private string? SizeError(string subject, int size, int exemptSize, string when)
@@ -377,7 +402,7 @@ internal sealed class UserEventProcessor(
             node.ThrottledLog.Write(
                 now,
                 LogLevel.Warn,
-                $"serf: received old event {ByteString.Copy(message.Name)} "
+                $"serf: received old event {ByteString.Copy(SenderMark.RemoveFrom(message.Name))} "
                 + $"from time {message.LamportTime} (current: {eventState.Clock.Time})");
         }
         else if (verdict == EventVerdict.Full)

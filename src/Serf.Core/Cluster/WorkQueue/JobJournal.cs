@@ -244,8 +244,13 @@ internal sealed class JournalProgress
     /// <summary>The other workers that were alive, see <see cref="EventOrigin.HashOf"/>.</summary>
     public List<uint> Workers { get; set; } = [];
 
+    /// <summary>The least support among the members; null if the node has met none.</summary>
+    public MarkSupport? MarkSupport { get; set; }
+
     public void Read(ref VarintReader parts, JobTable table)
     {
+        // Its own record follows, unless an earlier release has written this one.
+        MarkSupport = null;
         (Position, InheritedEnd, Workers) = (parts.Number(), parts.Number(), []);
         (table.UnknownUntil, table.Completions.Floor) = (parts.Number(), parts.Number());
         while (parts.Rest.Length >= sizeof(uint))
@@ -264,5 +269,11 @@ internal sealed class JournalProgress
         Workers[..Math.Min(Workers.Count, RememberedWorkerCountMax)]
             .ForEach(worker => Varint.WriteFixed(worker, sizeof(uint), output));
         StoreRecord.End(start, output);
+        if (MarkSupport is { } support)
+        {
+            start = StoreRecord.Begin((byte)JobRecordKind.MarkSupport, output);
+            output.WriteByte((byte)support);
+            StoreRecord.End(start, output);
+        }
     }
 }

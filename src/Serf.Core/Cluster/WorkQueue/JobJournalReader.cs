@@ -129,6 +129,9 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
             case JobRecordKind.Progress:
                 Progress.Read(ref parts, table);
                 break;
+            case JobRecordKind.MarkSupport when record.Body is [<= (byte)MarkSupport.Full and byte support]:
+                Progress.MarkSupport = (MarkSupport)support;
+                break;
         }
     }
 

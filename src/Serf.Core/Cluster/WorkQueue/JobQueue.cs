@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Store.Format;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.WorkQueue;
 
@@ -44,6 +45,9 @@ internal sealed class JobQueue(ByteString name)
 
     /// <summary>Events that this node has sent while no live member had an event store.</summary>
     public ulong UnkeptCount { get; set; }
+
+    /// <summary>The most severe line that <see cref="JobMarker"/> has logged; null for none.</summary>
+    public LogLevel? UnmarkedLogLevel { get; set; }
 
     /// <summary>The waiting and running jobs, oldest first, except for those in <see cref="Packed"/>.</summary>
     public SortedSet<Job> Open { get; } = new(Job.ById);

@@ -16,6 +16,7 @@ internal enum JobRecordKind : byte
     Completion = 6,
     Retime = 7,
     Progress = 8,
+    MarkSupport = 9,
 }
 
 /// <summary>A job as it is written. It never changes, so other threads may use it.</summary>

@@ -32,6 +32,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     private readonly JobUpdater _updater;
     private readonly WorkerRegistry _registry;
     private readonly JobClassifier _classifier;
+    private readonly JobMarker _marker;
     private readonly JobScanner? _scanner;
     private readonly JobAntiEntropy _antiEntropy;
     private readonly MinorityGuard _guard;
@@ -83,6 +84,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         }
 
         _table.OnOverflow = _classifier.ReportOverflow;
+        _marker = new JobMarker(node, eventState, _table, _registry, _classifier);
         _guard = new MinorityGuard(node, eventState, _peers, _table, stored?.Unsent);
         _attempts = new JobAttempts(node, _peers, _table, _updater, _registry, _classifier);
         _requester = new LeaseRequester(node, eventState, _peers, _table, _attempts, _registry, _guard);
@@ -205,7 +207,15 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         }
     }
 
-    public void OnMemberReaped(ClusterMember member) => _peers.Forget(member);
+    /// <inheritdoc cref="IPartObserver.OnMemberEvent"/>
+    public void OnMemberEvent(SerfEventKind kind, ClusterMember member)
+    {
+        _marker.OnMemberEvent(kind, member);
+        if (kind == SerfEventKind.MemberReap)
+        {
+            _peers.Forget(member);
+        }
+    }
 
     /// <summary>The node has accepted an event. Handlers have not received it yet.</summary>
     public void Accept(UserEvent userEvent, Instant now)
@@ -220,9 +230,13 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <inheritdoc cref="JobClassifier.RejectionOf"/>
     public EventRejection? RejectionOf(ReadOnlySpan<byte> wireName) => _classifier.RejectionOf(wireName);
 
+    /// <inheritdoc cref="IPartObserver.MarkedName"/>
+    public ByteString MarkedName(ReadOnlySpan<byte> wireName) =>
+        _registry.IsActive ? _marker.MarkedName(wireName) : default;
+
     /// <inheritdoc cref="IPartObserver.IsOwnJob"/>
     public bool IsOwnJob(ReadOnlySpan<byte> wireName) =>
-        _isUsed && _table.Find(wireName) is { IsDeclared: true, HasOwnHandler: true } queue
+        _isUsed && _table.Find(SenderMark.RemoveFrom(wireName)) is { IsDeclared: true, HasOwnHandler: true } queue
         && !_registry.IsHandled(queue.Name, queue);
 
     /// <summary>Other nodes receive an early event of this node under another Lamport time.</summary>
@@ -249,6 +263,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
     public void Finish(JobLease lease, RunOutcome outcome, bool isOver, Instant now)
     {
+        _marker.OnRun(((HeldLease)lease).Job);
         _attempts.Finish(((HeldLease)lease).Job, outcome, isOver, now);
         _requester.Wake(now);
     }

@@ -213,7 +213,7 @@ internal sealed class ClientApi(
             request.Name = target.AddTo(request.Name);
         }
 
-        Send(request, (time, rejection) => sent(EventId.Of(time, request.Name.Span, request.Payload), rejection));
+        Send(request, sent);
     }
 
     string? IClientAgent.FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink)
@@ -334,12 +334,12 @@ internal sealed class ClientApi(
         return Math.Max(count, 0);
     }
 
-    private void Send(EventRequest request, Action<ulong, EventRejection?> onCompleted) => _node.SendUserEvent(
+    private void Send(EventRequest request, Action<EventId, EventRejection?> onCompleted) => _node.SendUserEvent(
         request.Name.Span, request.Payload, request.Coalesce, request.Lifetime,
-        (time, rejection) =>
+        (id, rejection) =>
         {
             RecordRejection(rejection);
-            onCompleted(time, rejection);
+            onCompleted(id, rejection);
         },
         MonotonicClock.Now);
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
 using Serf.Core.Tests.Cluster.Results;
 using Serf.Primitives;
@@ -168,6 +169,9 @@ public class EventCollisionResolverTests
         for (int number = 0; number < count; number++)
         {
             SerfHost host = world.Add($"n{number}", _options, store: number < storeCount ? new MemoryDirectory() : null);
+
+            // Without a handler the events might become jobs, which never collide.
+            host.Serf.ConfigureJobs([.. HandlerRule.Parse("user=handle")], processCountMax: 1, world.Now);
             if (number > 0)
             {
                 host.Join([world.Hosts[0]]);

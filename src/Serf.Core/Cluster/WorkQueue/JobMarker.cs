@@ -1,0 +1,140 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>What a member makes of a <see cref="SenderMark"/>. The journal stores these numbers.</summary>
+internal enum MarkSupport : byte
+{
+    /// <summary>It sees another name, so its handlers miss the event.</summary>
+    None = 0,
+
+    /// <summary>It runs the event, but shows the mark as a target, and coalesces each sender's events apart.</summary>
+    AsTarget = 1,
+
+    /// <summary>The mark changes only the ID.</summary>
+    Full = 2,
+}
+
+/// <summary>
+/// Decides which events of this node get its <see cref="SenderMark"/>: jobs, and events that may become jobs
+/// (<c>docs/protocol/queue.md#equal-jobs</c>). It logs when a job has to do without.
+/// </summary>
+internal sealed class JobMarker(
+    NodeContext node, UserEventState eventState, JobTable table, WorkerRegistry registry, JobClassifier classifier)
+{
+    // The members with less than full support. Those that have left do not count.
+    private readonly SortedSet<ByteString> _withoutTargets = [];
+    private readonly SortedSet<ByteString> _earlier = [];
+
+    // The support in the cluster before this start; null if it is not known.
+    private readonly MarkSupport? _lastSupport = table.Journal?.Progress.MarkSupport;
+
+    private SenderMark? _mark;
+
+    private MarkSupport Support
+    {
+        get
+        {
+            if (_withoutTargets.Count > 0)
+            {
+                return MarkSupport.None;
+            }
+
+            return _earlier.Count > 0 ? MarkSupport.AsTarget : MarkSupport.Full;
+        }
+    }
+
+    public void OnMemberEvent(SerfEventKind kind, ClusterMember member)
+    {
+        ByteString name = member.Name;
+        _withoutTargets.Remove(name);
+        _earlier.Remove(name);
+
+        // Nothing is known about the program of a member that failed before this node's start.
+        if (kind is not (SerfEventKind.MemberLeave or SerfEventKind.MemberReap) && !member.Release.IsAtLeast119
+            && member.Versions != default)
+        {
+            (member.Release.IsAtLeast112 ? _earlier : _withoutTargets).Add(name);
+        }
+
+        bool isInCluster = name != node.Name && (eventState.IsContacted || kind == SerfEventKind.MemberJoin);
+        if (isInCluster && table.Journal is { } journal && journal.Progress.MarkSupport != Support)
+        {
+            journal.Progress.MarkSupport = Support;
+            node.Later(_ => journal.Sync());
+        }
+    }
+
+    /// <inheritdoc cref="IPartObserver.MarkedName"/>
+    public ByteString MarkedName(ReadOnlySpan<byte> wireName)
+    {
+        // A signature has its own time, and covers the target. So a signed event neither needs a mark nor can get one.
+        UserEvent sent = new(0, ByteString.Copy(wireName), null, coalesce: false);
+        if (sent.Signature is not null || !JobClassifier.CanBeJob(sent) || SenderMark.IsIn(wireName))
+        {
+            return default;
+        }
+
+        JobQueue? queue = table.Find(sent.Name);
+        bool isJob = queue is { IsUnhandled: false };
+
+        // Until it is informed, the node may know a handler for the name, but not its queue.
+        if (!isJob && classifier.IsInformed && registry.IsHandled(sent.Name, queue))
+        {
+            return default;
+        }
+
+        // A node that has never met its cluster marks only what it knows to be a job.
+        MarkSupport support = eventState.IsContacted ? Support : _lastSupport ?? MarkSupport.AsTarget;
+        bool isRoomy = sent.Target is not { Filters.Count: >= EventTarget.TagCountMax };
+        if (support >= (isJob && isRoomy ? MarkSupport.AsTarget : MarkSupport.Full) && IsWellFormed(sent))
+        {
+            _mark ??= new SenderMark(node.Random.NextUInt64());
+            return _mark.Value.AddTo(wireName);
+        }
+
+        if (isJob)
+        {
+            ReportUnmarked(queue!);
+        }
+
+        return default;
+    }
+
+    /// <summary>A job has run on this node.</summary>
+    public void OnRun(Job job)
+    {
+        if (job.Event.Signature is null && !SenderMark.IsIn(job.Event.WireName.Span))
+        {
+            ReportUnmarked(job.Queue);
+        }
+    }
+
+    // Earlier releases would read further bytes after a malformed name or target as something else.
+    private static bool IsWellFormed(UserEvent sent) =>
+        !sent.Name.Span.Contains((byte)0) && sent.Target is null or { Error: null, IsEverybody: false };
+
+    private void ReportUnmarked(JobQueue queue)
+    {
+        // With an earlier member the limit lasts. Otherwise it concerns only the few jobs that the line names.
+        SortedSet<ByteString> limiting = _withoutTargets.Count > 0 ? _withoutTargets : _earlier;
+        LogLevel level = limiting.Count > 0 ? LogLevel.Warn : LogLevel.Info;
+        if (queue.UnmarkedLogLevel >= level)
+        {
+            return;
+        }
+
+        queue.UnmarkedLogLevel = level;
+        string condition = limiting.Count > 0
+            ? $"while {limiting.Min} does not show Serf.Native 1.19 or later"
+            : "if they were sent before their senders knew the queue, or have the largest possible size";
+        node.Log.Write(
+            level,
+            $"serf: Work queue: equal jobs of '{queue.Name}' from two senders can count as one {condition}. "
+            + "To rule this out, make each payload unique");
+    }
+}

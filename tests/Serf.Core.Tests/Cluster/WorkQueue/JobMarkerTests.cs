@@ -1,0 +1,138 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Simulation;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.WorkQueue;
+
+public sealed class JobMarkerTests
+{
+    private static readonly ByteString _name = ByteString.FromText("queue");
+
+    [Theory]
+    [InlineData("one:queue=work", "1.19.0", true)]
+    [InlineData("one:queue=work", "1.18.0", true)]
+    [InlineData("one:queue=work", "1.12.33", true)]
+    [InlineData("one:queue=work", "1.1.0", false)]
+    [InlineData("one:queue=work", "", false)]
+    [InlineData("user:other=work", "1.19.0", true)]
+    [InlineData("user:other=work", "1.18.0", false)]
+    [InlineData("user:queue=work", "1.19.0", false)]
+    [InlineData("work", "1.19.0", false)]
+    public void Only_an_event_that_may_be_a_job_is_marked_and_only_if_no_member_minds(string handler, string release, bool isMarked)
+    {
+        ClusterWorld world = Cluster(handler, ProgramRelease.Parse(release));
+
+        UserEvent received = Send(world, _name, []);
+
+        Assert.Equal(isMarked, received.WireName != _name);
+        Assert.Equal((_name, _name, null, true), (received.Name, received.MergeName, received.Target, received.IsForThisNode));
+    }
+
+    [Fact]
+    public void Jobs_are_marked_again_once_the_member_without_targets_has_left()
+    {
+        ClusterWorld world = Cluster("one:queue=work", Releases.First);
+        SerfHost foreign = world.Hosts[2];
+        world.Kill(foreign);
+        world.Run(20);
+        Assert.Equal(_name, Send(world, _name, []).WireName);
+
+        world.Hosts[0].ForceLeave(foreign.Serf.Name.ToString());
+        world.Run(5);
+
+        Assert.NotEqual(_name, Send(world, _name, []).WireName);
+    }
+
+    [Theory]
+    [InlineData(0, "1.18.0", true)]
+    [InlineData(7, "1.18.0", true)]
+    [InlineData(8, "1.18.0", false)]
+    [InlineData(8, "1.19.0", true)]
+    public void A_target_selects_the_same_nodes_in_all_releases(int filterCount, string release, bool isMarked)
+    {
+        ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Parse(release));
+        EventTarget target = new([world.Hosts[0].Serf.Name], SerfHost.TagsOf([.. Enumerable.Range(0, filterCount).Select(static n => ($"t{n}", ""))]));
+        ByteString wireName = target.AddTo(_name);
+
+        UserEvent received = Send(world, wireName, []);
+
+        Assert.Equal((isMarked, wireName), (received.WireName != wireName, received.MergeName));
+        if (release == "1.18.0")
+        {
+            EventTarget seenByEarlier = EventTarget.In(received.WireName);
+            Assert.Equal([true, false, false], world.Hosts.Select(host => seenByEarlier.Selects(host.Serf.Name, Tags.Empty)));
+        }
+    }
+
+    [Fact]
+    public void The_mark_is_a_filter_that_every_node_matches()
+    {
+        ByteString marked = new SenderMark(0x040_000_001).AddTo("q"u8);
+
+        Assert.Equal([.. "q\0"u8, 0xC1, .. "\0\b\0#100001\0"u8], marked.Span.ToArray());
+        Assert.True(EventTarget.In(marked).Selects(_name, Tags.Empty));
+    }
+
+    [Fact]
+    public void The_mark_takes_nothing_from_the_size_limit()
+    {
+        foreach (int limit in (int[])[512, Limits.UserEventSizeMax])
+        {
+            ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Current, limit);
+            int size = limit;
+            while (!Accepts(world.Hosts[1], size))
+            {
+                size--;
+            }
+
+            UserEvent received = Send(world, _name, new byte[size]);
+
+            Assert.Equal(limit == 512, received.WireName != _name);
+            Assert.InRange(size, limit - 100, limit);
+            Assert.True(limit != 512 || size + _name.Length >= 478);
+        }
+
+        static bool Accepts(SerfHost host, int size)
+        {
+            bool isAccepted = true;
+            host.Serf.SendUserEvent(_name.Span, new byte[size], false, 0, (_, rejection) => isAccepted = rejection is null, host.Now);
+            return isAccepted;
+        }
+    }
+
+    // The first node has the handler, the second sends, and the third has the given release.
+    private static ClusterWorld Cluster(string handler, ProgramRelease release, int sizeMax = 512)
+    {
+        ClusterWorld world = new(1);
+        foreach (ProgramRelease own in (ProgramRelease[])[ProgramRelease.Current, ProgramRelease.Current, release])
+        {
+            SerfOptions options = ClusterWorld.Plain with { Release = own, UserEventSizeMax = sizeMax };
+            SerfHost host = world.Add($"n{world.Hosts.Count}", options, store: new MemoryDirectory());
+            host.Serf.ConfigureJobs(world.Hosts.Count == 1 ? [.. HandlerRule.Parse(handler)] : [], 1, world.Now);
+            if (world.Hosts.Count > 1)
+            {
+                host.Join(world.Hosts.Take(1));
+            }
+
+            world.Run(1);
+        }
+
+        world.Run(12);
+        return world;
+    }
+
+    // The sender is told the ID under which others receive the event.
+    private static UserEvent Send(ClusterWorld world, ByteString wireName, byte[] payload)
+    {
+        List<EventId> ids = [];
+        world.Hosts[1].Serf.SendUserEvent(wireName.Span, payload, coalesce: false, lifetime: 0, (id, _) => ids.Add(id), world.Now);
+        world.Run(2);
+        return Assert.Single(world.Hosts[0].Delivered.OfType<UserEvent>(), userEvent => userEvent.Id == ids.Single());
+    }
+}

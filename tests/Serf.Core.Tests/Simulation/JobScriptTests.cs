@@ -1,0 +1,225 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Simulation;
+using Serf.Simulation.Jobs;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+/// <summary>Situations of the work queue that random worlds reach rarely. Each test makes sure that its situation occurs.</summary>
+public sealed class JobScriptTests
+{
+    [Fact]
+    public void A_job_whose_success_a_power_failure_has_taken_can_fail_and_be_retried()
+    {
+        JobScript script = new JobScript([JobRole.Store, JobRole.Worker]).Found(2);
+        SimJob job = script.Send(0);
+        script.RunUntil(() => job.Turns is [{ IsDone: true }]);
+        script.Agent(1).Kill(isPowerLost: true);
+        job.Fails = true;
+        script.Start(1);
+        script.RunUntil(() => job.Turns is [_, { IsDone: true, HasFailed: true }]);
+        script.Run(2);
+        job.Fails = false;
+        script.Retry(0);
+
+        Assert.Null(script.Finish());
+        Assert.Equal([false, true, false], job.Turns.Select(static turn => turn.HasFailed));
+        Assert.Equal(1, script.World.Report.Excuses[JobExcuses.AgainAsNobodyKnew]);
+    }
+
+    [Fact]
+    public void A_worker_that_dies_before_its_handler_has_the_job_counts_as_a_crash()
+    {
+        JobScript script = new JobScript([JobRole.Store, JobRole.Worker]).Found(2);
+        SimJob job = script.Send(0);
+        job.RunTime = TimeSpan.FromSeconds(5);
+        for (int count = 1; count <= 2; count++)
+        {
+            script.RunUntil(() => job.Turns.Count == count);
+            script.Run(1);
+            script.Agent(1).Kill(isPowerLost: false);
+            script.Start(1);
+        }
+
+        script.RunUntil(() => script.Host(0).Serf.Jobs.Find(job.Ids.Single())?.State is { Turn: 3 });
+        Assert.Equal(2, job.Grants.Count);
+        script.Agent(1).Kill(isPowerLost: false);
+        script.Start(1);
+
+        Assert.Null(script.Finish());
+        Assert.Equal(2, job.Grants.Count);
+        Assert.Equal(1, script.World.Report.Excuses[JobExcuses.GivenUpAfterCrashes]);
+    }
+
+    [Fact]
+    public void A_restarted_worker_takes_the_completions_of_a_member_that_has_just_left()
+    {
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Worker, JobRole.FirstRelease]).Found(3);
+        List<SimJob> jobs = SendSlow(script, 0, count: 4, seconds: 3);
+        script.Run(2.5);
+        script.Agent(1).Kill(isPowerLost: false);
+        script.RunUntil(() => jobs.TrueForAll(static job => job.Turns.Exists(static turn => turn.IsDone)));
+        SimHost leaver = script.Host(0);
+        script.Agent(0).End(leaves: true, static () => { });
+        script.RunUntil(() => leaver.IsLeaving);
+
+        // The third member knows no completions. It only tells of the leaver, and then of its leave.
+        script.World.Network.Cut(0, 1, Instant.Never);
+        script.Start(1);
+        script.RunUntil(() => script.Host(1).StatusOf(leaver.Name) == MemberStatus.Left);
+        Assert.DoesNotContain(jobs.SelectMany(static job => job.Ends), static end => end.News.Agent.Slot == 1);
+        script.World.Network.Heal();
+        script.Run(70);
+
+        Assert.Null(script.Finish());
+        Assert.All(jobs, static job => Assert.Single(job.Turns, static turn => turn.IsDone));
+    }
+
+    [Fact]
+    public void The_last_hello_of_a_stopped_agent_does_not_count_after_its_restart()
+    {
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Worker, JobRole.WithoutStore]).Found(3);
+        List<byte[]> lastPackets = [];
+        SimHost stopped = script.Host(1);
+        script.Agent(1).PacketSent = lastPackets.Add;
+        script.Agent(1).End(leaves: false, () => script.Start(1));
+        script.RunUntil(() => stopped.IsStopped);
+        Assert.Contains(script.Host(0).Serf.Jobs.Summarize(script.World.Now).Single().Workers, worker => worker.Node == stopped.Name && worker.IsDraining);
+        script.Run(5);
+        List<SimJob> jobs = SendSlow(script, 2, count: 2, seconds: 5);
+        script.RunUntil(() => jobs.TrueForAll(static job => job.Turns.Count == 1));
+
+        lastPackets.ForEach(packet => script.Host(0).Receive(stopped.Address, packet));
+
+        Assert.DoesNotContain(script.Host(0).Serf.Jobs.Summarize(script.World.Now).Single().Workers, static worker => worker.IsDraining);
+        Assert.Null(script.Finish());
+    }
+
+    [Fact]
+    public void A_sender_is_killed_before_its_journal_has_the_new_id_of_its_early_job()
+    {
+        JobScript script = WithEarlyJob(JobRole.Store, out SimJob job);
+        EventId early = job.Ids.Single();
+        Assert.NotNull(script.Host(1).Serf.Jobs.Find(early));
+        script.Join(1);
+        script.RunUntil(() => script.Host(1).Serf.Jobs.Find(early) is null);
+        script.Agent(1).Kill(isPowerLost: false);
+        script.Start(1);
+
+        Assert.Null(script.Finish());
+        Assert.Equal(2, job.Ids.Count);
+        Assert.Single(job.Turns);
+    }
+
+    [Fact]
+    public void A_worker_whose_full_disk_delays_its_early_job_does_not_run_it_under_the_first_id()
+    {
+        JobScript script = WithEarlyJob(JobRole.Worker, out SimJob job);
+        script.Machine(1).Disk!.IsFull = true;
+        script.Join(1);
+        script.Run(10);
+        Assert.True(script.Host(1).WasToldAlive(script.Host(0).Name));
+        Assert.Single(job.Ids);
+        script.Agent(1).Kill(isPowerLost: false);
+        script.Machine(1).Disk!.IsFull = false;
+        script.Start(1);
+
+        Assert.Null(script.Finish());
+        Assert.Equal(2, job.Ids.Count);
+        Assert.Single(job.Turns);
+    }
+
+    [Fact]
+    public void The_smaller_side_of_a_partition_runs_new_jobs_and_waits_a_minute_with_older_ones()
+    {
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Store, JobRole.Worker]).Found(3);
+        List<SimJob> older = SendSlow(script, 1, count: 40, seconds: 4);
+        script.Run(1);
+        script.Isolate(200, 2);
+        script.Run(30);
+        SimJob newer = script.Send(2);
+        script.Run(30);
+        Assert.True(Assert.Single(newer.Turns).IsInMinority);
+        int turnCount = TurnsOnSmallerSide();
+        script.Run(30);
+
+        Assert.True(TurnsOnSmallerSide() > turnCount);
+        Assert.Null(script.Finish());
+        Assert.True(script.World.Report.Excuses[JobExcuses.AgainAfterCut] > 0);
+
+        int TurnsOnSmallerSide() => older.SelectMany(static job => job.Turns).Count(static turn => turn.Agent.Slot == 2);
+    }
+
+    [Fact]
+    public void No_key_starts_twice_when_all_voters_are_lost_beside_a_store_that_cannot_vote()
+    {
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Store, JobRole.Store, JobRole.FirstRelease, JobRole.Store, JobRole.Store])
+            .Found(4);
+        CallKeys(script, 0);
+        script.Agent(2).End(leaves: true, static () => { });
+        script.Run(10);
+        script.Start(4);
+        script.Start(5);
+        script.RunUntil(() => script.Agent(4).Votes!.Set is not null && script.Agent(5).Votes!.Set is not null);
+        script.Agent(0).Kill(isPowerLost: true);
+        script.Agent(1).Kill(isPowerLost: true);
+        script.Run(20);
+        CallKeys(script, 4);
+        CallKeys(script, 5);
+
+        Assert.Null(script.Finish());
+        Assert.Equal(1, script.World.Report[JobCoveragePoint.OnceVotersReset]);
+    }
+
+    [Fact]
+    public void A_voter_leaves_while_two_others_are_dead_and_have_not_failed_yet()
+    {
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Store, JobRole.Store, JobRole.Store, JobRole.Store]).Found(5);
+        script.RunUntil(() => script.Agent(2).Votes!.Set?.Voters.Count() == 5);
+        CallKeys(script, 0);
+        SimHost leaver = script.Host(2);
+        script.Agent(3).Kill(isPowerLost: true);
+        script.Agent(4).Kill(isPowerLost: true);
+        script.Agent(2).End(leaves: true, static () => { });
+        script.RunUntil(() => leaver.IsLeaving);
+        Assert.All([3, 4], slot => Assert.True(leaver.WasToldAlive(SimHost.NameOf(slot))));
+        script.Run(20);
+        script.Start(3);
+
+        Assert.Null(script.Finish());
+        Assert.Equal(0, script.World.Report[JobCoveragePoint.OnceVotersReset]);
+    }
+
+    private static List<SimJob> SendSlow(JobScript script, int slot, int count, double seconds)
+    {
+        List<SimJob> jobs = [.. Enumerable.Range(0, count).Select(_ => script.Send(slot))];
+        jobs.ForEach(job => job.RunTime = TimeSpan.FromSeconds(seconds));
+        return jobs;
+    }
+
+    // The cluster's clock is ahead of the time that the second machine gives its job.
+    private static JobScript WithEarlyJob(JobRole sender, out SimJob job)
+    {
+        JobScript script = new JobScript([JobRole.Worker, sender]).Found(1);
+        SendSlow(script, 0, count: 3, seconds: 0);
+        script.Start(1, joins: false);
+        SimJob early = job = script.Send(1);
+        script.RunUntil(() => early.AcceptedAt != Instant.Never);
+        script.Run(3);
+        return script;
+    }
+
+    private static void CallKeys(JobScript script, int slot)
+    {
+        for (int count = 0; count < 6; count++)
+        {
+            script.CallOnce(slot);
+            script.Run(3);
+        }
+    }
+}

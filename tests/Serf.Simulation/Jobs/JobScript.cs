@@ -1,0 +1,124 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Swim;
+
+namespace Serf.Simulation.Jobs;
+
+/// <summary>What a machine of a <see cref="JobScript"/> is. All run the current release, except the last kind.</summary>
+internal enum JobRole
+{
+    /// <summary>It runs one job at a time, and gives it up at its first failure.</summary>
+    Worker,
+    Store,
+    WithoutStore,
+
+    /// <summary>It has a store, but knows neither targets nor the work queue.</summary>
+    FirstRelease,
+}
+
+/// <summary>
+/// A <see cref="JobWorld"/> in which nothing happens by itself: a test starts the agents and causes the faults, and the
+/// checkers watch as usual. Machines are named by their slots, and times are in seconds.
+/// </summary>
+internal sealed class JobScript
+{
+    private readonly JobWorld _jobs;
+
+    /// <param name="hasLateWorkers">The workers get their handlers only in <see cref="Finish"/>.</param>
+    public JobScript(JobRole[] roles, bool hasLateWorkers = false)
+    {
+        World = new SimWorld(seed: 1, new SimOptions
+        {
+            NodeCount = roles.Length,
+            Swim = SwimOptions.Lan with { Compression = false },
+            Serf = new SerfOptions { HasSeeds = true },
+            Chaos = TimeSpan.Zero,
+            IgnoresOld = true,
+            LatencyMin = TimeSpan.FromMilliseconds(0.2),
+            LatencyMax = TimeSpan.FromMilliseconds(1),
+        });
+        World.Log = (host, level, text) => Log.Add($"{(World.Now - SimWorld.Origin).TotalSeconds:F4} {host} [{level}] {text}");
+        _jobs = new JobWorld(World, new JobWorldOptions
+        {
+            Roles = roles,
+            FounderCount = roles.Length,
+            OriginalCount = roles.Length,
+            HasLateWorkers = hasLateWorkers,
+            RunTime = TimeSpan.FromMilliseconds(10),
+        });
+    }
+
+    public SimWorld World { get; }
+
+    public List<string> Log { get; } = [];
+
+    public JobRecorder Record => _jobs.Record;
+
+    public JobMachine Machine(int slot) => _jobs.Machines[slot];
+
+    public JobAgent Agent(int slot) => Machine(slot).Agent!;
+
+    public SimHost Host(int slot) => Agent(slot).Host;
+
+    /// <summary>Starts the first machines, and lets them settle.</summary>
+    public JobScript Found(int count)
+    {
+        for (int slot = 0; slot < count; slot++)
+        {
+            Start(slot);
+            Run(0.1);
+        }
+
+        Run(8);
+        return this;
+    }
+
+    /// <param name="joins">False to wait for <see cref="Join"/>.</param>
+    public void Start(int slot, bool joins = true) => _jobs.Start(Machine(slot), isLoner: !joins);
+
+    public void Join(int slot) => _jobs.Join(Agent(slot));
+
+    /// <inheritdoc cref="JobRecorder.Send"/>
+    public SimJob Send(int slot, SimJob? twin = null) => Agent(slot).Send(twin);
+
+    public void Retry(int slot) => _jobs.RetryOne(Agent(slot));
+
+    public void CallOnce(int slot) => _jobs.CallOnce(Agent(slot));
+
+    /// <summary>Cuts both directions between these machines and all others.</summary>
+    public void Isolate(double seconds, params int[] slots)
+    {
+        foreach (int other in Enumerable.Range(0, World.Options.NodeCount).Except(slots))
+        {
+            foreach (int slot in slots)
+            {
+                World.Network.Cut(slot, other, World.Now + TimeSpan.FromSeconds(seconds));
+                World.Network.Cut(other, slot, World.Now + TimeSpan.FromSeconds(seconds));
+            }
+        }
+
+        Record.Links.Look();
+    }
+
+    public void Run(double seconds) => World.RunUntil(World.Now + TimeSpan.FromSeconds(seconds));
+
+    /// <summary>Stops right after the step of the world that brings a situation about.</summary>
+    /// <exception cref="SimFailureException">It has not occurred within a minute.</exception>
+    public void RunUntil(Func<bool> hasOccurred)
+    {
+        for (Instant end = World.Now + TimeSpan.FromMinutes(1); !hasOccurred(); World.Step())
+        {
+            if (World.Now > end)
+            {
+                throw new SimFailureException("the situation of the script has not occurred");
+            }
+        }
+    }
+
+    /// <summary>Ends all faults, and waits until all jobs have ended.</summary>
+    /// <returns>Null, or what went wrong.</returns>
+    public string? Finish() => _jobs.Finish();
+}
