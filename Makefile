@@ -51,7 +51,7 @@ QUIET := --nologo -v quiet
 # Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src rd.xml build/static-link.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer image containers deb sim model simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist packages install-test eviction tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
+.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer image containers deb sim model simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist packages install-test upgrade-test eviction tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
 
 all: out/serf texts ## build the program: out/serf
 
@@ -144,6 +144,14 @@ eviction: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/se
 	dotnet build docs/samples/Cache $(QUIET)
 	sh build/isolated.sh python3 tests/cache/scenario.py '$(or $(SERF_BINARY),out/serf)' '$(PEER)' \
 	  artifacts/bin/Cache/debug/Cache.dll '$(MINUTES)' '$(SEED)'
+
+upgrade-test: prerequisites-partition artifacts/releases/1.12.33 artifacts/releases/1.18.0 $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of earlier releases, and roll them back; needs the Git history
+	sh build/isolated.sh sh tests/upgrade/run.sh '$(or $(SERF_BINARY),out/serf)' $(filter artifacts/releases/%,$^)
+
+COMMIT_1.12.33 := 026319d8
+COMMIT_1.18.0 := bdf2613d
+artifacts/releases/%:
+	@sh build/release.sh $(COMMIT_$*) $* $@
 
 containers: out/serf ## test the image, the Compose file and the Kubernetes manifests with podman; needs root
 	sh tests/containers/run.sh out/serf

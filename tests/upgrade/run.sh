@@ -1,0 +1,36 @@
+#!/bin/sh
+# run.sh PROGRAM EARLIER...: runs scenario.py for each earlier program, as a user other than root.
+set -eu
+
+# That user may not be able to read the source tree.
+work=$(mktemp -d)
+cp "$(dirname "$0")"/*.py "$work"
+cp "$1" "$work/new"
+shift
+
+user=
+if [ "$(id -u)" = 0 ]; then
+    if chown 65534:65534 "$work" 2>/dev/null; then
+        # The PATH of root may lead into its home directory.
+        user='setpriv --reuid=65534 --regid=65534 --clear-groups env PATH=/usr/local/bin:/usr/bin:/bin'
+    else
+        # This is the root of a user namespace, which has no other users.
+        user='unshare --map-user=65534 --map-group=65534'
+    fi
+fi
+
+status=0
+for earlier; do
+    rm -f "$work/old"
+    cp "$earlier" "$work/old"
+    chmod a+rx "$work"/*
+    # Unquoted on purpose, for word splitting.
+    (cd "$work" && HOME=$work $user python3 -Bu scenario.py old new) || status=1
+done
+
+if [ $status = 0 ]; then
+    rm -rf "$work"
+else
+    echo "The ledgers, logs and stores are in $work" >&2
+fi
+exit $status
