@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
