@@ -120,6 +120,9 @@ internal sealed class SwimNode : IGossipNode
     /// <summary>The address at which members reach this node.</summary>
     public NodeAddress Address => Self?.Address ?? Options.AdvertiseAddress;
 
+    /// <summary>The time of the call in progress, for an observer that is not told it.</summary>
+    public Instant Now => _node.Now;
+
     /// <summary>
     /// All known nodes, including this node and nodes that are gone, in the order of the probes.
     /// </summary>

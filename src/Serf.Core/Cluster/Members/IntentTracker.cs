@@ -16,7 +16,7 @@ namespace Serf.Cluster.Members;
 /// </summary>
 internal sealed class IntentTracker(
     NodeContext node, LamportClock clock, ClusterMemberTable members, RecentIntents early, LostPeers lost,
-    RecentMemberChanges changes, MembershipTracker membership, BroadcastQueues broadcasts,
+    Removals removals, RecentMemberChanges changes, MembershipTracker membership, BroadcastQueues broadcasts,
     PersistedMembers persisted)
     : NodePart(node)
 {
@@ -30,6 +30,8 @@ internal sealed class IntentTracker(
     private readonly List<StatusTime> _statuses = [];
     private readonly ByteBuffer _gone = new();
     private readonly ByteBuffer _goneFor = new();
+    private readonly ByteBuffer _removed = new();
+    private readonly ByteBuffer _removedSums = new();
     private readonly List<ByteString> _leftNames = [];
     private readonly Dictionary<ByteString, ulong> _leftTimes = new(ByteString.Comparer);
 
@@ -44,33 +46,13 @@ internal sealed class IntentTracker(
     /// <returns>Whether the intent is new, and must be gossiped further.</returns>
     public bool HandleLeave(in LeaveIntent intent, Instant now)
     {
-        bool isNew = IsNew(
-            IntentKind.Leave, intent.Node, intent.LamportTime, now, out ClusterMember? record);
-
-        // The clock has passed the time of every intent that was not refused.
-        if (intent.LamportTime < clock.Time)
+        if (!Node.IsPlausible(intent.LamportTime, clock.Time, now))
         {
-            Node.ForcedLeaves.HandleLeave(intent, now);
-        }
-
-        if (!isNew || record is null)
-        {
-            return isNew;
-        }
-
-        if (Node.IsAlive && record.Name == Node.Name)
-        {
-            Node.Log.Write(LogLevel.Debug, "serf: Refuting an older leave intent");
-            SendJoin(clock.Time, now);
             return false;
         }
 
-        // The time is kept even if the leave changes nothing else. Otherwise two leaves with different times
-        // would be passed on forever.
-        members.SetStatusTime(record, intent.LamportTime);
-        membership.ApplyLeave(record, intent.Prune, now);
-        Node.Observer.OnLeaveIntent(intent.Node, isMember: true, now);
-        return true;
+        Node.ForcedLeaves.HandleLeave(intent, now);
+        return ApplyLeave(intent, at: now, now);
     }
 
     /// <returns>Whether the intent is new, and must be gossiped further.</returns>
@@ -78,6 +60,11 @@ internal sealed class IntentTracker(
     {
         bool isNew = IsNew(
             IntentKind.Join, intent.Node, intent.LamportTime, now, out ClusterMember? record);
+        if (isNew && removals.Forget(intent.Node))
+        {
+            persisted.Record(intent.Node);
+        }
+
         if (!isNew || record is null)
         {
             return isNew;
@@ -136,6 +123,7 @@ internal sealed class IntentTracker(
 
         // Other nodes remember a failed member for this long.
         early.Expire(now, Node.Options.RecentIntentTimeout, Node.Options.ReconnectTimeout);
+        removals.Expire(now);
         VerifyLongLeaves(now);
         foreach (ClusterMember member in members.Left)
         {
@@ -187,17 +175,20 @@ internal sealed class IntentTracker(
             }
         }
 
-        // Perhaps no other node remembers these. The time 0 changes nothing on a node that knows more.
+        // Perhaps no other node remembers these.
         foreach (PersistedMembers.Entry entry in buckets == 0 ? [] : persisted.Earlier)
         {
             if (IsIn(buckets, entry.Name))
             {
-                _statuses.Add(new(entry.Name, 0));
+                _statuses.Add(new(entry.Name, entry.StatusTime));
                 entry.Gone.Write(entry.Name, _gone);
                 GoneMember.WriteAge(Node.Effects.WallTime - entry.At, _goneFor);
             }
         }
 
+        _removed.Clear();
+        removals.Write(_removed, Node.Swim.Now, buckets);
+        state.Removed = _removed.Written;
         state.Gone = _gone.Written;
         state.GoneFor = _goneFor.Written;
         state.LamportTime = clock.Time;
@@ -205,10 +196,22 @@ internal sealed class IntentTracker(
         state.LeftMembers = CollectionsMarshal.AsSpan(_leftNames);
     }
 
+    /// <summary>Adds what a peer needs for <see cref="CompareRemovals"/>.</summary>
+    public void AddRemovalSums(ref SerfPushPull state)
+    {
+        _removedSums.Clear();
+        removals.WriteSums(_removedSums);
+        state.RemovedSums = _removedSums.Written;
+    }
+
+    /// <inheritdoc cref="Removals.Differing"/>
+    public ulong CompareRemovals(ReadOnlySpan<byte> source) => removals.Differing(source);
+
     /// <summary>Merges the members' slice of a peer's state.</summary>
     public void Merge(in SerfPushPullView view, Instant now)
     {
         clock.WitnessClock(view.LamportTime);
+        MergeRemovals(view, now);
         CollectLeft(view);
         MergeLeaves(view, now);
         MergeJoins(view, now);
@@ -240,6 +243,11 @@ internal sealed class IntentTracker(
             return time > record.StatusTime;
         }
 
+        if (time <= removals.TimeOf(name))
+        {
+            return false;
+        }
+
         if (kind == IntentKind.Leave && lost.Find(name) is { } peer && time > peer.StatusTime)
         {
             // Stop looking for a peer that left or that an operator removed.
@@ -255,6 +263,60 @@ internal sealed class IntentTracker(
         }
 
         return isNew;
+    }
+
+    /// <param name="at">See <see cref="Removal.At"/>.</param>
+    /// <returns>Whether the intent is new.</returns>
+    private bool ApplyLeave(in LeaveIntent intent, Instant at, Instant now)
+    {
+        bool isRemoval = intent.Prune && Removes(intent.Node, intent.LamportTime);
+        bool isNew = IsNew(IntentKind.Leave, intent.Node, intent.LamportTime, now, out ClusterMember? record);
+        if (isRemoval && intent.LamportTime < clock.Time)
+        {
+            ByteString name = ByteString.Copy(intent.Node);
+            _ = early.TryGet(name, IntentKind.Leave, out ulong leaveTime);
+            removals.Add(new Removal(name, Math.Max(intent.LamportTime, record?.StatusTime ?? leaveTime), at));
+            persisted.Record(intent.Node);
+            isNew |= record is not null;
+        }
+
+        if (!isNew || record is null)
+        {
+            return isNew;
+        }
+
+        if (Node.IsAlive && record.Name == Node.Name)
+        {
+            Node.Log.Write(LogLevel.Debug, "serf: Refuting an older leave intent");
+            SendJoin(clock.Time, now);
+            return false;
+        }
+
+        // The time is kept even if the leave changes nothing else. Otherwise two leaves with different times
+        // would be passed on forever.
+        members.SetStatusTime(record, Math.Max(intent.LamportTime, record.StatusTime));
+        membership.ApplyLeave(record, intent.Prune, now);
+        Node.Observer.OnLeaveIntent(intent.Node, isMember: true, now);
+        return true;
+    }
+
+    /// <summary>Whether a prune is news here, and the node has not announced its return since.</summary>
+    private bool Removes(ReadOnlySpan<byte> name, ulong time)
+    {
+        if (name.Length is 0 or > Limits.NameSizeMax || Node.Name.Equals(name) || time <= removals.TimeOf(name))
+        {
+            return false;
+        }
+
+        if (members.Find(name) is { } record)
+        {
+            // State exchanges raise the time of a leave, perhaps beyond that of the prune.
+            return time > record.StatusTime
+                || (record.Status == MemberStatus.Left && record.ReturnsSince == Instant.Never);
+        }
+
+        bool hasJoined = early.TryGet(ByteString.Copy(name), IntentKind.Join, out ulong joinTime) && joinTime >= time;
+        return !hasJoined && !(lost.Find(name)?.StatusTime >= time);
     }
 
     private void SendJoin(ulong time, Instant now)
@@ -278,6 +340,25 @@ internal sealed class IntentTracker(
             {
                 asked++;
                 VerifyLeave(member);
+            }
+        }
+    }
+
+    private void MergeRemovals(in SerfPushPullView view, Instant now)
+    {
+        if (view.Removed.IsEmpty)
+        {
+            return;
+        }
+
+        foreach (Removal removal in removals.Read(view.Removed, TimeSpan.Zero, now))
+        {
+            LeaveIntent intent = new() { LamportTime = removal.Time, Node = removal.Name.Span, Prune = true };
+            if (ApplyLeave(intent, removal.At, now)
+                && members.Find(intent.Node) is { Status: MemberStatus.Leaving } record)
+            {
+                // The member may run, and never have heard of its removal.
+                VerifyLeave(record);
             }
         }
     }

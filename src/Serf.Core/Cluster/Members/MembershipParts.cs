@@ -15,11 +15,13 @@ internal sealed class MembershipParts
         RecentMemberChanges changes = new(node);
         JoinSync joinSync = new(node, members, changes, eventState, VerifyLeave);
         Lost = new LostPeers(members);
-        Persisted = new PersistedMembers(node, members, EarlyIntents, eventState);
+        Removals removals = new(node);
+        Persisted = new PersistedMembers(node, members, EarlyIntents, removals, clock, eventState);
         Tracker = new MembershipTracker(
-            node, members, EarlyIntents, Lost, changes, dispatcher, gossip.Broadcasts, eventState, joinSync);
+            node, members, EarlyIntents, Lost, removals, changes, dispatcher, gossip.Broadcasts, eventState,
+            joinSync);
         Intents = new IntentTracker(
-            node, clock, members, EarlyIntents, Lost, changes, Tracker, gossip.Broadcasts, Persisted);
+            node, clock, members, EarlyIntents, Lost, removals, changes, Tracker, gossip.Broadcasts, Persisted);
         AddressChanges = new AddressChangeDetector(node, gossip.Peers);
         JoinSync = joinSync;
     }

@@ -15,8 +15,9 @@ namespace Serf.Cluster.Members;
 /// long (<c>#reaping-members</c>).
 /// </summary>
 internal sealed class MembershipTracker(
-    NodeContext node, ClusterMemberTable members, RecentIntents early, LostPeers lost, RecentMemberChanges changes,
-    EventDispatcher dispatcher, BroadcastQueues broadcasts, UserEventState events, JoinSync joinSync)
+    NodeContext node, ClusterMemberTable members, RecentIntents early, LostPeers lost, Removals removals,
+    RecentMemberChanges changes, EventDispatcher dispatcher, BroadcastQueues broadcasts, UserEventState events,
+    JoinSync joinSync)
     : NodePart(node)
 {
     private readonly CommonTags _commonTags = new();
@@ -85,6 +86,12 @@ internal sealed class MembershipTracker(
         record.FailedUntil = hasLeft ? record.FailedUntil : Instant.Never;
         record.TriedAt = now;
         record.Explain(Node.Effects.WallTime, hasLeft ? "left" : member.GoneReason);
+        if (record.PruneAt == Instant.Never && removals.TimeOf(record.Name.Span) is not null)
+        {
+            record.PruneAt = now;
+            _pruneAt = now;
+        }
+
         Node.Metrics.Add(hasLeft ? Metric.MemberLeft : Metric.MemberFailed, 1);
         Announce(
             hasLeft ? "EventMemberLeave" : "EventMemberFailed",
@@ -180,9 +187,11 @@ internal sealed class MembershipTracker(
             record.StatusTime = joinTime;
         }
 
-        if (early.TryGet(name, IntentKind.Leave, out ulong leaveTime))
+        // A peer that is behind may call a removed node alive. If it does run, it refutes the leave.
+        ulong? removedAt = removals.TimeOf(name.Span);
+        if (early.TryGet(name, IntentKind.Leave, out ulong leaveTime) || removedAt is not null)
         {
-            record.StatusTime = leaveTime;
+            record.StatusTime = Math.Max(leaveTime, removedAt ?? 0);
             record.SetStatus(MemberStatus.Leaving);
             record.LeaveTime = now;
         }
@@ -206,6 +215,7 @@ internal sealed class MembershipTracker(
             Node.Metrics.Add(Metric.MemberFlapped, 1);
         }
 
+        _ = removals.Forget(record.Name.Span);
         members.SetStatus(record, MemberStatus.Alive);
         record.LeaveTime = default;
         record.FailedUntil = Instant.Min(record.FailedUntil, now);

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Members;
 
@@ -9,14 +10,19 @@ namespace Serf.Cluster.Members;
 internal delegate void MemberFileWrite(byte[] content, Action onCompleted);
 
 /// <summary>
-/// Keeps the members that have not left, and this node's former tags, across restarts
+/// Keeps the members that have not left, the removals, and this node's former tags, across restarts
 /// (<c>docs/protocol/extensions.md#file-of-members</c>). Without the file, a crashed member would stop
 /// counting as soon as all nodes that knew it had restarted.
 /// </summary>
 internal sealed class PersistedMembers(
-    NodeContext node, ClusterMemberTable members, RecentIntents early, UserEventState eventState) : NodePart(node)
+    NodeContext node, ClusterMemberTable members, RecentIntents early, Removals removals, LamportClock clock,
+    UserEventState eventState)
+    : NodePart(node)
 {
     private const byte Version = 1;
+
+    // Release 1.19 appends a part with a version of its own, after an empty entry at which 1.18 stops.
+    private const byte AppendixVersion = 1;
 
     // Changes in a large cluster are frequent, and its file is long.
     private static readonly TimeSpan _delayPerMember = TimeSpan.FromMilliseconds(2);
@@ -59,24 +65,30 @@ internal sealed class PersistedMembers(
         VarintReader parts = new(content is [Version, ..] ? content[1..] : default);
         ulong writtenAt = parts.Number();
         _ownTags = FormerTags.ReadAll(ref parts);
-        while (!parts.Rest.IsEmpty && _earlier.Count < Limits.PersistedMemberCountMax)
+        List<Entry> entries = [];
+        bool hasAppendix = ReadEntries(ref parts, entries);
+        foreach (Entry stored in entries)
         {
-            ulong failedAt = parts.Number();
-            ByteString name = ByteString.Copy(parts.Text());
-            if (GoneMember.ReadAfterName(ref parts) is not { } gone
-                || name.Length is 0 or > Limits.NameSizeMax)
-            {
-                return;
-            }
-
             // The system clock may have been set back.
-            ulong at = ulong.Min(failedAt == 0 ? writtenAt : failedAt, (ulong)Node.Effects.WallTime);
-            Entry entry = new(name, gone, (long)at);
-            if (!IsExpired(entry) && name != Node.Name)
+            ulong at = ulong.Min(stored.At == 0 ? writtenAt : (ulong)stored.At, (ulong)Node.Effects.WallTime);
+            ulong time = hasAppendix ? parts.Number() : 0;
+            Entry entry = stored with { At = (long)at, StatusTime = TryWitness(time, now) ? time : 0 };
+            if (!IsExpired(entry) && entry.Name != Node.Name)
             {
+                Instant since = now + -AgeOf(entry);
                 _earlier.Add(entry);
-                _ = early.Offer(name.Span, IntentKind.Join, 0, failedAt == 0 ? now : now + -AgeOf(entry));
-                early.Describe(name.Span, gone, now + -AgeOf(entry));
+                _ = early.Offer(entry.Name.Span, IntentKind.Join, entry.StatusTime, stored.At == 0 ? now : since);
+                early.Describe(entry.Name.Span, entry.Gone, since);
+            }
+        }
+
+        ulong wallTime = (ulong)Math.Max(Node.Effects.WallTime, 0);
+        TimeSpan age = TimeSpan.FromMilliseconds((long)(wallTime - ulong.Min(writtenAt, wallTime)));
+        foreach (Removal removal in removals.Read(hasAppendix ? parts.Rest : default, age, now))
+        {
+            if (removal.Name != Node.Name && TryWitness(removal.Time, now))
+            {
+                removals.Add(removal);
             }
         }
     }
@@ -101,19 +113,59 @@ internal sealed class PersistedMembers(
         DueAt = now + _refreshInterval;
         _delayEnd = now + (_delayPerMember * members.Count);
         _isWriting = true;
-        _write!(Encode(), () => _isWriting = false);
+        _write!(Encode(now), () => _isWriting = false);
+    }
+
+    /// <returns>Whether the appendix follows.</returns>
+    private static bool ReadEntries(ref VarintReader parts, List<Entry> entries)
+    {
+        while (!parts.Rest.IsEmpty)
+        {
+            ulong failedAt = parts.Number();
+            ByteString name = ByteString.Copy(parts.Text());
+            if (GoneMember.ReadAfterName(ref parts) is not { } gone || name.Length > Limits.NameSizeMax)
+            {
+                return false;
+            }
+
+            if (name.IsEmpty)
+            {
+                return parts.Fixed(1) == AppendixVersion;
+            }
+
+            if (entries.Count == Limits.PersistedMemberCountMax)
+            {
+                return false;
+            }
+
+            entries.Add(new Entry(name, gone, (long)ulong.Min(failedAt, long.MaxValue)));
+        }
+
+        return false;
+    }
+
+    // The node's next intent must be later than all that it remembers, also without a snapshot.
+    private bool TryWitness(ulong time, Instant now)
+    {
+        if (!Node.IsPlausible(time, clock.Time, now))
+        {
+            return false;
+        }
+
+        clock.Witness(time);
+        return true;
     }
 
     private TimeSpan AgeOf(Entry entry) => TimeSpan.FromMilliseconds(Node.Effects.WallTime - entry.At);
 
     private bool IsExpired(Entry entry) => AgeOf(entry) > Node.Options.ReconnectTimeout;
 
-    private byte[] Encode()
+    private byte[] Encode(Instant now)
     {
         ClusterMember self = members.Find(Node.Name.Span)!;
         bool stays = Node.State == LifecycleState.Alive;
         List<Entry> entries = Earlier;
-        Entry EntryOf(ClusterMember one, long at) => new(one.Name, new(one.Tags, one.GoneAt), at);
+        Entry EntryOf(ClusterMember one, long at) => new(one.Name, new(one.Tags, one.GoneAt), at, one.StatusTime);
         entries.AddRange(new List<ClusterMember>(members.Failed).ConvertAll(one => EntryOf(one, one.Since)));
 
         // A node that leaves does not expect to meet the live members again.
@@ -126,15 +178,22 @@ internal sealed class PersistedMembers(
         Varint.Write((ulong)Node.Effects.WallTime, content);
         FormerTags.WriteAll(
             [.. OwnTags, new(self.Tags, self.TaggedAt, stays ? ulong.MaxValue : self.GoneAt)], content);
-        foreach (Entry entry in entries.GetRange(0, Math.Min(entries.Count, Limits.PersistedMemberCountMax)))
+        entries = entries.GetRange(0, Math.Min(entries.Count, Limits.PersistedMemberCountMax));
+        foreach (Entry entry in entries)
         {
             Varint.Write((ulong)entry.At, content);
             entry.Gone.Write(entry.Name, content);
         }
 
+        Varint.Write(0, content);
+        new GoneMember(Tags.Empty, 0).Write(default, content);
+        content.WriteByte(AppendixVersion);
+        entries.ForEach(entry => Varint.Write(entry.StatusTime, content));
+        removals.Write(content, now);
         return content.Written.ToArray();
     }
 
     /// <param name="At">When the member failed, in milliseconds since 1970; 0 if it is alive.</param>
-    public sealed record Entry(ByteString Name, GoneMember Gone, long At);
+    /// <param name="StatusTime">Tells a removal from before the member's last join from a later one.</param>
+    public sealed record Entry(ByteString Name, GoneMember Gone, long At, ulong StatusTime = 0);
 }

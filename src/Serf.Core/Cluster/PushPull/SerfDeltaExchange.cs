@@ -32,8 +32,11 @@ internal sealed class SerfDeltaExchange(
 
     public void WriteDigest(ByteBuffer state, ByteBuffer digest)
     {
-        _missing.Clear();
-        WriteState(0, _missing, state);
+        SerfPushPull clocks = new() { QueryTime = queryClock.Time };
+        intents.AddTo(ref clocks, buckets: 0);
+        intents.AddRemovalSums(ref clocks);
+        replay.AddOnly(ref clocks, []);
+        Write(clocks, state);
         members.Sums.Write(digest);
         _events.WriteDigest(node.Random.NextUInt64(), digest);
     }
@@ -58,6 +61,7 @@ internal sealed class SerfDeltaExchange(
             _wanted.Clear();
         }
 
+        buckets |= intents.CompareRemovals(peer.RemovedSums);
         WriteState(buckets, _missing, state);
         if (buckets != 0 || _wanted.Count > 0)
         {

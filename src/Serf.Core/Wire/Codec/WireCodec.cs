@@ -77,7 +77,8 @@ internal static class WireCodec
     {
         writer.WriteByte((byte)SerfMessageType.PushPull);
         writer.WriteMapHeader(
-            6 + (message.Store.IsEmpty ? 0 : 1) + (message.Gone.IsEmpty ? 0 : 1) + (message.GoneFor.IsEmpty ? 0 : 1));
+            6 + (message.Store.IsEmpty ? 0 : 1) + (message.Gone.IsEmpty ? 0 : 1) + (message.GoneFor.IsEmpty ? 0 : 1)
+            + (message.Removed.IsEmpty ? 0 : 1) + (message.RemovedSums.IsEmpty ? 0 : 1));
         writer.WriteText("EventLTime"u8);
         writer.WriteUnsigned(message.EventTime);
         writer.WriteText("Events"u8);
@@ -100,6 +101,18 @@ internal static class WireCodec
         PutTexts(message.LeftMembers, ref writer);
         writer.WriteText("QueryLTime"u8);
         writer.WriteUnsigned(message.QueryTime);
+        if (!message.Removed.IsEmpty)
+        {
+            writer.WriteText("Removed"u8);
+            writer.WriteBytes(message.Removed);
+        }
+
+        if (!message.RemovedSums.IsEmpty)
+        {
+            writer.WriteText("RemovedSums"u8);
+            writer.WriteBytes(message.RemovedSums);
+        }
+
         writer.WriteText("StatusLTimes"u8);
         PutStatuses(message.Statuses, ref writer);
         if (!message.Store.IsEmpty)

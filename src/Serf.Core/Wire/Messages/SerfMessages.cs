@@ -380,6 +380,12 @@ internal ref struct SerfPushPull
     /// <summary>How long each of them has been gone.</summary>
     public ReadOnlySpan<byte> GoneFor;
 
+    /// <summary>The nodes that were pruned; empty for none.</summary>
+    public ReadOnlySpan<byte> Removed;
+
+    /// <summary>The sums over all of them, in a digest; empty otherwise.</summary>
+    public ReadOnlySpan<byte> RemovedSums;
+
     /// <summary>The content of the node's event store; empty without one.</summary>
     public ReadOnlySpan<byte> Store;
 }
@@ -418,6 +424,8 @@ internal ref struct SerfPushPullView : IRecord
     public ReadOnlySpan<byte> Store;
     public ReadOnlySpan<byte> Gone;
     public ReadOnlySpan<byte> GoneFor;
+    public ReadOnlySpan<byte> Removed;
+    public ReadOnlySpan<byte> RemovedSums;
 
     public static byte? TypeByte => (byte)SerfMessageType.PushPull;
 
@@ -438,6 +446,16 @@ internal ref struct SerfPushPullView : IRecord
         fields.Number(0, "LTime"u8, ref LamportTime);
         fields.List<TextElement>(2, "LeftMembers"u8, ref LeftMembers);
         fields.Number(5, "QueryLTime"u8, ref QueryTime);
+        if (fields.IncludesOwn(!Removed.IsEmpty))
+        {
+            fields.Bytes(9, "Removed"u8, ref Removed);
+        }
+
+        if (fields.IncludesOwn(!RemovedSums.IsEmpty))
+        {
+            fields.Bytes(10, "RemovedSums"u8, ref RemovedSums);
+        }
+
         fields.List<StatusTimeElement>(1, "StatusLTimes"u8, ref Statuses);
         if (fields.IncludesOwn(!Store.IsEmpty))
         {

@@ -1,0 +1,146 @@
+using System;
+using System.Buffers.Binary;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Members;
+
+/// <summary>
+/// The nodes that <c>force-leave -prune</c> has removed, and that have not announced a return
+/// (<c>docs/protocol/extensions.md#removals</c>). A pruned member has no record, so without these a peer that
+/// missed the intent would keep it, and would teach it to all others again.
+/// </summary>
+internal sealed class Removals(NodeContext node)
+{
+    /// <summary>The removal with the lowest Lamport time makes room, so all nodes keep the same ones.</summary>
+    public const int CountMax = 1024;
+
+    // Ten years, in seconds. The difference of two instants must not overflow.
+    private const ulong AgeMax = 10UL * 365 * 24 * 3600;
+
+    private readonly List<Removal> _all = [];
+
+    // Each intent about an unknown name searches here.
+    private readonly Dictionary<ByteString, Removal> _byName = new(ByteString.Comparer);
+    private readonly BucketChecksums _sums = new();
+
+    /// <returns>The Lamport time of the node's removal; null if it has none.</returns>
+    public ulong? TimeOf(ReadOnlySpan<byte> name) => Find(name)?.Time;
+
+    public void Add(Removal removal)
+    {
+        if (!node.Options.Release.IsAtLeast119)
+        {
+            return;
+        }
+
+        _ = Forget(removal.Name.Span);
+        int index = _all.FindLastIndex(
+            other => other.Time < removal.Time || (other.Time == removal.Time && other.Name < removal.Name));
+        _all.Insert(index + 1, removal);
+        _byName.Add(removal.Name, removal);
+        _sums.Replace(BucketChecksums.BucketOf(removal.Name.Span), 0, HashOf(removal));
+        if (_all.Count > CountMax)
+        {
+            _ = Forget(_all[0].Name.Span);
+        }
+    }
+
+    /// <returns>False if the node was not removed.</returns>
+    public bool Forget(ReadOnlySpan<byte> name)
+    {
+        if (Find(name) is not { } removal)
+        {
+            return false;
+        }
+
+        _sums.Replace(BucketChecksums.BucketOf(name), HashOf(removal), 0);
+        _byName.Remove(removal.Name);
+        return _all.Remove(removal);
+    }
+
+    public void Expire(Instant now)
+    {
+        foreach (Removal removal in _all.FindAll(removal => IsExpired(now - removal.At)))
+        {
+            _ = Forget(removal.Name.Span);
+        }
+    }
+
+    /// <param name="buckets">A bit for each bucket of <see cref="BucketChecksums"/> that is written.</param>
+    public void Write(ByteBuffer output, Instant now, ulong buckets = ulong.MaxValue)
+    {
+        for (int index = 0; index < _all.Count && buckets != 0; index++)
+        {
+            Removal removal = _all[index];
+            if (((buckets >> BucketChecksums.BucketOf(removal.Name.Span)) & 1) != 0)
+            {
+                Varint.WriteText(removal.Name.Span, output);
+                Varint.Write(removal.Time, output);
+
+                // Rounded up, or a removal would stay young by passing from node to node.
+                Varint.Write((ulong)Math.Ceiling(Math.Max((now - removal.At).TotalSeconds, 0)), output);
+            }
+        }
+    }
+
+    /// <summary>Reads up to the first damaged entry, and leaves out those that have expired.</summary>
+    /// <param name="sourceAge">How long ago the bytes were written.</param>
+    public List<Removal> Read(ReadOnlySpan<byte> source, TimeSpan sourceAge, Instant now)
+    {
+        List<Removal> removals = [];
+        VarintReader parts = new(source);
+        for (int count = 0; count < CountMax && !parts.Rest.IsEmpty; count++)
+        {
+            ReadOnlySpan<byte> name = parts.Text();
+            ulong time = parts.Number();
+            TimeSpan age = sourceAge + TimeSpan.FromSeconds((long)parts.Number(AgeMax));
+            if (parts.IsDamaged || name.Length is 0 or > Limits.NameSizeMax)
+            {
+                break;
+            }
+
+            if (!IsExpired(age) && node.Options.Release.IsAtLeast119)
+            {
+                removals.Add(new Removal(ByteString.Copy(name), time, now + -age));
+            }
+        }
+
+        return removals;
+    }
+
+    public void WriteSums(ByteBuffer output)
+    {
+        if (node.Options.Release.IsAtLeast119)
+        {
+            _sums.Write(output);
+        }
+    }
+
+    /// <param name="source">A peer's sums. Earlier releases send none.</param>
+    /// <returns>A bit for each bucket in which the peer has other removals.</returns>
+    public ulong Differing(ReadOnlySpan<byte> source)
+    {
+        Span<ulong> sums = stackalloc ulong[BucketChecksums.Count];
+        return node.Options.Release.IsAtLeast119 && BucketChecksums.TryRead(ref source, sums)
+            ? _sums.Differing(sums)
+            : 0;
+    }
+
+    // By then no peer lists the node any more, even one that was down all the time.
+    private bool IsExpired(TimeSpan age) => age > node.Options.ReconnectTimeout && age > node.Options.TombstoneTimeout;
+
+    private Removal? Find(ReadOnlySpan<byte> name) =>
+        _byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Removal? removal) ? removal : null;
+
+    private static ulong HashOf(Removal removal)
+    {
+        Span<byte> time = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(time, removal.Time);
+        return BucketChecksums.HashOf(removal.Name.Span, time);
+    }
+}
+
+/// <param name="Time">The Lamport time of the leave intent. Only a later join intent ends the removal.</param>
+/// <param name="At">When the operator removed the node.</param>
+internal sealed record Removal(ByteString Name, ulong Time, Instant At);

@@ -1,0 +1,215 @@
+using System;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Simulation;
+using Serf.Swim;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Members;
+
+public sealed class RemovalsTests
+{
+    private const int NodeCount = 4;
+    private const int Absent = 2;
+    private const int Old = 3;
+
+    // Written at the start of a world. n2 is alive, and in the appendix it has the status time 7, and n3 is removed.
+    private const string FileOf118 = "01" + "80A0F1C2B134" + "00" + "00026E320000";
+    private const string FileOf119 = FileOf118 + "00000000" + "01" + "07" + "026E33093C";
+
+    private static readonly ByteString _old = SimHost.NameOf(Old);
+    private static readonly TimeSpan _memory = TimeSpan.FromMinutes(30);
+
+    private readonly byte[][] _files = [[], [], [], []];
+    private readonly SimWorld _world = new(1, new SimOptions
+    {
+        NodeCount = NodeCount,
+        Swim = SwimOptions.Lan,
+        Serf = new SerfOptions { ReconnectTimeout = _memory, TombstoneTimeout = _memory },
+        Chaos = TimeSpan.Zero,
+        LatencyMin = TimeSpan.FromMilliseconds(1),
+        LatencyMax = TimeSpan.FromMilliseconds(2),
+    });
+
+    public RemovalsTests() => _world.Chaos.Skip();
+
+    [Fact]
+    public void A_node_that_was_down_learns_of_a_prune_from_nodes_that_have_restarted_since()
+    {
+        FormAndLoseOld();
+        Kill(Absent);
+        Prune();
+        Run(600);
+        Restart(0, through: 1);
+        Restart(1, through: 0);
+
+        Assert.Equal(MemberStatus.Failed, StatusOfOld(Start(Absent)));
+        Join(Absent, through: 0);
+        AssertOldIs(MemberStatus.None);
+
+        Kill(Absent);
+        Assert.Equal(MemberStatus.None, StatusOfOld(Start(Absent)));
+    }
+
+    [Fact]
+    public void A_node_that_has_only_missed_the_gossip_learns_of_a_prune_in_a_regular_exchange()
+    {
+        FormAndLoseOld();
+
+        // For less time than a suspicion needs, so that nobody fails and joins again with a whole state.
+        _world.Network.Cut(0, Absent, _world.Now + TimeSpan.FromSeconds(2));
+        _world.Network.Cut(1, Absent, _world.Now + TimeSpan.FromSeconds(2));
+        _world.Hosts[0]!.ForceLeave(_old, prune: true);
+        Run(2.5);
+        Assert.Equal(MemberStatus.Failed, StatusOfOld(_world.Hosts[Absent]!));
+        Run(120);
+
+        AssertOldIs(MemberStatus.None);
+    }
+
+    [Fact]
+    public void A_removed_machine_that_returns_counts_again_also_after_a_peer_has_repeated_its_removal()
+    {
+        FormAndLoseOld();
+        Prune();
+        Kill(Absent);
+        Start(Old);
+        Join(Old, through: 0);
+        AssertOldIs(MemberStatus.Alive);
+        Kill(Old);
+        Run(30);
+        Kill(0);
+        Kill(1);
+        Start(0);
+        Start(1);
+
+        Assert.Equal(MemberStatus.None, StatusOfOld(Start(Absent)));
+        Join(Absent, through: 0);
+        Join(1, through: Absent);
+
+        AssertOldIs(MemberStatus.Failed);
+    }
+
+    [Fact]
+    public void A_running_node_refutes_a_removal_that_it_hears_of_late()
+    {
+        FormAndLoseOld();
+        Prune();
+        Run(600);
+        Start(Old);
+
+        _world.Hosts[0]!.Join([TargetOf(Old)]);
+        Run(3);
+        AssertOldIs(MemberStatus.Alive);
+        Kill(Old);
+        Run(60);
+
+        AssertOldIs(MemberStatus.Failed);
+    }
+
+    [Fact]
+    public void A_removal_expires()
+    {
+        FormAndLoseOld();
+        Prune();
+        Assert.True(_files[1].AsSpan().IndexOf(_old.Span) >= 0);
+
+        Run(_memory.TotalSeconds + 60);
+        Restart(0, through: 1);
+
+        Assert.All(_files[..Old], file => Assert.Equal(-1, file.AsSpan().IndexOf(_old.Span)));
+    }
+
+    [Theory]
+    [InlineData(FileOf118, false)]
+    [InlineData(FileOf119, true)]
+    public void The_files_of_all_releases_are_read(string file, bool hasAppendix)
+    {
+        _files[0] = Convert.FromHexString(file);
+
+        SimHost host = Start(0);
+        Run(1);
+
+        Assert.Equal(["n0", "n2"], host.Serf.MembersOfCluster(_world.Now).Select(member => $"{member.Name}"));
+        Assert.Equal(hasAppendix, Convert.ToHexString(_files[0]).Contains(FileOf119[^22..^2], StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_file_that_is_cut_anywhere_is_read_up_to_there()
+    {
+        byte[] whole = Convert.FromHexString(FileOf119);
+        for (int size = 0; size < whole.Length; size++)
+        {
+            _files[0] = whole[..size];
+            Assert.Equal(size < FileOf118.Length / 2 ? 1 : 2, Start(0).Serf.MembersOfCluster(_world.Now).Count);
+            Kill(0);
+        }
+    }
+
+    private static NodeAddress AddressOf(int slot) => NodeAddress.FromIPv4(0x0A000001 + (uint)slot, 7946);
+
+    private static JoinTarget TargetOf(int slot) => new($"{AddressOf(slot)}", AddressOf(slot), null);
+
+    private void FormAndLoseOld()
+    {
+        Start(0);
+        for (int slot = 1; slot < NodeCount; slot++)
+        {
+            Start(slot);
+            Join(slot, through: 0);
+        }
+
+        Kill(Old);
+        Run(30);
+        AssertOldIs(MemberStatus.Failed);
+    }
+
+    private void Prune()
+    {
+        _world.Hosts[0]!.ForceLeave(_old, prune: true);
+        Run(5);
+        AssertOldIs(MemberStatus.None);
+    }
+
+    private SimHost Start(int slot)
+    {
+        SimHost host = new(_world, slot, AddressOf(slot), Tags.Empty, _world.Random.Seed());
+        host.Serf.KeepMembers(_files[slot], Write, _world.Now);
+        _world.Put(host);
+        host.Start();
+        return host;
+
+        void Write(byte[] content, Action written) => _world.Schedule(TimeSpan.Zero, () => host.Enter(() =>
+        {
+            _files[slot] = content;
+            written();
+        }));
+    }
+
+    private void Join(int slot, int through)
+    {
+        _world.Hosts[slot]!.Join([TargetOf(through)]);
+        Run(5);
+    }
+
+    private void Kill(int slot) => _world.Remove(_world.Hosts[slot]!);
+
+    private void Restart(int slot, int through)
+    {
+        Kill(slot);
+        Start(slot);
+        Join(slot, through);
+    }
+
+    private void Run(double seconds) => _world.RunUntil(_world.Now + TimeSpan.FromSeconds(seconds));
+
+    // As a deploy counts it, which includes nodes that only peers or the file name.
+    private MemberStatus StatusOfOld(SimHost host) =>
+        host.Serf.MembersOfCluster(_world.Now).Find(member => member.Name == _old)?.Status ?? MemberStatus.None;
+
+    private void AssertOldIs(MemberStatus status) =>
+        Assert.All(_world.Hosts.OfType<SimHost>(), host => Assert.Equal(status, StatusOfOld(host)));
+}
