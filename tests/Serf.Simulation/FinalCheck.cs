@@ -1,20 +1,21 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Simulation.Checkers;
 using Serf.Swim;
 
 namespace Serf.Simulation;
 
 /// <summary>
 /// The examination of a calm cluster whose members agree. All nodes must answer queries and get events,
-/// members that are gone can be pruned everywhere, and keys can be changed.
+/// members that are gone are pruned everywhere by one command, and keys can be changed.
 /// </summary>
 internal sealed class FinalCheck(SimWorld world)
 {
     private const int AskerCount = 3;
     private const int EventCount = 4;
-    private static readonly TimeSpan _pruneInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan _slack = TimeSpan.FromMilliseconds(5);
 
     private readonly List<SimQuery> _queries = [];
@@ -64,9 +65,15 @@ internal sealed class FinalCheck(SimWorld world)
             Judge(_queries[_judged++]);
         }
 
-        return _judged < _queries.Count
+        string? remaining = _judged < _queries.Count
             ? $"query {_queries[_judged].Number} is open"
             : _rotation?.Remaining ?? Listed() ?? world.Events.Missing();
+        if (remaining is null)
+        {
+            ExcuseEarlierReleases();
+        }
+
+        return remaining;
     }
 
     private void PruneGone()
@@ -74,40 +81,33 @@ internal sealed class FinalCheck(SimWorld world)
         for (int slot = 0; slot < world.Hosts.Count; slot++)
         {
             ByteString name = SimHost.NameOf(slot);
-            if (world.Hosts[slot] is null && world.DrawRunning().StatusOf(name) != MemberStatus.None)
+            if (world.Hosts[slot] is null && world.DrawRunning() is { } host && host.StatusOf(name) != MemberStatus.None)
             {
                 world.Report.See(CoveragePoint.PruneInCalm);
                 _pruned.Add(slot);
-                Prune(slot);
+                host.ForceLeave(name, prune: true);
             }
         }
     }
 
-    // As often as it takes: one message may miss a node, and it is not repeated by push/pull.
-    private void Prune(int slot)
+    // Earlier releases hear of a prune only by gossip, which may miss them.
+    private void ExcuseEarlierReleases()
     {
-        world.DrawRunning().ForceLeave(SimHost.NameOf(slot), prune: true);
-        world.Schedule(_pruneInterval, () =>
+        foreach (SimHost host in world.Hosts.OfType<SimHost>().Where(static host => !host.KeepsRemovals))
         {
-            if (Lister(slot) is not null)
+            foreach (int slot in _pruned)
             {
-                Prune(slot);
-            }
-        });
-    }
-
-    private SimHost? Lister(int slot)
-    {
-        foreach (SimHost? host in world.Hosts)
-        {
-            if (host is not null && host.StatusOf(SimHost.NameOf(slot)) != MemberStatus.None)
-            {
-                return host;
+                world.Report.Excuses.Count(NodeExcuses.PrunedAtEarlierRelease);
+                if (host.StatusOf(SimHost.NameOf(slot)) != MemberStatus.None)
+                {
+                    world.Report.Excuses.Use(NodeExcuses.PruneMissed);
+                }
             }
         }
-
-        return null;
     }
+
+    private SimHost? Lister(int slot) => world.Hosts.FirstOrDefault(
+        host => host is { KeepsRemovals: true } && host.StatusOf(SimHost.NameOf(slot)) != MemberStatus.None);
 
     private string? Listed()
     {
@@ -127,7 +127,8 @@ internal sealed class FinalCheck(SimWorld world)
         bool all = true;
 
         // The local profile sends everything half as often, and misses a node far more often.
-        bool countsMisses = world.Options.Swim.RetransmitMultiplier >= SwimOptions.Lan.RetransmitMultiplier;
+        bool isLocal = world.Options.Swim.RetransmitMultiplier < SwimOptions.Lan.RetransmitMultiplier;
+        Excuse missed = isLocal ? NodeExcuses.QueryMissedLocally : NodeExcuses.QueryMissed;
         foreach (SimHost? host in world.Hosts)
         {
             if (host is null || !query.Concerns(host.Name, host.Serf.Tags))
@@ -135,7 +136,8 @@ internal sealed class FinalCheck(SimWorld world)
                 continue;
             }
 
-            world.Report.AskedCount += countsMisses ? 1 : 0;
+            world.Report.Excuses.Count(missed.Unit);
+            world.Report.See(CoveragePoint.QueryAskedInCalm);
             if (query.HasReached(host.Name))
             {
                 query.Asker.Require(query.Checker.Incomplete(host.Name));
@@ -143,8 +145,7 @@ internal sealed class FinalCheck(SimWorld world)
             else
             {
                 // Gossip is chance, and a query is not repeated by push/pull.
-                world.Report.See(CoveragePoint.QueryMissed);
-                world.Report.MissedCount += countsMisses ? 1 : 0;
+                world.Report.Excuses.Use(missed);
                 all = false;
             }
         }

@@ -88,7 +88,7 @@ internal sealed partial class SimChaos
 
         if (running.Find(host => !together.Contains(host)) is { } forgotten)
         {
-            world.Report.See(CoveragePoint.JoinByHand);
+            world.Report.Excuses.Use(NodeExcuses.JoinByHand);
             forgotten.Join([new JoinTarget(together[0].Address.ToString(), together[0].Address, null)]);
             world.Schedule(_joinByHandPause, JoinForgotten);
         }

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using Serf.Cluster;
 using Serf.Primitives;
+using Serf.Simulation.Checkers;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation;
@@ -126,6 +127,7 @@ internal sealed partial class SimChaos(SimWorld world)
 
         if (world.Options.ForceLeaves > 0)
         {
+            world.Report.Excuses.Count(NodeExcuses.WorldsWithForcedLeaves);
             world.Schedule(_joinByHandPause, JoinForgotten);
         }
     }

@@ -24,6 +24,7 @@ internal sealed class SimEvents
     private readonly SimWorld _world;
     private readonly EventReachChecker _reach;
     private readonly StoredEventChecker _stored;
+    private readonly StoreMeetings _meetings = new();
     private int _equalCount;
 
     public SimEvents(SimWorld world)
@@ -32,9 +33,10 @@ internal sealed class SimEvents
         SerfOptions options = world.Options.Serf;
         _reach = new EventReachChecker(
             options.EventBufferCount, coalesces: options.UserCoalescePeriod > TimeSpan.Zero);
-        _stored = new StoredEventChecker(isOrdered: world.Options.Stores is { HasAll: true })
+        _stored = new StoredEventChecker(
+            isOrdered: world.Options.Stores is { HasAll: true }, _meetings, world.Report.Excuses)
         {
-            Floor = () => world.Hosts.Max(host => FloorOf(host?.Store?.Events)),
+            FloorOf = static node => ((SimStore)node).Floor,
             WholeSince = () => world.Network.WholeSince,
             Knows = Knows,
         };
@@ -110,6 +112,30 @@ internal sealed class SimEvents
         }
     }
 
+    /// <summary>Two nodes have exchanged states.</summary>
+    public void Meet(SimHost one, SimHost other)
+    {
+        if (one.Store is not { } first || other.Store is not { } second)
+        {
+            return;
+        }
+
+        ulong clock = _world.Hosts.Max(static host => host?.Serf.ClockTimes.Event ?? 0);
+        Action<ulong> record = _meetings.Meet(first, second);
+        int writtenCount = 0;
+        first.AfterWrites(one, Written);
+        second.AfterWrites(other, Written);
+
+        void Written()
+        {
+            if (++writtenCount == 2)
+            {
+                _world.Log?.Invoke(one, LogLevel.Debug, $"simulation: has met {other} at time {clock}");
+                record(clock);
+            }
+        }
+    }
+
     /// <summary>A node joins, and refuses what was sent before.</summary>
     public void Skip(SimHost joining)
     {
@@ -178,8 +204,21 @@ internal sealed class SimEvents
 
         // A store sends events from before its first contact with their old times, which nodes without one
         // refuse.
-        return _world.Options.Stores is null ? _reach.Missing(running, clock)
-            : Damaged(stores) ?? _stored.Missing(stores) ?? MissingEqual(stores) ?? Unhandled(stores);
+        if (_world.Options.Stores is null)
+        {
+            return _reach.Missing(running, clock);
+        }
+
+        // Only the last attempt counts.
+        ExcuseTally excuses = new();
+        string? missing = Damaged(stores) ?? _stored.Missing(stores, excuses) ?? MissingEqual(stores)
+            ?? Unhandled(stores, excuses);
+        if (missing is null)
+        {
+            _world.Report.Excuses.Add(excuses);
+        }
+
+        return missing;
     }
 
     private string? MissingEqual(List<(object Node, EventStore Store)> stores)
@@ -196,14 +235,24 @@ internal sealed class SimEvents
         return null;
     }
 
-    private string? Unhandled(List<(object Node, EventStore Store)> stores)
+    private string? Unhandled(List<(object Node, EventStore Store)> stores, ExcuseTally excuses)
     {
-        // A damaged file may have had the only copy of an event.
-        Lazy<HashSet<int>> present = new(() => [.. stores.SelectMany(one => SimStore.ReadAll(one.Store)).Select(NumberOf)]);
-        return _world.Options.Stores!.IsRoomy
-            ? stores.Select(one => ((SimStore)one.Node).Machine.Checker.Unhandled(number => present.Value.Contains(number))
-                is { } missing ? $"{one.Node}: {missing}" : null).FirstOrDefault(missing => missing is not null)
-            : null;
+        if (!_world.Options.Stores!.IsRoomy)
+        {
+            return null;
+        }
+
+        // Whether a store owes another one an event that it has lost was checked before.
+        foreach ((object node, EventStore store) in stores)
+        {
+            Lazy<HashSet<int>> present = new(() => [.. SimStore.ReadAll(store).Select(NumberOf)]);
+            if (((SimStore)node).Machine.Checker.Unhandled(number => present.Value.Contains(number), excuses) is { } run)
+            {
+                return $"{node}: {run}";
+            }
+        }
+
+        return null;
     }
 
     /// <summary>A store has got the events that damaged files lacked, or has given them up.</summary>
@@ -244,10 +293,6 @@ internal sealed class SimEvents
             && host.Serf.Members().Any(member =>
                 member.Name == known.Serf.Name && member.Status == MemberStatus.Alive);
     }
-
-    // Events from before a node had a past in common with others reach it in any order.
-    private static ulong FloorOf(EventStore? store) => store is null ? 0
-        : Math.Max(store.Floor, store.Lineages.Select(history => history.Since).DefaultIfEmpty().Max());
 
     /// <summary>The same for the event on all nodes. Equal events differ by their times.</summary>
     public static int NumberOf(UserEvent userEvent) =>

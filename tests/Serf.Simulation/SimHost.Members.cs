@@ -23,6 +23,9 @@ internal sealed partial class SimHost
     private int _callCount;
     private bool _isTold;
 
+    /// <summary>Its release learns of a prune that it has missed.</summary>
+    public bool KeepsRemovals => Serf.Options.Release.IsAtLeast119;
+
     /// <summary>The node has reported an event about this member.</summary>
     public bool WasToldOf(ByteString name) => _lastEvents.ContainsKey(name);
 

@@ -31,12 +31,6 @@ internal sealed class SimReport
     /// <summary>The same of the time until all nodes have the same digest.</summary>
     public double RestShareMax { get; set; }
 
-    /// <summary>Nodes that a query in calm was meant for, where the profile is not the local one.</summary>
-    public long AskedCount { get; set; }
-
-    /// <summary>Those of them whom gossip did not bring it.</summary>
-    public long MissedCount { get; set; }
-
     public ExcuseTally Excuses { get; } = new();
 
     public long this[CoveragePoint sight] => _counts[(int)sight];
@@ -56,8 +50,6 @@ internal sealed class SimReport
         HealingShareMax = Math.Max(HealingShareMax, other.HealingShareMax);
         ExamShareMax = Math.Max(ExamShareMax, other.ExamShareMax);
         RestShareMax = Math.Max(RestShareMax, other.RestShareMax);
-        AskedCount += other.AskedCount;
-        MissedCount += other.MissedCount;
         Excuses.Add(other.Excuses);
         for (int index = 0; index < _counts.Length; index++)
         {
@@ -80,8 +72,7 @@ internal sealed class SimReport
         text.AppendLine(
             CultureInfo.InvariantCulture,
             $"long partitions healed after {HealingShareMax:P0}, examination passed after {ExamShareMax:P0} of its bound at the latest, "
-            + $"rest after {RestShareMax:P0}, "
-            + $"queries in calm missed {MissedCount} of {AskedCount} nodes");
+            + $"rest after {RestShareMax:P0}");
         foreach (CoveragePoint sight in Enum.GetValues<CoveragePoint>())
         {
             text.AppendLine(CultureInfo.InvariantCulture, $"  {sight,-28} {this[sight],12}");

@@ -73,6 +73,7 @@ internal sealed class SimRotation
         host.OperateKeys(operation, key, (report, error) =>
         {
             host.Require(KeyReportChecker.Observe(operation, report, error));
+            _world.Report.Excuses.Count(NodeExcuses.Steps);
             if (error is null)
             {
                 _world.Report.See(CoveragePoint.RotationStep);
@@ -81,7 +82,7 @@ internal sealed class SimRotation
             else
             {
                 // A query misses a node now and then; the bound of the examination ends this.
-                _world.Report.See(CoveragePoint.RotationStepRepeated);
+                _world.Report.Excuses.Use(NodeExcuses.RotationStepRepeated);
             }
 
             if (_step != Step.Done)

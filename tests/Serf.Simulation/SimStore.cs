@@ -45,6 +45,7 @@ internal sealed partial class SimStore(SimWorld world, ByteString node) : IStore
     private Instant _lastReply;
     private Instant _fullUntil;
     private SimHost? _owner;
+    private int _faultCount;
     private bool _isTailLost;
     private TimeSpan _clockFault;
     private Instant _clockFaultEnd;
@@ -56,6 +57,9 @@ internal sealed partial class SimStore(SimWorld world, ByteString node) : IStore
 
     /// <summary>Null while the node is down.</summary>
     public EventStore? Events { get; private set; }
+
+    /// <summary>The store has dropped events before this Lamport time.</summary>
+    public ulong Floor => field = Events?.Floor ?? field;
 
     /// <summary>The handlers of this life; null while the node is down.</summary>
     internal SimHandlers? Handlers { get; private set; }
@@ -76,10 +80,27 @@ internal sealed partial class SimStore(SimWorld world, ByteString node) : IStore
     /// <summary>The right time.</summary>
     public static long TimeOf(Instant now) => Epoch + ((now - SimWorld.Origin).Ticks / TimeSpan.TicksPerMillisecond);
 
+    /// <summary>Runs the action once all that was given to the disk so far is written, unless a write fails.</summary>
+    public void AfterWrites(SimHost owner, Action written)
+    {
+        int faultCount = Fault is null ? _faultCount : -1;
+        world.ScheduleAt(_lastWork + _stallMax, () =>
+        {
+            if (_owner == owner && !owner.IsStopped && !owner.IsPaused && _faultCount == faultCount)
+            {
+                written();
+            }
+        });
+    }
+
     public override string ToString() => Node.ToString();
 
     /// <summary>Nothing can be written before this.</summary>
-    public void Fill(Instant until) => _fullUntil = until;
+    public void Fill(Instant until)
+    {
+        _fullUntil = until;
+        _faultCount++;
+    }
 
     /// <summary>A life begins with what is left of the one before.</summary>
     public EventStore Open(SimHost owner)

@@ -13,6 +13,9 @@ internal sealed class SimStream
     private const int PieceSizeMin = 64;
     private const int PieceSizeMax = 4096;
 
+    // Only a state exchange has a longer response than this. The ack of a ping is shorter, also encrypted.
+    private const int StateSizeMin = 100;
+
     private readonly SimWorld _world;
     private readonly SimHost _dialler;
     private readonly StreamId _diallerId;
@@ -22,6 +25,8 @@ internal sealed class SimStream
     private Instant _lastToDialler;
     private bool _dead;
     private bool _diallerClosed;
+    private long _responseSize;
+    private long _receivedSize;
 
     private SimStream(SimWorld world, SimHost dialler, StreamId id)
     {
@@ -85,7 +90,12 @@ internal sealed class SimStream
                     _lastToDialler = Instant.Max(_lastToDialler, _world.Now) + TimeSpan.FromSeconds(size / rate);
                 }
 
-                ToDialler(() => _dialler.Receive(_diallerId, piece));
+                _responseSize += size;
+                ToDialler(() =>
+                {
+                    _receivedSize += piece.Length;
+                    _dialler.Receive(_diallerId, piece);
+                });
             }
         }
     }
@@ -98,7 +108,15 @@ internal sealed class SimStream
         }
         else if (_acceptor is SimHost acceptor)
         {
-            ToAcceptor(() => acceptor.End(_acceptorId));
+            bool isExchange = _responseSize >= StateSizeMin && _receivedSize == _responseSize;
+            ToAcceptor(() =>
+            {
+                acceptor.End(_acceptorId);
+                if (isExchange)
+                {
+                    _world.Events.Meet(_dialler, acceptor);
+                }
+            });
         }
         else
         {

@@ -237,7 +237,7 @@ internal sealed class SimWorld
     private string? RunUntilAtRest()
     {
         Instant agreed = Now;
-        while (RestChecker.Observe(_hosts) is { } difference)
+        while (RestChecker.Observe(_hosts, Report.Excuses) is { } difference)
         {
             if (Now - agreed > Options.AgreementBound)
             {

@@ -24,20 +24,14 @@ public sealed class SimulationTests
         Assert.Equal(64, results.Count);
         Assert.Equal(64, campaign.Total.WorldCount);
 
-        // Every fault and every state, but not what should hardly ever happen: that gossip misses somebody
-        // with a query, that an operator has to repeat a step for it, and that two parts were told to forget
-        // each other. These worlds have no event stores.
+        // Every fault and every state. These worlds have no event stores.
         Assert.All(
-            Enum.GetValues<CoveragePoint>()
-                .Except([CoveragePoint.QueryMissed, CoveragePoint.RotationStepRepeated, CoveragePoint.JoinByHand])
-                .Where(sight => sight < CoveragePoint.StoredEventSent),
+            Enum.GetValues<CoveragePoint>().Where(sight => sight < CoveragePoint.StoredEventSent),
             sight => Assert.True(campaign.Total[sight] > 0, sight.ToString()));
         Assert.InRange(campaign.Total.AgreementShareMax, 0.0, 1.0);
         Assert.InRange(campaign.Total.ExamShareMax, 0.0, 1.0);
-
-        // With the full number of transmissions, gossip misses about one node in 1,100.
-        Assert.InRange(campaign.Total.AskedCount, 1000, long.MaxValue);
-        Assert.InRange(campaign.Total.MissedCount, 0, campaign.Total.AskedCount / 200);
+        Assert.InRange(campaign.Total[CoveragePoint.QueryAskedInCalm], 1000, long.MaxValue);
+        Assert.Empty(campaign.Total.Excuses.Overused());
     }
 
     [Fact]
@@ -56,6 +50,7 @@ public sealed class SimulationTests
         Assert.True(campaign.Total[CoveragePoint.StoreTorn] > 0);
         Assert.True(campaign.Total[CoveragePoint.StoreFileRemoved] > 0);
         Assert.True(campaign.Total[CoveragePoint.StoreSyncFailed] > 0);
+        Assert.Empty(campaign.Total.Excuses.Overused());
     }
 
     [Theory]

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 
 namespace Serf.Simulation.Checkers;
 
@@ -8,7 +9,7 @@ namespace Serf.Simulation.Checkers;
 /// store. The event is repeated only if the run has failed, and as often as that is configured, or if the agent has
 /// ended meanwhile; that happens once more, and not at once. A handler that must not be repeated never is.
 /// </summary>
-internal sealed class HandlerChecker
+internal sealed class HandlerChecker(ExcuseTally excuses)
 {
     // The pause is longer, but each start of the agent halves it.
     private static readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(100);
@@ -17,7 +18,10 @@ internal sealed class HandlerChecker
     private readonly Dictionary<string, int> _running = [];
     private readonly SortedSet<(string Handler, int Event)> _owed = [];
 
-    /// <summary>Files were lost or damaged, so that runs of before may be repeated.</summary>
+    // The handlers of which the disk has synced some progress.
+    private readonly HashSet<string> _synced = [];
+
+    /// <summary>Failures of power so far. Runs from before the last one may be repeated.</summary>
     private int _age;
 
     /// <summary>The disk has failed to sync a checkpoint, so that a failure of power may take more than it should.</summary>
@@ -51,6 +55,12 @@ internal sealed class HandlerChecker
             ? $"{run} for the {record.Count + 1}th time, although the agent ended each time"
             : record.State == State.Cut && agentAge < _pauseMin ? $"{run} again without a pause"
             : null;
+        excuses.Count(NodeExcuses.Runs);
+        if (record is { Count: > 0, State: State.Done } && record.Age < _age)
+        {
+            excuses.Use(NodeExcuses.AgainAfterPowerFailure);
+        }
+
         record.Count = record.Age < _age ? 1 : record.Count + 1;
         (record.Age, record.State) = (_age, State.Cut);
         return complaint;
@@ -63,12 +73,20 @@ internal sealed class HandlerChecker
     public void End(string handler, int number, bool isDone) =>
         _records[(handler, number)].State = isDone ? State.Done : State.Failed;
 
-    /// <summary>The power has failed, or files were damaged.</summary>
-    public void Forget()
+    /// <summary>The disk has synced the progress of a handler.</summary>
+    public void Sync(string handler) => _synced.Add(handler);
+
+    /// <summary>The power has failed. Runs may be repeated. Those that are owed stay so, and one that was cut short
+    /// is owed again, or at least its report.</summary>
+    public void LosePower()
     {
         _age++;
+        _owed.UnionWith(_running.Select(static run => (run.Key, run.Value)));
         _running.Clear();
-        _owed.Clear();
+        for (int count = _owed.RemoveWhere(owed => !_synced.Contains(owed.Handler)); count > 0; count--)
+        {
+            excuses.Use(NodeExcuses.UnrunAsNewHandler);
+        }
     }
 
     /// <summary>The node has delivered an event that matches a handler. One that was behind may have read it from the
@@ -88,8 +106,9 @@ internal sealed class HandlerChecker
     public void Lose(int number) => _owed.RemoveWhere(owed => owed.Event == number);
 
     /// <summary>An event for which a handler has not run, or null.</summary>
-    /// <param name="isThere">Some node still has the event.</param>
-    public string? Unhandled(Func<int, bool> isThere)
+    /// <param name="isThere">The store has the event, or has got it back.</param>
+    /// <param name="used">Gets the excuses.</param>
+    public string? Unhandled(Func<int, bool> isThere, ExcuseTally used)
     {
         foreach ((string handler, int number) in _owed)
         {
@@ -97,6 +116,8 @@ internal sealed class HandlerChecker
             {
                 return $"handler {handler} has not run for event {number}";
             }
+
+            used.Use(NodeExcuses.UnrunWithoutCopy);
         }
 
         return null;

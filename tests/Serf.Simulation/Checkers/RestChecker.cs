@@ -19,9 +19,11 @@ namespace Serf.Simulation.Checkers;
 internal static class RestChecker
 {
     /// <param name="hosts">By slot; null where no process runs.</param>
+    /// <param name="excuses">Gets the excuses if there is no difference.</param>
     /// <returns>The first difference, or null.</returns>
-    public static string? Observe(IReadOnlyList<SimHost?> hosts)
+    public static string? Observe(IReadOnlyList<SimHost?> hosts, ExcuseTally excuses)
     {
+        ExcuseTally used = new();
         SimHost? last = null;
         foreach (SimHost? host in hosts)
         {
@@ -30,7 +32,7 @@ internal static class RestChecker
                 continue;
             }
 
-            if (last is not null && (Difference(last, host) ?? Difference(host, last)) is { } difference)
+            if (last is not null && (Difference(last, host, used) ?? Difference(host, last, used)) is { } difference)
             {
                 return $"{last} and {host} have {difference}";
             }
@@ -38,6 +40,7 @@ internal static class RestChecker
             last = host;
         }
 
+        excuses.Add(used);
         return null;
     }
 
@@ -57,7 +60,7 @@ internal static class RestChecker
         return sum;
     }
 
-    private static string? Difference(SimHost asker, SimHost host)
+    private static string? Difference(SimHost asker, SimHost host, ExcuseTally used)
     {
         if (StateSum(asker.Serf) != StateSum(host.Serf))
         {
@@ -92,6 +95,12 @@ internal static class RestChecker
         // The sums cannot tell that dispute from two members in one bucket, of which each node remembers one.
         ulong shared = (Buckets(Left(asker)) & Buckets(Failed(host))) | (Buckets(Failed(asker)) & Buckets(Left(host)));
         bool remembersOthers = !Gone(asker).SetEquals(Gone(host));
+        used.Count(NodeExcuses.Comparisons);
+        if (BinaryPrimitives.TryReadUInt64LittleEndian(wanted.Written, out ulong buckets) && buckets != 0)
+        {
+            used.Use(NodeExcuses.SharedBucket);
+        }
+
         return Wanted(wanted.Written, remembersOthers ? shared : 0, from) ?? Told(view.Events, from);
     }
 

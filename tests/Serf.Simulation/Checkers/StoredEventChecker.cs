@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Store;
-using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Checkers;
@@ -10,12 +9,12 @@ namespace Serf.Simulation.Checkers;
 /// <summary>
 /// The promises of event stores. Every node gets an event once, however often it restarts. It gets the events
 /// of one sender in their order, unless the earlier one was missing for a second and its sender could not be
-/// asked for it. Stores with a common past get the same events. An event whose sending was confirmed is in the
+/// asked for it. Two stores get the same events once they have met. An event whose sending was confirmed is in the
 /// sender's store, also after a power failure.
 /// </summary>
 /// <param name="isOrdered">False if some nodes have no store: these pass events on without their
 /// sender.</param>
-internal sealed class StoredEventChecker(bool isOrdered)
+internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings, ExcuseTally excuses)
 {
     // An event waits so long for its sender's previous one at least.
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(1);
@@ -23,11 +22,11 @@ internal sealed class StoredEventChecker(bool isOrdered)
     // It waits so long if the sender is there and silent.
     private static readonly TimeSpan _longPatience = TimeSpan.FromSeconds(30);
 
-    /// <summary>Some store has dropped the events before this time.</summary>
-    public required Func<ulong> Floor { get; init; }
+    /// <summary>A store has dropped the events before this time.</summary>
+    public required Func<object, ulong> FloorOf { get; init; }
 
-    /// <summary>When the last cut of the network ended. Events from before may come late: a node that was cut off
-    /// gets them from several others.</summary>
+    /// <summary>When the last cut of the network ended. Until then a store may miss a copy that another one has.
+    /// </summary>
     public required Func<Instant> WholeSince { get; init; }
 
     /// <summary>The first node takes the second for alive, and that one runs.</summary>
@@ -69,7 +68,7 @@ internal sealed class StoredEventChecker(bool isOrdered)
         {
             log.Pass(isDamaged ? arrival.Position : 0);
             bool isKnown = arrival.Position < (ulong)log.Arrivals.Count;
-            complaint ??= !isKnown ? Add(log, arrival, now)
+            complaint ??= !isKnown ? Add(node, log, arrival, now)
                 : log.Arrivals[(int)arrival.Position].Number == arrival.Number || log.Return(arrival) ? null
                 : $"event {arrival.Number} has the position {arrival.Position} of another";
         }
@@ -119,9 +118,8 @@ internal sealed class StoredEventChecker(bool isOrdered)
         log.Absent.UnionWith(log.Numbers.Except(present));
         foreach (StoredArrival arrival in log.Arrivals)
         {
-            if (arrival.Position >= start && !present.Contains(arrival.Number) && arrival.Time >= Floor()
-                && !log.GivenUp.Contains(arrival.Number)
-                && others.Any(other => other != node && Of(other).Has(arrival.Number)))
+            if (arrival.Position >= start && !present.Contains(arrival.Number) && !log.GivenUp.Contains(arrival.Number)
+                && others.Any(other => Offers(other, node, arrival)))
             {
                 return $"{node} has lost event {arrival.Number} of time {arrival.Time}";
             }
@@ -141,15 +139,19 @@ internal sealed class StoredEventChecker(bool isOrdered)
         NodeLog log = Of(node);
         HashSet<int> present = [.. stored.Select(arrival => arrival.Number)];
         foreach (StoredArrival arrival in log.Arrivals.Where(
-            arrival => arrival.Position >= start && arrival.Time >= Floor() && !present.Contains(arrival.Number)))
+            arrival => arrival.Position >= start && !present.Contains(arrival.Number)))
         {
             if (now - WholeSince() > _longPatience
-                && others.Any(other => other != node && Knows(node, other) && Of(other).Has(arrival.Number)))
+                && others.Any(other => Offers(other, node, arrival) && Knows(node, other)))
             {
                 return $"{node} has given up event {arrival.Number}, which another node has";
             }
 
-            log.GivenUp.Add(arrival.Number);
+            if (log.GivenUp.Add(arrival.Number))
+            {
+                excuses.Use(NodeExcuses.LostWithFile);
+            }
+
             lose(arrival.Number);
         }
 
@@ -172,72 +174,48 @@ internal sealed class StoredEventChecker(bool isOrdered)
         }
 
         NoteOvertaken(node, log, arrival.Number, now);
-        return Add(log, arrival, now);
+        return Add(node, log, arrival, now);
     }
 
-    /// <returns>An event that one store has and another one lacks, or null. Only the past that all stores
-    /// share counts: a node that was away asks a few of the others, not the one that reaches back
-    /// furthest.</returns>
-    public string? Missing(IReadOnlyList<(object Node, EventStore Store)> running)
+    /// <param name="used">Gets the excuses.</param>
+    /// <returns>An event that one store has, and owes to another one that lacks it; or null.</returns>
+    public string? Missing(IReadOnlyList<(object Node, EventStore Store)> running, ExcuseTally used)
     {
-        ulong from = 0;
-        foreach ((object holder, EventStore full) in running)
+        Dictionary<int, List<(object Holder, ulong Time)>> copies = [];
+        foreach ((object holder, EventStore store) in running)
         {
-            from = Math.Max(from, full.Floor);
-            foreach ((object node, EventStore store) in running)
+            foreach (StoredArrival arrival in Of(holder).Arrivals.Where(
+                arrival => arrival.Position >= store.Start && Of(holder).Has(arrival.Number)))
             {
-                if (SharedSince(full.Lineages, store.Lineages) is { } since)
-                {
-                    from = Math.Max(from, since);
-                }
-                else if (isOrdered)
-                {
-                    return $"{holder} and {node} share no past";
-                }
-                else
-                {
-                    // The few nodes with a store have not met each other.
-                    from = ulong.MaxValue;
-                }
+                copies.TryAdd(arrival.Number, []);
+                copies[arrival.Number].Add((holder, arrival.Time));
             }
         }
 
-        foreach ((object holder, EventStore full) in running)
+        used.Count(NodeExcuses.Copies, (long)copies.Count * running.Count);
+        foreach ((object node, _) in running)
         {
-            StoredArrival[] shared =
-                [.. Of(holder).Arrivals.Where(arrival => arrival.Position >= full.Start && arrival.Time >= from
-                    && arrival.Number != NodeLog.MissingNumber
-                    && !Of(holder).Absent.Contains(arrival.Number))];
-            foreach ((object node, _) in running)
+            Dictionary<object, ulong> since = running.ToDictionary(one => one.Node, one => meetings.Since(node, one.Node));
+            foreach (int number in copies.Keys.Where(number => !Of(node).Numbers.Contains(number)).Order())
             {
-                HashSet<int> known = Of(node).Numbers;
-                foreach (StoredArrival arrival in shared)
+                List<(object Holder, ulong Time)> shared = copies[number].FindAll(copy => copy.Time >= since[copy.Holder]);
+                if (shared.Find(copy => copy.Time >= Math.Max(FloorOf(copy.Holder), FloorOf(node)))
+                    is ({ } holder, ulong time))
                 {
-                    if (!known.Contains(arrival.Number))
-                    {
-                        return $"{holder} has event {arrival.Number} of time {arrival.Time}, and {node} has not";
-                    }
+                    return $"{holder} has event {number} of time {time}, and {node} has not, "
+                        + $"although they have met at time {since[holder]}";
                 }
+
+                used.Use(shared.Count > 0 ? NodeExcuses.MissingBelowFloor : NodeExcuses.MissingBeforeMeeting);
             }
         }
 
         return null;
     }
 
-    private static ulong? SharedSince(IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other)
-    {
-        ulong? shared = null;
-        foreach (StoreLineage mine in own)
-        {
-            foreach (StoreLineage theirs in other)
-            {
-                ulong since = Math.Max(mine.Since, theirs.Since);
-                shared = mine.Id == theirs.Id && !(shared <= since) ? since : shared;
-            }
-        }
-
-        return shared;
-    }
+    private bool Offers(object holder, object node, StoredArrival arrival) =>
+        holder != node && Of(holder).Has(arrival.Number)
+        && arrival.Time >= Math.Max(meetings.Since(holder, node), Math.Max(FloorOf(holder), FloorOf(node)));
 
     private NodeLog Of(object node)
     {
@@ -263,17 +241,18 @@ internal sealed class StoredEventChecker(bool isOrdered)
         int before = own.GetViewBetween(int.MinValue, number - 1).Max;
         if (own.Contains(before) && !log.Numbers.Contains(before) && Knows(node, sent.Sender))
         {
-            log.Overtaken.Add(before);
+            log.Overtaken.TryAdd(before, meetings.Since(node, sent.Sender));
         }
     }
 
-    private string? Add(NodeLog log, StoredArrival arrival, Instant now)
+    private string? Add(object node, NodeLog log, StoredArrival arrival, Instant now)
     {
         if (arrival.Position != (ulong)log.Arrivals.Count)
         {
             return $"event {arrival.Number} came with position {arrival.Position} after {log.Arrivals.Count} events";
         }
 
+        excuses.Count(NodeExcuses.Arrivals);
         log.Arrivals.Add(arrival);
         if (!log.Numbers.Add(arrival.Number))
         {
@@ -292,13 +271,30 @@ internal sealed class StoredEventChecker(bool isOrdered)
         int next = before.GetViewBetween(arrival.Number, int.MaxValue).ElementAtOrDefault(1);
         if (now - sent.At < _patience)
         {
-            log.Hasty.Add(arrival.Number);
+            log.Hasty[arrival.Number] = meetings.Since(node, sent.Sender);
         }
 
-        bool isEarly = log.Hasty.Contains(next) || log.Overtaken.Contains(arrival.Number);
-        return next > 0 && isEarly && arrival.Time >= Floor() && sent.At >= WholeSince()
-            ? $"event {arrival.Number} came after event {next} of the same sender"
-            : null;
+        return next > 0 ? JudgeOrder(log, arrival, next) : null;
+    }
+
+    // A cut of the network is no excuse: a node that is cut off must wait, too.
+    private string? JudgeOrder(NodeLog log, StoredArrival late, int next)
+    {
+        if (!log.Hasty.ContainsKey(next) && !log.Overtaken.ContainsKey(late.Number))
+        {
+            excuses.Use(NodeExcuses.OutOfOrderAfterWait);
+            return null;
+        }
+
+        ulong since = Math.Min(
+            log.Hasty.GetValueOrDefault(next, ulong.MaxValue), log.Overtaken.GetValueOrDefault(late.Number, ulong.MaxValue));
+        if (late.Time >= since && _logs.Keys.All(store => late.Time >= FloorOf(store)))
+        {
+            return $"event {late.Number} came after event {next} of the same sender";
+        }
+
+        excuses.Use(late.Time < since ? NodeExcuses.OutOfOrderBeforeMeeting : NodeExcuses.OutOfOrderAfterDrop);
+        return null;
     }
 
     /// <summary>All that one node got in its lives.</summary>
@@ -324,11 +320,13 @@ internal sealed class StoredEventChecker(bool isOrdered)
         /// <summary>Positions of events that wait to be merged with others.</summary>
         public HashSet<ulong> Merging { get; } = [];
 
-        /// <summary>Events that came too soon to have waited for an earlier one.</summary>
-        public HashSet<int> Hasty { get; } = [];
+        /// <summary>Events that came too soon to have waited for an earlier one, each with the time from which the
+        /// node and the sender had a common past then.</summary>
+        public Dictionary<int, ulong> Hasty { get; } = [];
 
-        /// <summary>Events that were missing when the sender's next one came, and could have been fetched.</summary>
-        public HashSet<int> Overtaken { get; } = [];
+        /// <summary>Events that were missing when the sender's next one came, and could have been fetched; with the
+        /// same time.</summary>
+        public Dictionary<int, ulong> Overtaken { get; } = [];
 
         public bool Has(int number) => Numbers.Contains(number) && !Absent.Contains(number);
 

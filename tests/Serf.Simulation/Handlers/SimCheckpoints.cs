@@ -10,6 +10,9 @@ internal sealed class SimCheckpoints(Func<string?> fault, Func<bool> syncFault) 
 {
     private readonly List<File> _files = [];
 
+    /// <summary>Is told when the progress of a handler has reached the disk.</summary>
+    public Action<HandlerKey>? Synced { get; init; }
+
     public HandlerCheckpoint Create(HandlerKey key) => new Checkpoint(this, key);
 
     public byte[] Open(HandlerCheckpoint checkpoint, IReadOnlyCollection<HandlerKey> configured)
@@ -32,10 +35,12 @@ internal sealed class SimCheckpoints(Func<string?> fault, Func<bool> syncFault) 
         _files.ForEach(file => file.IsRemoved = !configured.Contains(file.Key));
 
     /// <summary>Everything that was not synced is gone.</summary>
-    public void LosePower()
+    /// <param name="isWrittenBack">Whether the kernel has written a file by itself, perhaps before the events.</param>
+    public void LosePower(Func<bool>? isWrittenBack = null)
     {
         foreach (File file in _files)
         {
+            file.Synced = isWrittenBack?.Invoke() == true ? file.Content : file.Synced;
             file.Content = file.Synced;
         }
     }
@@ -87,6 +92,11 @@ internal sealed class SimCheckpoints(Func<string?> fault, Func<bool> syncFault) 
             }
 
             File.Synced = File.Content;
+            if (File.Content.Length > 0)
+            {
+                all.Synced?.Invoke(Key);
+            }
+
             return null;
         }
 

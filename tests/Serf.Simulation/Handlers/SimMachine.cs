@@ -22,8 +22,16 @@ internal sealed class SimMachine
     {
         Random = new SimRandom(seed ^ Salt);
         Processes = new SimProcesses(world);
-        Checkpoints = new SimCheckpoints(fault, () => Checker.HasSyncFault |= syncFault());
+        Checker = new HandlerChecker(world.Report.Excuses);
+        Checkpoints = new SimCheckpoints(fault, FailsToSync) { Synced = key => Checker.Sync(NameOf(key.Command)) };
         Retries = new HandlerRetryPolicy(Random.Below(3), KeepsOrder: Random.Below(2) == 0, TimeSpan.Zero);
+
+        bool FailsToSync()
+        {
+            bool fails = syncFault();
+            Checker.HasSyncFault |= fails;
+            return fails;
+        }
     }
 
     /// <summary>Apart from the world's, so that worlds without handlers stay as they were.</summary>
@@ -33,7 +41,7 @@ internal sealed class SimMachine
 
     public SimCheckpoints Checkpoints { get; }
 
-    public HandlerChecker Checker { get; } = new();
+    public HandlerChecker Checker { get; }
 
     public HandlerRetryPolicy Retries { get; }
 
@@ -67,7 +75,7 @@ internal sealed class SimMachine
     public void LosePower()
     {
         Processes.LosePower();
-        Checkpoints.LosePower();
-        Checker.Forget();
+        Checkpoints.LosePower(() => Random.Below(2) == 0);
+        Checker.LosePower();
     }
 }

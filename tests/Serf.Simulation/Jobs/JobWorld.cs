@@ -46,7 +46,7 @@ internal sealed class JobWorld
     {
         (_world, _random, Options) = (world, world.Random, options);
         _machines = [.. Enumerable.Range(0, world.Options.NodeCount).Select(slot => new JobMachine(world, slot, options))];
-        _once = new OnceCallChecker(world);
+        _once = new OnceCallChecker(world, () => Agents);
         Record = new JobRecorder(world);
         Checker = new JobChecker(world, Record, options.IsGentle);
     }

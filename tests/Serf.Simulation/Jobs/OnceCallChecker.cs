@@ -8,11 +8,17 @@ using Serf.Simulation.Once;
 namespace Serf.Simulation.Jobs;
 
 /// <summary>Calls of <c>serf once</c> in a world of the work queue, and their promises.</summary>
-internal sealed class OnceCallChecker(SimWorld world)
+/// <param name="running">The agents that run.</param>
+internal sealed class OnceCallChecker(SimWorld world, Func<IEnumerable<JobAgent>> running)
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(15);
 
-    private readonly Dictionary<string, List<(VoterSet? Set, JobAgent Agent)>> _starts = [];
+    private readonly OnceChecker _checker = new(world, () => running()
+        .Where(static agent => agent is { Votes: not null, Machine.SharesWork: true, Machine.Disk.IsFull: false })
+        .Select(static agent => agent.Host));
+
+    // The voters at the first start of each key. They only tell what a campaign has covered.
+    private readonly Dictionary<string, VoterSet?> _firstVoters = [];
     private int _keyCount;
 
     /// <summary>Calls a new key, the latest one or any earlier one.</summary>
@@ -38,11 +44,13 @@ internal sealed class OnceCallChecker(SimWorld world)
         }
 
         List<VoteStore> books = agents.ConvertAll(static agent => agent.Votes!);
+        world.Report.Excuses.Count(OnceChecker.Examinations);
         bool needsSet = agents.TrueForAll(static agent => agent.Machine.Release.IsAtLeast118);
         if (!VoterMajority.Exists(books) && (needsSet || mayReset))
         {
             string? error = mayReset ? "has not ended" : "is needed";
             world.Report.See(JobCoveragePoint.OnceVotersReset);
+            _checker.Reset();
             agents[0].Host.Enter(() => agents[0].Host.Serf.BeginVoterReset((fault, _) => error = mayReset ? fault : error, world.Now));
             world.RunUntil(world.Now + _timeout);
             if (error is not null)
@@ -60,7 +68,7 @@ internal sealed class OnceCallChecker(SimWorld world)
 
         return calls.Find(static call => call is not [{ Outcome: OnceOutcome.Won or OnceOutcome.Taken }]) is { } failed
             ? $"a call in a calm cluster has ended with [{string.Join(", ", failed)}]"
-            : _starts.ContainsKey("last") ? null : "a new key has not started in a calm cluster";
+            : _checker.HasStarted("last") ? null : "a new key has not started in a calm cluster";
     }
 
     private List<OnceResult> Call(JobAgent agent, string key)
@@ -80,20 +88,18 @@ internal sealed class OnceCallChecker(SimWorld world)
 
     private void Check(JobAgent agent, string key, OnceOutcome outcome)
     {
-        // While a member runs release 1.12, the cluster has no agreed set, and all such clusters count as one.
+        // While a member runs release 1.12, the cluster has no agreed set.
         VoterSet? set = agent.Votes!.Set;
-        List<(VoterSet? Set, JobAgent Agent)> starts = _starts.GetValueOrDefault(key, []);
         if (outcome == OnceOutcome.Taken)
         {
-            bool isChanged = starts.Exists(start => set is not null && start.Set?.Lineage == set.Lineage && !start.Set.Voters.Any(set.Has));
+            bool isChanged = set is not null && _firstVoters.GetValueOrDefault(key)?.Voters.Any(set.Has) == false;
             world.Report.See(isChanged ? JobCoveragePoint.OnceTakenAfterAllVotersChanged : JobCoveragePoint.OnceTaken);
         }
         else if (outcome == OnceOutcome.Won)
         {
-            JobAgent? first = starts.Find(start => start.Set?.Lineage == set?.Lineage).Agent;
-            agent.Host.Require(first is null ? null : $"{key} has started twice, first on {first}");
-            world.Report.See(starts.Count > 0 ? JobCoveragePoint.OnceAgainInOtherCluster : JobCoveragePoint.OnceStarted);
-            _starts[key] = [.. starts, (set, agent)];
+            agent.Host.Require(_checker.Begin(key, agent.Host));
+            world.Report.See(JobCoveragePoint.OnceStarted);
+            _firstVoters.TryAdd(key, set);
         }
     }
 }

@@ -23,9 +23,7 @@ internal sealed class OnceWorld
     private readonly OnceCluster _cluster;
     private readonly SimWorld _world;
     private readonly SimRandom _random;
-
-    // The node of each start, by key and lineage. The lineage of the earlier release is 0, and so is its successor.
-    private readonly Dictionary<(string Key, ulong Lineage), string> _starts = [];
+    private readonly OnceChecker _checker;
     private readonly List<OnceMachine> _members = [];
     private readonly int _of;
     private readonly bool _isUpgrade;
@@ -36,6 +34,9 @@ internal sealed class OnceWorld
         _cluster = new OnceCluster(seed, drawsFaults: true);
         _world = _cluster.World;
         _random = _world.Random;
+        _checker = new OnceChecker(_world, () => _cluster.Machines
+            .Where(static machine => machine is { HasStore: true, Agent: not null, DiskFault: null })
+            .Select(static machine => machine.Agent!.Host));
         int voterCount = 3 + _random.Below(5);
         _isUpgrade = _random.Happens(0.25);
         _of = _isUpgrade || _random.Happens(0.25) ? voterCount : 0;
@@ -57,11 +58,7 @@ internal sealed class OnceWorld
     /// <summary>The calls that have ended, by outcome.</summary>
     public int[] Counts { get; } = new int[4];
 
-    /// <summary>How often the majority of the voters was gone for good.</summary>
-    public int ResetCount { get; private set; }
-
-    /// <summary>Keys that have started again after a reset, or on nodes that had never met the cluster.</summary>
-    public int ExcusedCount { get; private set; }
+    public ExcuseTally Excuses => _world.Report.Excuses;
 
     private List<OnceMachine> Voters => _members.FindAll(machine => machine.HasStore);
 
@@ -72,7 +69,8 @@ internal sealed class OnceWorld
     /// <returns>The exit code.</returns>
     public static int RunMany(ulong first, ulong last)
     {
-        long[] counts = new long[6];
+        long[] counts = new long[4];
+        ExcuseTally excuses = new();
         int failureCount = 0;
         for (ulong seed = first; seed <= last; seed++)
         {
@@ -84,14 +82,17 @@ internal sealed class OnceWorld
                 Console.WriteLine($"{failure}; repeat with: serf-sim -once {seed}..{seed}");
             }
 
-            counts = [.. counts.Zip([.. world.Counts, world.ResetCount, world.ExcusedCount], (sum, count) => sum + count)];
+            counts = [.. counts.Zip(world.Counts, (sum, count) => sum + count)];
+            excuses.Add(world.Excuses);
         }
 
+        List<string> overused = excuses.Overused();
+        Console.Write(excuses);
+        overused.ForEach(Console.WriteLine);
         Console.WriteLine(
             $"{counts[(int)OnceOutcome.Won]} calls have started, {counts[(int)OnceOutcome.Taken]} have found their "
-            + $"key taken, {counts[(int)OnceOutcome.NoMajority]} have had no majority; {counts[4]} resets, "
-            + $"{counts[5]} keys have started again with unrelated voters; {failureCount} seeds failed");
-        return failureCount == 0 ? 0 : 1;
+            + $"key taken, {counts[(int)OnceOutcome.NoMajority]} have had no majority; {failureCount} seeds failed");
+        return failureCount + overused.Count == 0 ? 0 : 1;
     }
 
     /// <returns>Null, or the broken promise.</returns>
@@ -127,12 +128,9 @@ internal sealed class OnceWorld
     private List<OnceResult> Call(OnceMachine machine, string key) => machine.Call(key, _of, result =>
     {
         Counts[(int)result.Outcome]++;
-        ulong lineage = machine.Set is null or { InheritsVotes: true, Generation: 0 } ? 0 : machine.Set.Lineage;
-        bool isWon = result.Outcome == OnceOutcome.Won;
-        ExcusedCount += isWon && _starts.Keys.Any(start => start.Key == key) ? 1 : 0;
-        if (isWon && !_starts.TryAdd((key, lineage), machine.Name))
+        if (result.Outcome == OnceOutcome.Won && _checker.Begin(key, machine.Agent!.Host) is { } complaint)
         {
-            throw new SimFailureException($"{key} has started twice: on {_starts[(key, lineage)]} and on {machine.Name}");
+            throw new SimFailureException(complaint);
         }
     });
 
@@ -219,12 +217,13 @@ internal sealed class OnceWorld
     /// <returns>Whether a reset was needed.</returns>
     private bool EnsureMajority()
     {
+        Excuses.Count(OnceChecker.Examinations);
         if (IsLegacy || VoterMajority.Exists(Voters.ConvertAll(machine => machine.Agent!.Votes!)))
         {
             return false;
         }
 
-        ResetCount++;
+        _checker.Reset();
         List<string?> errors = Draw(Voters).ResetVoters();
         _cluster.Run(15);
         return errors is [null] ? true : throw new SimFailureException($"a reset has ended with [{string.Join(", ", errors)}]");
@@ -253,6 +252,7 @@ internal sealed class OnceWorld
             OnceMachine wiped = Draw(Voters);
             wiped.Kill();
             wiped.File = [];
+            _checker.Wipe(wiped.Slot);
             _cluster.After(_random.Between(0, 5), () => Restart(wiped));
         }
         else
@@ -347,7 +347,7 @@ internal sealed class OnceWorld
             }
         }
 
-        if (!_starts.Keys.Any(start => start.Key == key))
+        if (!_checker.HasStarted(key))
         {
             throw new SimFailureException($"{key} has not started, although a majority lives");
         }

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Once;
 using Serf.Primitives;
+using Serf.Simulation;
 using Serf.Simulation.Once;
 using Xunit;
 
@@ -10,14 +11,35 @@ namespace Serf.Core.Tests.Cluster.Once;
 
 public sealed class OnceTests
 {
-    // A reset leaves three voters in a cluster whose calls have -of=6.
-    private const int ResetWithOfSeed = 257;
-
     private readonly OnceCluster _cluster = new(1);
 
     [Fact]
-    public void No_key_starts_twice_in_random_worlds_and_a_majority_starts_it() =>
-        Assert.All(Enumerable.Range(1, 20).Append(ResetWithOfSeed), seed => Assert.Null(new OnceWorld((ulong)seed).Run()));
+    public void No_key_starts_twice_in_random_worlds_and_a_majority_starts_it()
+    {
+        ExcuseTally excuses = new();
+        for (ulong seed = 1; seed <= 20; seed++)
+        {
+            OnceWorld world = new(seed);
+            Assert.Null(world.Run());
+            excuses.Add(world.Excuses);
+        }
+
+        Assert.Empty(excuses.Overused());
+    }
+
+    [Fact]
+    public void A_call_that_expects_the_former_number_of_voters_works_after_a_reset_to_fewer()
+    {
+        OnceMachine[] machines = Form(6);
+        Assert.Equal(OnceOutcome.Won, Call(machines[5], "key", of: 6).Outcome);
+        Array.ForEach(machines[..3], machine => machine.Kill());
+        Assert.Equal(OnceOutcome.NoMajority, Call(machines[5], "lost", of: 6).Outcome);
+
+        Assert.Null(Reset(machines[5]));
+
+        Assert.Equal(3, machines[5].Set!.Voters.Length);
+        Assert.Equal(OnceOutcome.Won, Call(machines[5], "next", of: 6).Outcome);
+    }
 
     [Fact]
     public void A_voter_fetches_again_from_a_source_that_has_become_ready()
