@@ -100,6 +100,15 @@ internal sealed class HandlerProgress
         Next = next;
     }
 
+    /// <summary>Forgets the events from a position on, because the store has lost them. Earlier ones stay open.
+    /// </summary>
+    public void Truncate(ulong end)
+    {
+        new List<ulong>(_open.Keys).FindAll(position => position >= end).ForEach(End);
+        _startedEnd = Math.Min(_startedEnd, end);
+        Next = Math.Min(Next, end);
+    }
+
     /// <summary>Skips an event that does not concern the handler.</summary>
     public void Pass(ulong position) => Next = Math.Max(Next, position + 1);
 

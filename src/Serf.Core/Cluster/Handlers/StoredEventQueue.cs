@@ -140,9 +140,13 @@ internal sealed class StoredEventQueue : HandlerSource
         // After a power failure the store may have lost its last events. New events then reuse their
         // positions.
         ulong next = Progress.Next;
-        if (!Progress.TryRead(progress) || Progress.Next > next)
+        if (!Progress.TryRead(progress))
         {
             Progress.Reset(next);
+        }
+        else if (Progress.Next > next)
+        {
+            Progress.Truncate(next);
         }
 
         IsOpening = false;
