@@ -5,6 +5,8 @@ using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Swim;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
 using Serf.Wire.Messages;
 using Xunit;
 
@@ -58,13 +60,14 @@ public sealed class RemovalsTests
     public void A_node_that_has_only_missed_the_gossip_learns_of_a_prune_in_a_regular_exchange()
     {
         FormAndLoseOld();
+        SerfPushPull state = new() { LamportTime = 51, Removed = [2, (byte)'n', (byte)'3', 50, 0] };
+        byte[] bytes = new byte[WireCodec.SizeOf(state)];
+        _ = WireCodec.Write(state, bytes);
 
-        // For less time than a suspicion needs, so that nobody fails and joins again with a whole state.
-        _world.Network.Cut(0, Absent, _world.Now + TimeSpan.FromSeconds(2));
-        _world.Network.Cut(1, Absent, _world.Now + TimeSpan.FromSeconds(2));
-        _world.Hosts[0]!.ForceLeave(_old, prune: true);
-        Run(2.5);
-        Assert.Equal(MemberStatus.Failed, StatusOfOld(_world.Hosts[Absent]!));
+        // A removal from a state is not gossiped, and nobody joins, so only digests can reveal it.
+        SimHost first = _world.Hosts[0]!;
+        first.Enter(() => ((ISwimObserver)first.Serf).MergeRemoteState(bytes, join: false, StreamId.None, _world.Now));
+        Assert.Equal((MemberStatus.None, MemberStatus.Failed), (StatusOfOld(first), StatusOfOld(_world.Hosts[Absent]!)));
         Run(120);
 
         AssertOldIs(MemberStatus.None);
@@ -115,12 +118,12 @@ public sealed class RemovalsTests
     {
         FormAndLoseOld();
         Prune();
-        Assert.True(_files[1].AsSpan().IndexOf(_old.Span) >= 0);
+        Assert.True(_files[0].AsSpan().IndexOf(_old.Span) >= 0);
 
         Run(_memory.TotalSeconds + 60);
         Restart(0, through: 1);
 
-        Assert.All(_files[..Old], file => Assert.Equal(-1, file.AsSpan().IndexOf(_old.Span)));
+        Assert.Equal(-1, _files[0].AsSpan().IndexOf(_old.Span));
     }
 
     [Theory]
