@@ -60,8 +60,9 @@ internal sealed class IntentTracker(
     {
         bool isNew = IsNew(
             IntentKind.Join, intent.Node, intent.LamportTime, now, out ClusterMember? record);
-        if (isNew && removals.Forget(intent.Node))
+        if (isNew && intent.LamportTime > removals.TimeOf(intent.Node))
         {
+            _ = removals.Forget(intent.Node);
             persisted.Record(intent.Node);
         }
 
@@ -110,9 +111,10 @@ internal sealed class IntentTracker(
     /// </summary>
     public void VerifyLeave(ClusterMember member)
     {
-        if (member.StatusTime < Limits.LamportTimeMax - 1)
+        ulong last = Math.Max(member.StatusTime, removals.TimeOf(member.Name.Span) ?? 0);
+        if (last < Limits.LamportTimeMax - 1)
         {
-            LeaveIntent intent = new() { LamportTime = member.StatusTime + 1, Node = member.Name.Span };
+            LeaveIntent intent = new() { LamportTime = last + 1, Node = member.Name.Span };
             Node.Swim.SendUserMessage(member.Address, Node.Encode(intent), checksum: false);
         }
     }
@@ -335,8 +337,12 @@ internal sealed class IntentTracker(
         for (int index = 0; index < members.Count && asked < Limits.VerificationCountMax; index++)
         {
             ClusterMember member = members.All[index];
-            if (member.Status == MemberStatus.Leaving && member.Name != Node.Name
-                && now - member.LeaveTime > longest && Node.IsHeard(member))
+
+            // HashiCorp Serf may return after its removal without a join intent.
+            bool isInDoubt = member.Status == MemberStatus.Leaving
+                ? now - member.LeaveTime > longest
+                : member.Status == MemberStatus.Alive && removals.TimeOf(member.Name.Span) is not null;
+            if (isInDoubt && member.Name != Node.Name && Node.IsHeard(member))
             {
                 asked++;
                 VerifyLeave(member);

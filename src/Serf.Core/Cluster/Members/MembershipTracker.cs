@@ -88,6 +88,7 @@ internal sealed class MembershipTracker(
         record.Explain(Node.Effects.WallTime, hasLeft ? "left" : member.GoneReason);
         if (record.PruneAt == Instant.Never && removals.TimeOf(record.Name.Span) is not null)
         {
+            // A peer that was behind has called it alive. Had it run, it would have refuted its removal.
             record.PruneAt = now;
             _pruneAt = now;
         }
@@ -187,11 +188,9 @@ internal sealed class MembershipTracker(
             record.StatusTime = joinTime;
         }
 
-        // A peer that is behind may call a removed node alive. If it does run, it refutes the leave.
-        ulong? removedAt = removals.TimeOf(name.Span);
-        if (early.TryGet(name, IntentKind.Leave, out ulong leaveTime) || removedAt is not null)
+        if (early.TryGet(name, IntentKind.Leave, out ulong leaveTime))
         {
-            record.StatusTime = Math.Max(leaveTime, removedAt ?? 0);
+            record.StatusTime = leaveTime;
             record.SetStatus(MemberStatus.Leaving);
             record.LeaveTime = now;
         }
@@ -315,6 +314,10 @@ internal sealed class MembershipTracker(
             else if (record.Status is MemberStatus.Leaving or MemberStatus.Left)
             {
                 PruneNow(record, now);
+            }
+            else if (record.Status == MemberStatus.Failed && removals.TimeOf(record.Name.Span) is not null)
+            {
+                ApplyLeave(record, prune: true, now);
             }
             else
             {

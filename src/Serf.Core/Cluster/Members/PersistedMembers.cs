@@ -173,6 +173,7 @@ internal sealed class PersistedMembers(
             .FindAll(one => stays && one.Status == MemberStatus.Alive && one != self)
             .ConvertAll(one => EntryOf(one, 0)));
 
+        entries.RemoveAll(entry => removals.TimeOf(entry.Name.Span) is not null);
         using ByteBuffer content = new();
         content.WriteByte(Version);
         Varint.Write((ulong)Node.Effects.WallTime, content);
