@@ -22,58 +22,58 @@ internal static class NodeExcuses
 
     /// <summary>That profile sends everything half as often.</summary>
     public static readonly Excuse QueryMissedLocally =
-        new(nameof(QueryMissedLocally), "docs/protocol/cluster.md", QueryPromise, AskedLocally, 1);
+        new(nameof(QueryMissedLocally), "docs/protocol/cluster.md", QueryPromise, AskedLocally, 0.05);
 
     public static readonly Excuse RotationStepRepeated = new(
-        nameof(RotationStepRepeated), "docs/security.md", "If it fails, you can safely run it again.", Steps, 1);
+        nameof(RotationStepRepeated), "docs/security.md", "If it fails, you can safely run it again.", Steps, 0.15);
 
     /// <summary>Operators on both sides of a partition have removed each other's members.</summary>
     public static readonly Excuse JoinByHand = new(
         nameof(JoinByHand), "docs/commands.md", "so that the cluster stops trying to reconnect to it",
-        WorldsWithForcedLeaves, 1);
+        WorldsWithForcedLeaves, 0.02);
 
     public static readonly Excuse PruneMissed = new(
         nameof(PruneMissed), Extensions, "HashiCorp Serf and earlier releases learn of a prune only by gossip",
-        PrunedAtEarlierRelease, 1);
+        PrunedAtEarlierRelease, 0.05);
 
     public static readonly Excuse SharedBucket = new(
-        nameof(SharedBucket), Extensions, "they exchange that bucket's status times without effect", Comparisons, 1);
+        nameof(SharedBucket), Extensions, "they exchange that bucket's status times without effect", Comparisons, 0.02);
 
     public static readonly Excuse OutOfOrderAfterWait = new(
         nameof(OutOfOrderAfterWait), Handlers,
         "If one of them is missing, the node waits up to 30 seconds for it before handling the later ones.",
-        Arrivals, 1);
+        Arrivals, 0.01);
 
     public static readonly Excuse OutOfOrderBeforeMeeting = new(
-        nameof(OutOfOrderBeforeMeeting), Extensions, "their past events stay separate", Arrivals, 1);
+        nameof(OutOfOrderBeforeMeeting), Extensions, "their past events stay separate", Arrivals, 0.002);
 
     /// <summary>A node does not wait for an event that the store it fetches from has dropped.</summary>
     public static readonly Excuse OutOfOrderAfterDrop = new(
-        nameof(OutOfOrderAfterDrop), Handlers, "drops its oldest events when it is full", Arrivals, 1);
+        nameof(OutOfOrderAfterDrop), Handlers, "drops its oldest events when it is full", Arrivals, 0.002);
 
     public static readonly Excuse MissingBeforeMeeting = new(
         nameof(MissingBeforeMeeting), Handlers, "A new node handles only the events that are sent after it joins",
-        Copies, 1);
+        Copies, 0.15);
 
     /// <summary>A store has dropped events of that time.</summary>
     public static readonly Excuse MissingBelowFloor = new(
-        nameof(MissingBelowFloor), Handlers, "drops its oldest events when it is full", Copies, 1);
+        nameof(MissingBelowFloor), Handlers, "drops its oldest events when it is full", Copies, 0.05);
 
     public static readonly Excuse LostWithFile = new(
         nameof(LostWithFile), "docs/protocol/event-store.md",
         "If some events cannot be found on any member, the agent logs their number and the handlers continue",
-        Arrivals, 1);
+        Arrivals, 0.005);
 
     /// <summary>The event was not synced, and no store that has met this one has it.</summary>
     public static readonly Excuse UnrunWithoutCopy = new(
         nameof(UnrunWithoutCopy), "docs/protocol/event-store.md",
-        "If a power failure loses events of other nodes, the node fetches them again.", Runs, 1);
+        "If a power failure loses events of other nodes, the node fetches them again.", Runs, 0.0005);
 
     /// <summary>The power has failed before the disk had synced any progress of the handler.</summary>
     public static readonly Excuse UnrunAsNewHandler = new(
         nameof(UnrunAsNewHandler), Handlers, "A new handler receives only the events that arrive from then on.",
-        Runs, 1);
+        Runs, 0.0005);
 
     public static readonly Excuse AgainAfterPowerFailure = new(
-        nameof(AgainAfterPowerFailure), Handlers, "After a power failure, a node may repeat a run", Runs, 1);
+        nameof(AgainAfterPowerFailure), Handlers, "After a power failure, a node may repeat a run", Runs, 0.02);
 }

@@ -41,9 +41,6 @@ internal enum JobCoveragePoint
     /// <summary>A key is taken although none of the voters of its start is a voter any more.</summary>
     OnceTakenAfterAllVotersChanged,
 
-    /// <summary>Nodes that had never met the cluster have had voters of their own, and have started a key again.</summary>
-    OnceAgainInOtherCluster,
-
     /// <summary>The majority of the voters was gone for good.</summary>
     OnceVotersReset,
 }

@@ -17,15 +17,15 @@ internal sealed class OnceChecker
 
     public static readonly Excuse OnceAgainInOtherCluster = new(
         nameof(OnceAgainInOtherCluster), "docs/protocol/once.md",
-        "A key that both clusters have run before that, or in the moment of the merger, has run twice.", Starts, 1);
+        "A key that both clusters have run before that, or in the moment of the merger, has run twice.", Starts, 0.05);
 
     public static readonly Excuse OnceAgainAfterReset = new(
         nameof(OnceAgainAfterReset), "docs/commands.md", "A command that only the lost ones voted for can run again",
-        Starts, 1);
+        Starts, 0.02);
 
     public static readonly Excuse OnceVotersReset = new(
         nameof(OnceVotersReset), "docs/commands.md", "Make the live members the voters, when most are gone for good.",
-        Examinations, 1);
+        Examinations, 0.15);
 
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(250);
 
