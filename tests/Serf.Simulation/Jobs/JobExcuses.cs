@@ -1,7 +1,7 @@
 namespace Serf.Simulation.Jobs;
 
 /// <summary>
-/// When a job may run twice, or not at all. Each limit is about three times the rate in a thousand job worlds.
+/// When a job may run twice, or not at all. Each limit is about three times the rate that job worlds show.
 /// </summary>
 internal static class JobExcuses
 {

@@ -118,7 +118,8 @@ internal sealed class JobMarker(
     private static bool IsWellFormed(UserEvent sent) =>
         !sent.Name.Span.Contains((byte)0) && sent.Target is null or { Error: null, IsEverybody: false };
 
-    private void ReportUnmarked(JobQueue queue)
+    /// <summary>Logs, once, that a queue has or may have jobs without a mark.</summary>
+    public void ReportUnmarked(JobQueue queue)
     {
         // With an earlier member the limit lasts. Otherwise it concerns only the few jobs that the line names.
         SortedSet<ByteString> limiting = _withoutTargets.Count > 0 ? _withoutTargets : _earlier;

@@ -515,6 +515,13 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
     private void OnEpochChanged(JobQueue queue, Instant now)
     {
+        // Release 1.12 does not tell its queues, so their first jobs were sent as plain events.
+        if (queue is { IsDeclared: true, HasOwnHandler: false }
+            && _peers.Others.Exists(static one => !one.ReplicatesJobs))
+        {
+            _marker.ReportUnmarked(queue);
+        }
+
         _scanner?.Adopt(queue);
         OnWorkersChanged(null, now);
         _registry.OnChanged(now);
