@@ -114,6 +114,24 @@ public sealed class RemovalsTests
     }
 
     [Fact]
+    public void A_peer_that_still_calls_a_removed_node_alive_does_not_bring_it_back()
+    {
+        FormAndLoseOld(pausesAbsent: true);
+        Prune();
+        Restart(0, through: 1);
+        Kill(1);
+        Start(1);
+        _world.Hosts[Absent]!.Resume();
+        _world.Hosts[1]!.Join([TargetOf(Absent)]);
+        Run(0.02);
+        Assert.True(StatusOfOld(_world.Hosts[1]!) is MemberStatus.Alive or MemberStatus.Leaving);
+
+        Run(120);
+
+        AssertOldIs(MemberStatus.None);
+    }
+
+    [Fact]
     public void A_removal_expires()
     {
         FormAndLoseOld();
@@ -156,13 +174,21 @@ public sealed class RemovalsTests
 
     private static JoinTarget TargetOf(int slot) => new($"{AddressOf(slot)}", AddressOf(slot), null);
 
-    private void FormAndLoseOld()
+    private void FormAndLoseOld(bool pausesAbsent = false)
     {
         Start(0);
         for (int slot = 1; slot < NodeCount; slot++)
         {
             Start(slot);
             Join(slot, through: 0);
+        }
+
+        if (pausesAbsent)
+        {
+            // Nothing waits in its socket either.
+            _world.Hosts[Absent]!.Pause();
+            _world.Network.Cut(0, Absent, _world.Now + TimeSpan.FromSeconds(40));
+            _world.Network.Cut(1, Absent, _world.Now + TimeSpan.FromSeconds(40));
         }
 
         Kill(Old);
@@ -214,5 +240,5 @@ public sealed class RemovalsTests
         host.Serf.MembersOfCluster(_world.Now).Find(member => member.Name == _old)?.Status ?? MemberStatus.None;
 
     private void AssertOldIs(MemberStatus status) =>
-        Assert.All(_world.Hosts.OfType<SimHost>(), host => Assert.Equal(status, StatusOfOld(host)));
+        Assert.All(_world.Hosts.OfType<SimHost>().Where(host => !host.IsPaused), host => Assert.Equal(status, StatusOfOld(host)));
 }
