@@ -294,11 +294,11 @@ internal sealed class SimEvents
                 member.Name == known.Serf.Name && member.Status == MemberStatus.Alive);
     }
 
-    /// <summary>The same for the event on all nodes. Equal events differ by their times.</summary>
+    /// <summary>The same for the event on all nodes. Equal events differ by their times, or by the marks of jobs.</summary>
     public static int NumberOf(UserEvent userEvent) =>
         BinaryPrimitives.TryReadInt32LittleEndian(userEvent.Payload, out int number) && number != EqualNumber
             ? number
-            : -(int)userEvent.LamportTime;
+            : -1 - (int)((userEvent.Id.Hash ^ userEvent.LamportTime) % int.MaxValue);
 
     private static StoredArrival ArrivalOf(UserEvent userEvent) =>
         new(userEvent.Position, NumberOf(userEvent), userEvent.LamportTime);
