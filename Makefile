@@ -51,7 +51,7 @@ QUIET := --nologo -v quiet
 # Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src rd.xml build/static-link.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer image containers deb sim model simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist packages install-test upgrade-test eviction tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
+.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer image containers deb sim simall model simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist packages install-test upgrade-test eviction tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
 
 all: out/serf texts ## build the program: out/serf
 
@@ -62,7 +62,7 @@ help: ## list the targets
 	@echo '  LINKER=gcc         C compiler used for linking'
 	@echo '  PREFIX=/usr/local DESTDIR=   where `make install` puts the files'
 	@echo '  ARGS=              agent flags for `make run`'
-	@echo '  SEEDS=1..100       seeds for `make sim` and `make simtrace`'
+	@echo '  SEEDS=1..100       seeds for `make sim`, `make simall` and `make simtrace`'
 	@echo '  JOBS=2             number of simulations to run in parallel'
 	@echo '  FILTER=*           benchmarks for `make bench`, such as *Lzw*'
 	@echo '  PEER=/usr/bin/serf ROUNDS=3 FILTER=*   for `make compare`: other program, rounds, measurements such as latency*,rate'
@@ -159,6 +159,10 @@ containers: out/serf ## test the image, the Compose file and the Kubernetes mani
 sim: prerequisites-test ## simulate clusters: SEEDS=1..100 JOBS=2
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
 	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -seeds $(SEEDS) -jobs $(JOBS)
+
+simall: prerequisites-test ## simulate agents with all features, workloads and faults at once: SEEDS=1..100
+	dotnet build tests/Serf.Simulation -c Release $(QUIET)
+	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -all $(SEEDS)
 
 model: ## check the model of the voters of serf once; needs spin and gcc
 	sh tests/models/check.sh

@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using Serf.Simulation.Agents;
 using Serf.Simulation.Commands;
+using Serf.Simulation.Everything;
 using Serf.Simulation.Failures;
 using Serf.Simulation.Files;
 using Serf.Simulation.Once;
@@ -16,6 +18,7 @@ internal static class Program
     private const string Usage =
         "usage: serf-sim -seed N [-log]\n"
         + "       serf-sim -seeds A..B [-jobs N] [-trace]\n"
+        + "       serf-sim -all A..B [-log]\n"
         + "       serf-sim -once A..B\n"
         + "       serf-sim -files A..B [-log]\n"
         + "       serf-sim -commands A..B [-log]\n"
@@ -26,15 +29,33 @@ internal static class Program
     private static int Main(string[] arguments)
     {
         CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
-        return arguments is ["-once", string range] && TryParseRange(range, out (ulong First, ulong Last) seeds)
-                ? OnceWorld.RunMany(seeds.First, seeds.Last)
-            : arguments is ["-files", string worlds, .. [] or ["-log"]] && TryParseRange(worlds, out seeds)
-                ? ScriptedCluster.RunMany(seeds, (seed, sights) => new FileWorld(seed, sights, logs: arguments.Length > 2).Run())
-            : arguments is ["-commands", string numbers, .. [] or ["-log"]] && TryParseRange(numbers, out seeds)
-                ? ScriptedCluster.RunMany(seeds, (seed, sights) => new CommandWorld(seed, sights, logs: arguments.Length > 2).Run())
-            : Array.IndexOf(arguments, "-failures") >= 0 ? FailureCommand.Run(arguments) ?? Misused()
-            : Array.IndexOf(arguments, "-nodes") < 0 ? RunSeeds(arguments)
-            : ScaleCommand.Run(arguments) ?? Misused();
+        if (arguments is [string kind, string range, .. [] or ["-log"]]
+            && TryParseRange(range, out (ulong First, ulong Last) seeds)
+            && RunScenarios(kind, seeds, logs: arguments.Length > 2) is { } code)
+        {
+            return code;
+        }
+
+        if (Array.IndexOf(arguments, "-failures") >= 0)
+        {
+            return FailureCommand.Run(arguments) ?? Misused();
+        }
+
+        return Array.IndexOf(arguments, "-nodes") < 0 ? RunSeeds(arguments) : ScaleCommand.Run(arguments) ?? Misused();
+    }
+
+    /// <returns>The exit code; null for another kind of world.</returns>
+    private static int? RunScenarios(string kind, (ulong First, ulong Last) seeds, bool logs)
+    {
+        ExcuseTally excuses = new();
+        return kind switch
+        {
+            "-all" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new FullWorld(seed, sights, excuses, logs).Run()),
+            "-files" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new FileWorld(seed, sights, logs).Run()),
+            "-commands" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new CommandWorld(seed, sights, logs).Run()),
+            "-once" => OnceWorld.RunMany(seeds.First, seeds.Last),
+            _ => null,
+        };
     }
 
     private static int Misused()
@@ -97,12 +118,7 @@ internal static class Program
     {
         SimWorld world = new(seed);
         Console.WriteLine(world.Options);
-        if (logs)
-        {
-            world.Log = (host, level, text) => Console.WriteLine(
-                $"{(world.Now - SimWorld.Origin).TotalSeconds,10:F4} {host.Name} [{level}] {text}");
-        }
-
+        world.Log = logs ? world.Print : null;
         SimResult result = world.Run();
         Console.Write(result.Report);
         Console.WriteLine($"seed {seed} trace {result.Trace:x16}");

@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.History;
@@ -28,9 +29,9 @@ internal sealed partial class SimHost
 
     SignatureGate? ISerfEffects.Gate => _agent?.Gate;
 
-    IHandlerResultStore? ISerfEffects.Runs => _agent?.Runs;
+    IHandlerResultStore? ISerfEffects.Runs => _agent?.Results;
 
-    IOutputStore? ISerfEffects.Outputs => _agent?.Outputs;
+    IOutputStore? ISerfEffects.Outputs => _agent?.Machine.Outputs;
 
     /// <summary>Sends an event whose result comes when it is on disk.</summary>
     public void BeginUserEvent(ByteString name, byte[] payload, bool coalesce, Action<string?> ended) => Enter(() =>
@@ -53,9 +54,9 @@ internal sealed partial class SimHost
         }
     }
 
-    void ISerfEffects.Refused(UserEvent command) => _agent?.NoteRefusal(command);
+    void ISerfEffects.Refused(UserEvent command) => _agent?.OnRefused(command);
 
-    void ISerfEffects.JobEnded(HistoryEntry done) => _agent?.NoteMark(done);
+    void ISerfEffects.JobEnded(HistoryEntry done) => _agent?.OnJobEnded(done);
 
     private (EventStore Store, IStoreRunner Runner)? OpenStore()
     {

@@ -1,12 +1,15 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Simulation.Agents;
 using Serf.Simulation.Checkers;
 using Serf.Swim;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
+using Serf.Wire.Crypto;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation;
@@ -22,7 +25,7 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     private const ulong EarlierSalt = 0xEA11_1E12_EA11_1E12;
 
     private readonly SimWorld _world;
-    private readonly ISimAgent? _agent;
+    private readonly SimAgent? _agent;
     private readonly Queue<Action> _backlog = new();
     private readonly SortedDictionary<long, SimStream> _streams = [];
     private readonly Dictionary<SwimMember, (MemberState State, NodeAddress Address)> _seen =
@@ -43,7 +46,7 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     private ulong _joinFloor;
 
     public SimHost(SimWorld world, int slot, NodeAddress address, Tags tags, ulong seed, SimDisk? disk = null,
-        ByteString name = default, SimStore? store = null, ISimAgent? agent = null)
+        ByteString name = default, SimStore? store = null, SimAgent? agent = null)
     {
         _world = world;
         _agent = agent;
@@ -258,7 +261,7 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             throw new SimFailureException($"a packet of {packet.Length} bytes was sent");
         }
 
-        _agent?.NotePacket(packet);
+        _agent?.OnPacketSent(packet);
         return _world.Network.Send(this, target, packet);
     }
 

@@ -35,6 +35,9 @@ internal sealed class SimKeys
         return new SimKeys(keys);
     }
 
+    /// <summary>One key, as after <c>serf init</c>.</summary>
+    public static SimKeys One(SimRandom random) => new([NewKey(random)]);
+
     public static byte[] NewKey(SimRandom random)
     {
         byte[] key = new byte[16 + (8 * random.Below(3))];

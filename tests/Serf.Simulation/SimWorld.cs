@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Checkers;
@@ -96,6 +97,10 @@ internal sealed class SimWorld
         Report.VirtualTime = Now - Origin;
         return new SimResult(_seed, Now - Origin, failure?.ReplaceLineEndings(" "), _trace.Value, Report);
     }
+
+    /// <summary>A <see cref="Log"/> for the terminal.</summary>
+    public void Print(SimHost host, LogLevel level, string text) =>
+        Console.WriteLine($"{(Now - Origin).TotalSeconds,10:F4} {host.Name} [{level}] {text}");
 
     public void Schedule(TimeSpan delay, Action action) => ScheduleAt(Now + delay, action);
 

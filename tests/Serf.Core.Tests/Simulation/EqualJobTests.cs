@@ -60,8 +60,8 @@ public sealed class EqualJobTests
         SimJob first = script.Send(1);
         script.Host(2).BeginUserEvent(ByteString.FromText(SimJob.Name), first.Payload, coalesce: false, static _ => { });
         first.CopyCount = 2;
-        script.Join(1);
-        script.Join(2);
+        script.Machine(1).Join([script.Machine(0)]);
+        script.Machine(2).Join([script.Machine(0)]);
 
         Assert.Null(script.Finish());
         Assert.Single(first.Ids.Select(static id => id.Time).Distinct());

@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
 using Xunit;
 
@@ -38,55 +39,48 @@ public sealed class FileWorldTests
     [InlineData(3, 5)]
     public void Slow_receivers_do_not_hold_up_a_fast_one(ulong seed, int slowCount)
     {
-        FileCluster cluster = new(seed, machineCountMax: 2 + slowCount);
-        cluster.World.Chaos.Skip();
-        FileMachine sender = cluster.Add(static machine => machine.HandlerCount = 0);
-        FileMachine fast = cluster.Add();
-        for (int index = 0; index < slowCount; index++)
-        {
-            cluster.World.Network.StreamRates[cluster.Add().Slot] = 128 * 1024;
-        }
+        FileWorld world = new(seed, []);
+        world.Found(2 + slowCount, static machine => machine.Slot == 0 ? 0 : 1);
+        List<Machine> machines = world.Cluster.Machines;
+        machines[2..].ForEach(slow => world.Cluster.World.Network.StreamRates[slow.Slot] = 128 * 1024);
+        FileSend send = world.Files.Plan(new SentFiles(world.Cluster.Random, 20_000_000));
 
-        cluster.RunUntil(cluster.Unfinished);
-        FileSend send = cluster.Plan(new SentFiles(cluster.World.Random, 20_000_000));
-        Assert.Null(cluster.SendAndWait(sender.Agent!, send));
-        cluster.RunUntil(() => fast.Succeeded.Count > 0 ? null : "the fast node waits for the slow ones", seconds: 2 + (2 * slowCount));
-        cluster.RunUntil(() => cluster.Machines.Skip(1).All(one => one.Succeeded.Count > 0) ? null : "a slow node starves", seconds: 120);
-        Assert.InRange(sender.Agent!.Host.Serf.Files.Server.SentSize, 20_000_000, 39_999_999);
+        Assert.Null(world.Files.SendAndWait(machines[0].Agent!, send));
+
+        world.AwaitSuccess(send, [machines[1]], seconds: 2 + (2 * slowCount));
+        world.AwaitSuccess(send, machines, seconds: 120);
+        Assert.InRange(machines[0].Agent!.Host.Serf.Files.Server.SentSize, 20_000_000, 39_999_999);
     }
 
     [Fact]
     public void A_failed_fetch_names_a_sender_that_is_alive_but_out_of_reach()
     {
-        FileCluster cluster = new(seed: 1, machineCountMax: 3);
-        cluster.World.Chaos.Skip();
-        FileMachine sender = cluster.Add(static machine => machine.HandlerCount = 0);
-        cluster.Add(static machine => machine.HandlerCount = 0);
-        FileMachine receiver = cluster.Add();
-        cluster.Run(5);
-        cluster.Cut(receiver.Slot, sender.Slot, seconds: 200);
+        FileWorld world = new(seed: 1, []);
+        world.Found(3, static machine => machine.Slot == 2 ? 1 : 0);
+        (SimCluster cluster, FileWorkload files) = (world.Cluster, world.Files);
+        cluster.Cut(from: 2, to: 0, seconds: 200);
 
-        Assert.Null(cluster.SendAndWait(sender.Agent!, cluster.Plan(new SentFiles(cluster.World.Random, 100))));
+        Assert.Null(files.SendAndWait(cluster.Machines[0].Agent!, files.Plan(new SentFiles(cluster.Random, 100))));
+
         cluster.Run(130);
-
         Assert.Equal(1, cluster.Sights["silent source named"]);
     }
 
     [Fact]
     public void The_only_copy_is_not_dropped_for_the_next_upload()
     {
-        FileCluster cluster = new(seed: 1, machineCountMax: 2);
-        cluster.World.Chaos.Skip();
-        FileMachine sender = cluster.Add(static machine => (machine.HandlerCount, machine.StoreSize) = (0, 1_500_000));
-        FileMachine receiver = cluster.Add();
-        cluster.Run(5);
-        FileSend first = cluster.Plan(new SentFiles(cluster.World.Random, 1_000_000));
-        SentFiles next = new(cluster.World.Random, 1_000_000);
+        FileWorld world = new(seed: 1, []);
+        world.Found(2, static machine => machine.Slot);
+        (SimCluster cluster, FileWorkload files) = (world.Cluster, world.Files);
+        SimAgent sender = cluster.Machines[0].Agent!;
+        sender.Machine.FileStoreSize = 1_500_000;
+        FileSend first = files.Plan(new SentFiles(cluster.Random, 1_000_000));
+        SentFiles next = new(cluster.Random, 1_000_000);
         cluster.Isolate([1], seconds: 1);
 
-        Assert.Null(cluster.SendAndWait(sender.Agent!, first));
-        Assert.StartsWith("no room for", cluster.SendAndWait(sender.Agent!, cluster.Plan(next)));
-        cluster.RunUntil(() => receiver.Succeeded.Count > 0 ? null : "the first files are lost");
-        Assert.Null(cluster.SendAndWait(sender.Agent!, cluster.Plan(next)));
+        Assert.Null(files.SendAndWait(sender, first));
+        Assert.StartsWith("no room for", files.SendAndWait(sender, files.Plan(next)));
+        world.AwaitSuccess(first, cluster.Machines);
+        Assert.Null(files.SendAndWait(sender, files.Plan(next)));
     }
 }

@@ -65,7 +65,7 @@ public sealed class JobScriptTests
         script.Agent(1).Kill(isPowerLost: false);
         script.RunUntil(() => jobs.TrueForAll(static job => job.Turns.Exists(static turn => turn.IsDone)));
         SimHost leaver = script.Host(0);
-        script.Agent(0).End(leaves: true, static () => { });
+        script.Agent(0).Terminate(leaves: true, static () => { });
         script.RunUntil(() => leaver.IsLeaving);
 
         // The third member knows no completions. It only tells of the leaver, and then of its leave.
@@ -87,7 +87,7 @@ public sealed class JobScriptTests
         List<byte[]> lastPackets = [];
         SimHost stopped = script.Host(1);
         script.Agent(1).PacketSent = lastPackets.Add;
-        script.Agent(1).End(leaves: false, () => script.Start(1));
+        script.Agent(1).Terminate(leaves: false, () => script.Start(1));
         script.RunUntil(() => stopped.IsStopped);
         Assert.Contains(script.Host(0).Serf.Jobs.Summarize(script.World.Now).Single().Workers, worker => worker.Node == stopped.Name && worker.IsDraining);
         script.Run(5);
@@ -120,13 +120,13 @@ public sealed class JobScriptTests
     public void A_worker_whose_full_disk_delays_its_early_job_does_not_run_it_under_the_first_id()
     {
         JobScript script = WithEarlyJob(JobRole.Worker, out SimJob job);
-        script.Machine(1).Disk!.IsFull = true;
+        script.Machine(1).Store!.IsFull = true;
         script.Join(1);
         script.Run(10);
         Assert.True(script.Host(1).WasToldAlive(script.Host(0).Name));
         Assert.Single(job.Ids);
         script.Agent(1).Kill(isPowerLost: false);
-        script.Machine(1).Disk!.IsFull = false;
+        script.Machine(1).Store!.IsFull = false;
         script.Start(1);
 
         Assert.Null(script.Finish());
@@ -161,7 +161,7 @@ public sealed class JobScriptTests
         JobScript script = new JobScript([JobRole.Worker, JobRole.Store, JobRole.Store, JobRole.FirstRelease, JobRole.Store, JobRole.Store])
             .Found(4);
         CallKeys(script, 0);
-        script.Agent(2).End(leaves: true, static () => { });
+        script.Agent(2).Terminate(leaves: true, static () => { });
         script.Run(10);
         script.Start(4);
         script.Start(5);
@@ -185,7 +185,7 @@ public sealed class JobScriptTests
         SimHost leaver = script.Host(2);
         script.Agent(3).Kill(isPowerLost: true);
         script.Agent(4).Kill(isPowerLost: true);
-        script.Agent(2).End(leaves: true, static () => { });
+        script.Agent(2).Terminate(leaves: true, static () => { });
         script.RunUntil(() => leaver.IsLeaving);
         Assert.All([3, 4], slot => Assert.True(leaver.WasToldAlive(SimHost.NameOf(slot))));
         script.Run(20);

@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using Serf.Primitives;
 using Serf.Simulation;
+using Serf.Simulation.Agents;
 using Serf.Simulation.Checkers;
 using Serf.Simulation.Once;
 using Xunit;
@@ -84,8 +85,8 @@ public sealed class OwnRecordTests
     [InlineData(false, null)]
     public void A_key_may_start_again_only_on_a_machine_that_has_not_met_the_cluster(bool meets, string? complaint)
     {
-        OnceCluster cluster = new(1);
-        OnceMachine[] machines = [cluster.Add(), cluster.Add()];
+        SimCluster cluster = OnceMachines.NewCluster(1);
+        Machine[] machines = [cluster.Add(), cluster.Add()];
         Array.ForEach(machines, machine => machine.Start());
         SimHost[] hosts = Array.ConvertAll(machines, machine => machine.Agent!.Host);
         OnceChecker checker = new(cluster.World, () => hosts);

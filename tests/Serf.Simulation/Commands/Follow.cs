@@ -4,22 +4,24 @@ using System.Linq;
 using System.Runtime.InteropServices;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Commands;
 
 /// <summary>A client that follows one event, and compares what it is shown with what the nodes have printed.</summary>
 /// <param name="bytesPerSecond">How fast it reads.</param>
-internal sealed class Follow(CommandCluster cluster, CommandAgent agent, EventId id, double bytesPerSecond) : IOutputSink
+internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, double bytesPerSecond) : IOutputSink
 {
     private const int RoomSize = 100_000;
 
     private readonly Dictionary<int, Reading> _readings = [];
     private Instant _emptyAt = cluster.World.Now;
 
-    public CommandAgent Agent => agent;
+    public SimAgent Agent => agent;
 
     public bool IsEnded { get; private set; }
 
@@ -47,7 +49,7 @@ internal sealed class Follow(CommandCluster cluster, CommandAgent agent, EventId
 
     public void Printed(ByteString node, long skipped, ReadOnlySpan<byte> bytes)
     {
-        CommandMachine machine = MachineOf(node);
+        Machine machine = MachineOf(node);
         agent.Note($"shows of {id} on {node}: {skipped} skipped, {bytes.Length} bytes");
         Require(Reports.GetValueOrDefault(machine.Slot) is { IsFinal: true } or { State: RunState.Down } ? $"output of {node} follows its last report" : null);
         _emptyAt = Instant.Max(_emptyAt, cluster.World.Now) + TimeSpan.FromSeconds(bytes.Length / bytesPerSecond);
@@ -59,7 +61,7 @@ internal sealed class Follow(CommandCluster cluster, CommandAgent agent, EventId
         cluster.See("client without room", !HasRoomForOutput);
         cluster.See(skipped < 0 ? "gap of unknown size" : "gap of known size", skipped != 0);
         GapCount += skipped != 0 ? 1 : 0;
-        if (!machine.IsFaulty)
+        if (!machine.Outputs.IsFaulty)
         {
             Require(ReadingOf(machine).Take(skipped, bytes) ? null : $"{node} has not printed these {bytes.Length} bytes after {skipped} skipped ones");
         }
@@ -67,16 +69,18 @@ internal sealed class Follow(CommandCluster cluster, CommandAgent agent, EventId
 
     public void Reported(ByteString node, EventReport report)
     {
-        CommandMachine machine = MachineOf(node);
+        Machine machine = MachineOf(node);
         agent.Note($"shows of {id} on {node}: {report.State}");
         Reports[machine.Slot] = report;
-        cluster.See("refused by an earlier release", report.Results is [{ Failure: ['r', ..] }] && machine.IsOld);
-        if (WantsOutput && !machine.IsFaulty && report is { State: RunState.Ended, Results.Count: int count } && count <= machine.RecordOf(id).Ends.Count)
+        cluster.See("refused by an earlier release", report.Results is [{ Failure: ['r', ..] }] && machine.IsBefore118);
+        if (WantsOutput && !machine.Outputs.IsFaulty && report is { State: RunState.Ended, Results: [.., { } last] })
         {
             // What a killed agent has not kept is beyond any promise, but its result says that.
-            RunRecord record = machine.RecordOf(id);
-            bool isKilled = report.Results[^1].Failure == RunOutcome.Interrupted.Failure;
-            int end = isKilled ? Math.Min(record.Ends[count - 1], record.Starts.LastOrDefault() + (record.Size ?? 0)) : record.Ends[count - 1];
+            OutputRecord record = machine.Outputs.Of(id);
+            int keptEnd = record.Starts.LastOrDefault() + (record.Size ?? 0);
+            int end = last.Kind == FailureKind.Interrupted
+                ? Math.Min(record.EndOf(last) ?? keptEnd, keptEnd)
+                : record.EndOf(last) ?? 0;
 
             // A killed handler has printed all bytes, the agent has not kept them, and the next run was silent.
             bool isSilent = record.Size is null && report.Results.All(static result => result is { Output: [], IsShortened: false });
@@ -94,17 +98,17 @@ internal sealed class Follow(CommandCluster cluster, CommandAgent agent, EventId
     private void Require(string? complaint) =>
         agent.Host.Require((IsEnded || IsAbandoned ? "it goes on after its end" : complaint) is { } text ? $"{this}: {text}" : null);
 
-    private CommandMachine MachineOf(ByteString node)
+    private Machine MachineOf(ByteString node)
     {
         Require(null);
         return cluster.Machines.First(machine => SimHost.NameOf(machine.Slot) == node);
     }
 
-    private Reading ReadingOf(CommandMachine machine) =>
-        _readings.TryGetValue(machine.Slot, out Reading? known) ? known : _readings[machine.Slot] = new(machine.RecordOf(id));
+    private Reading ReadingOf(Machine machine) =>
+        _readings.TryGetValue(machine.Slot, out Reading? known) ? known : _readings[machine.Slot] = new(machine.Outputs.Of(id));
 
     /// <summary>The places in the output of one node that fit what the client was shown.</summary>
-    private sealed class Reading(RunRecord record)
+    private sealed class Reading(OutputRecord record)
     {
         // Null before the first byte. A node may have lost earlier outputs before anybody has asked for them.
         private List<int>? _places;

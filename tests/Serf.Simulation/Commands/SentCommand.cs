@@ -1,32 +1,37 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using System.Security.Cryptography;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Files;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Commands;
 
-/// <summary>A signed command, or an event for the handler of deploys, and what its runs do.</summary>
+/// <summary>A signed command, or an event for the handler of builds, and what its runs do.</summary>
 /// <param name="Size">The most bytes that a run prints.</param>
 /// <param name="Seconds">The longest time that it takes.</param>
-internal sealed record SentCommand(int Number, int Size, double Seconds)
+internal sealed record SentCommand(int Number, int Size, double Seconds) : ISentEvent
 {
-    public const string Deploy = "deploy";
+    public const string Build = "build";
 
-    public static byte[] Key { get; } = [.. Enumerable.Repeat((byte)7, 32)];
-
-    /// <summary>It begins like <see cref="Key"/>, and is in nobody's <c>run_signers</c>.</summary>
-    public static byte[] OtherKey { get; } = [7, 7, .. new byte[30]];
-
-    public bool IsDeploy { get; init; }
+    public bool IsBuild { get; init; }
 
     /// <summary>The selected slots; empty for all.</summary>
     public int[] Nodes { get; init; } = [];
 
     public int[] Excluded { get; init; } = [];
+
+    /// <summary>Null for none.</summary>
+    public SentFiles? Files { get; init; }
+
+    /// <summary>The nodes only fetch its files.</summary>
+    public bool IsFetchOnly { get; init; }
+
+    /// <summary>Probability that a run fails.</summary>
+    public double FailingRuns { get; init; }
 
     /// <summary>The machine loses power as soon as the command has started.</summary>
     public bool Reboots { get; init; }
@@ -39,27 +44,35 @@ internal sealed record SentCommand(int Number, int Size, double Seconds)
     /// <summary>The IDs under which it was sent.</summary>
     public List<EventId> Ids { get; } = [];
 
-    /// <summary>Its signer has asked for its end.</summary>
-    public bool IsStopSigned { get; set; }
+    /// <summary>Its signer's request to end it; null if there is none.</summary>
+    public Signature? Stop { get; private set; }
+
+    public string Name => IsBuild ? Build : RemoteCommand.EventName.ToString();
 
     public byte[] Payload => BitConverter.GetBytes(Number);
 
-    public EventTarget Target => new EventTarget(Array.ConvertAll(Nodes, SimHost.NameOf), Tags.Empty)
-        .With(new RemoteCommand(3600, string.Concat(Excluded.Select(static slot => RemoteCommand.KeyOf(SimHost.NameOf(slot))))));
+    public EventTarget Target
+    {
+        get
+        {
+            string excluded = string.Concat(Excluded.Select(static slot => RemoteCommand.KeyOf(SimHost.NameOf(slot))));
+            EventTarget target = new(Array.ConvertAll(Nodes, SimHost.NameOf), Tags.Empty);
+            target = Files is null ? target : target.With(new EventFiles(Files.Id, IsFetchOnly));
+            return target.With(new RemoteCommand(3600, excluded));
+        }
+    }
 
-    public ByteString WireName => IsDeploy ? ByteString.FromText(Deploy) : Target.AddTo(SignedName(Key));
-
-    /// <summary>A keyed hash takes the place of Ed25519.</summary>
-    public static bool Verify(ReadOnlySpan<byte> key, ReadOnlySpan<byte> message, ReadOnlySpan<byte> proof) =>
-        proof.SequenceEqual(HMACSHA512.HashData(key, message));
+    public ByteString WireName => IsBuild ? ByteString.FromText(Build) : Target.AddTo(SignedName(SimSigner.Key));
 
     public ByteString SignedName(byte[] key) =>
         Sign(new(SignedKind.Event, RemoteCommand.EventName, Target.Bytes, Payload), key).AddTo(RemoteCommand.EventName);
 
-    public Signature Sign(SignedContent content, byte[] key) => Signature.Make(
-        content, SignedAt * 1000, TimeSpan.FromSeconds(LifetimeSeconds), key, message => HMACSHA512.HashData(key, message));
+    public Signature Sign(SignedContent content, byte[] key) =>
+        SimSigner.Sign(content, SignedAt, TimeSpan.FromSeconds(LifetimeSeconds), key);
 
-    public bool Selects(int slot) => Nodes.Length == 0 || Nodes.Contains(slot);
+    public Signature SignStop() => Stop ??= Sign(SignatureGate.StopOf(Ids[0]), SimSigner.Key);
 
-    public override string ToString() => $"{(IsDeploy ? Deploy : "command")} {Number}";
+    public bool IsFor(Machine machine) => Nodes.Length == 0 || Nodes.Contains(machine.Slot);
+
+    public override string ToString() => $"{(IsBuild ? Build : "command")} {Number}";
 }

@@ -2,109 +2,143 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Files;
 
-/// <summary>The promises about files. Each method returns null, or the promise that was broken.</summary>
-internal sealed class FileChecker(FileCluster cluster)
+/// <summary>The promises about the files of events.</summary>
+internal sealed class FileChecker(SimCluster cluster) : AgentObserver
 {
-    public const string HandlerFailure = "exit status 1";
-
     // Members know each other again this long after a start or a partition.
     private static readonly TimeSpan _settling = TimeSpan.FromSeconds(20);
 
-    private readonly HashSet<(int Slot, int Send)> _claims = [];
+    // The events that each handler has received, and not finished.
+    private readonly SortedSet<(int Slot, int Send, string Handler)> _owed = [];
+    private readonly List<Claim> _claims = [];
 
     public List<FileSend> Sends { get; } = [];
 
-    /// <summary>The slots on which an event without files has run.</summary>
-    public HashSet<int> Pinged { get; } = [];
+    /// <returns>Null for an event of another workload.</returns>
+    public FileSend? SendOf(UserEvent userEvent) => userEvent.Name.ToString() is FileSend.Deploy or FileSend.Job
+        ? Sends[BitConverter.ToInt32(userEvent.Payload)]
+        : null;
 
-    private Instant Now => cluster.World.Now;
+    /// <returns>Null, or an event that a handler of the machine has received and not finished.</returns>
+    public FileSend? OwedBy(Machine machine) =>
+        _owed.Where(run => run.Slot == machine.Slot).Select(run => Sends[run.Send]).FirstOrDefault();
 
-    public FileSend SendOf(UserEvent userEvent) => Sends[BitConverter.ToInt32(userEvent.Payload)];
+    // Events that the store has lost are owed when they come again.
+    public override void OnAgentEnding(SimAgent agent, bool isPowerLost) =>
+        _owed.RemoveWhere(run => isPowerLost && run.Slot == agent.Machine.Slot);
 
-    public void Take(FileMachine machine, UserEvent userEvent)
+    public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
     {
-        FileSend? send = userEvent.Payload is { Length: > 0 } ? SendOf(userEvent) : null;
-        for (int index = 0; index < machine.HandlerCount && send is { Name: FileSend.Deploy } && send.Selects(machine.Slot); index++)
+        Machine machine = agent.Machine;
+        if (!isMerging && SendOf(userEvent) is { } send && send.MayRunOn(machine))
         {
-            machine.Owed.Add((send.Number, $"deploy{index}"));
+            machine.HandlersOf(send.Name).ForEach(handler => _owed.Add((machine.Slot, send.Number, handler)));
         }
     }
 
-    public string? Claim(FileMachine machine, UserEvent userEvent)
+    public override void OnFilesClaimed(SimAgent agent, FileClaim claim, string handler)
     {
-        FileSend send = SendOf(userEvent);
-        _claims.Add((machine.Slot, send.Number));
-        return send.Selects(machine.Slot) ? null : $"it claims the files of {send}, which must not run here";
+        FileSend? send = SendOf(claim.Event);
+        _claims.Add(new(agent.Machine, send, handler, claim, agent.Now));
+        agent.Host.Require(
+            send?.MayRunOn(agent.Machine) == false ? $"it claims the files of {send}, which must not run here" : null);
     }
 
-    public string? Write(FileMachine machine, ByteString id) =>
-        machine.Disk.Size > machine.StoreSize + 4096 ? $"it stores {machine.Disk.Size} bytes"
-        : machine.Uploaded.Contains(id) || Sends.Exists(send => send.Files.Id == id && _claims.Contains((machine.Slot, send.Number))) ? null
-        : "it fetches files for which no handler waits";
-
-    public string? Begin(FileMachine machine, HandlerInvocation invocation)
+    public override void OnFileWrite(SimAgent agent, ByteString id)
     {
-        if (invocation.Event is not UserEvent { Payload.Length: > 0 } userEvent)
-        {
-            Pinged.Add(machine.Slot);
-            return null;
-        }
-
-        FileSend send = SendOf(userEvent);
-        return send.IsFetchOnly || !send.Selects(machine.Slot) ? $"a handler runs for {send}"
-            : invocation.FilePath != send.Files.Contents[0].Name ? $"a handler gets the path '{invocation.FilePath}' for {send}"
-            : machine.Disk.HasWhole(send.Files, mustBeSynced: true) ? null
-            : $"a handler runs without the synced files of {send}";
+        Machine machine = agent.Machine;
+        bool isWanted = machine.Files.Uploaded.Contains(id)
+            || _claims.Exists(claim => claim.Machine == machine && claim.Request.Event.Files!.Id == id);
+        agent.Host.Require(isWanted ? null : "it fetches files for which no handler waits");
+        agent.Host.Require(
+            machine.Files.Size > machine.FileStoreSize + 4096 ? $"it stores {machine.Files.Size} bytes" : null);
     }
 
-    public string? End(FileMachine machine, HandlerInvocation invocation, string command, RunOutcome outcome, bool isOver, Instant begunAt)
+    public override void OnRunStarted(SimRun run)
     {
-        if (invocation.Event is not UserEvent { Payload.Length: > 0 } userEvent)
+        if (SendOf(run.Event) is { } send)
         {
-            return null;
+            run.Agent.Host.Require(send.IsFetchOnly || !send.MayRunOn(run.Machine) ? $"a handler runs for {send}" : null);
+            run.Agent.Host.Require(ComplaintAbout(run, send.Files));
+        }
+    }
+
+    public override void OnOutcome(
+        SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
+    {
+        if (SendOf((UserEvent)invocation.Event) is not { } send)
+        {
+            return;
         }
 
-        FileSend send = SendOf(userEvent);
-        _ = isOver && machine.Owed.Remove((send.Number, command));
-        machine.Succeeded.AddRange(outcome.IsSuccess ? [send.Number] : []);
+        Machine machine = agent.Machine;
+        if (isOver)
+        {
+            _owed.Remove((machine.Slot, send.Number, handler));
+        }
+
+        List<Claim> claims = _claims.FindAll(one => one.Machine == machine && one.Send == send && one.Handler == handler);
+        Instant begunAt = claims.Count > 0 ? claims[^1].At : agent.Now;
         (string sight, bool isRight) = outcome.Failure switch
         {
-            null => (send.IsFetchOnly ? "prefetch" : $"{send.Name} succeeded", !send.IsFetchOnly || machine.Disk.HasWhole(send.Files) || machine.AltersFiles),
-            HandlerFailure => ("handler failed", true),
+            null when send.IsFetchOnly => ("prefetch", machine.Files.HasWhole(send.Files) || machine.Files.IsAlteredByHandler),
+            null => ($"{send.Name} succeeded", true),
+            SimRun.ExitFailure => ("handler failed", true),
+            AgentProcesses.StartFailure => ("handler not started", true),
             _ when outcome.IsInterrupted => ("run interrupted", true),
-            ['r', 'e', 'f', ..] => ("signature refused", send.IsForged),
+            _ when outcome.Kind.IsRefusal => ("signature refused", send.IsForged),
             ['s', 'k', 'i', 'p', ..] => ("deploy skipped", IsReplaced(machine, send)),
-            ['n', 'o', ' ', 'l', ..] => ("files lost", !cluster.Agents.Any(other => other.Machine != machine && Keeps(other, send, begunAt))),
+            ['n', 'o', ' ', 'l', ..] => ("files lost", !cluster.Agents.Any(other => other != agent && Keeps(other, send, begunAt))),
             string text when text.EndsWith("file_store_size", StringComparison.Ordinal) => ("store full", IsCrowded(machine, send)),
             _ => ("disk full", begunAt <= machine.DiskFullUntil),
         };
         cluster.See(sight);
         cluster.See("silent source named", outcome.Failure?.EndsWith("does not answer over TCP", StringComparison.Ordinal) == true);
-        int claimCount = machine.ClaimCounts.GetValueOrDefault((send.Number, command));
-        return !isRight ? $"{send} ends with '{outcome.Failure}'"
-            : send is { Name: FileSend.Deploy, IsForged: false } && invocation.Attempt > claimCount
-                ? $"{send} has attempt {invocation.Attempt} after {claimCount} fetches that ended"
-            : null;
+        agent.Host.Require(isRight ? null : $"{send} ends with '{outcome.Failure}'");
+        int fetchCount = claims.Count(static claim => !claim.Request.IsWaiting);
+        agent.Host.Require(send is { Name: FileSend.Deploy, IsForged: false } && invocation.Attempt > fetchCount
+            ? $"{send} has attempt {invocation.Attempt} after {fetchCount} fetches that ended"
+            : null);
     }
 
-    private bool IsReplaced(FileMachine machine, FileSend send) => send.Coalesces && Sends.Exists(other =>
-        other != send && other is { Coalesces: true, IsFetchOnly: false } && other.Name == send.Name && other.Selects(machine.Slot)
-        && other.Nodes.SequenceEqual(send.Nodes));
+    /// <returns>Null if a process that starts has exactly the files that were sent, on its disk.</returns>
+    public static string? ComplaintAbout(SimRun run, SentFiles files)
+    {
+        if (run.Invocation.FilePath?.Split('/')[^1] != files.Contents[0].Name)
+        {
+            return $"the run for {run.Event.Id} gets the path '{run.Invocation.FilePath}'";
+        }
+
+        return run.Machine.Files.HasWhole(files, mustBeSynced: true)
+            ? null
+            : $"the run for {run.Event.Id} starts without the synced files {files.Manifest}";
+    }
+
+    private bool IsReplaced(Machine machine, FileSend send) => send.Coalesces && Sends.Exists(other =>
+        other != send && other is { Coalesces: true, IsFetchOnly: false } && other.Name == send.Name
+        && other.MayRunOn(machine) && other.Nodes.SequenceEqual(send.Nodes));
 
     // The member has had all files, and has been within reach, since before the fetch.
-    private bool Keeps(FileAgent member, FileSend send, Instant since) =>
-        member.Machine is { Disk.Garbles: false, AltersFiles: false } && member.Machine.Disk.HasWhole(send.Files)
-        && member.Machine.SealedAt.GetValueOrDefault(send.Files.Id, Instant.Never) <= since
-        && Instant.Max(member.StartedAt, cluster.CutUntil) + _settling <= Now;
+    private bool Keeps(SimAgent member, FileSend send, Instant since) =>
+        member.Machine.Files is { Garbles: false, IsAlteredByHandler: false } disk && disk.HasWhole(send.Files)
+        && disk.GarbledUntil < since && disk.SealedAt.GetValueOrDefault(send.Files.Id, Instant.Never) <= since
+        && Instant.Max(member.StartedAt, cluster.CutUntil) + _settling <= cluster.World.Now;
 
     // Uploads, jobs and the events of other handlers keep their files.
-    private bool IsCrowded(FileMachine machine, FileSend send) => machine.StoreSize < Sends
-        .Where(other => other == send || machine.Uploaded.Contains(other.Files.Id) || (machine.Disk.Has(other.Files.Id)
-            && (other.Name == FileSend.Job || machine.Owed.Any(run => run.Send == other.Number))))
+    private bool IsCrowded(Machine machine, FileSend send) => machine.FileStoreSize < Sends
+        .Where(other => other == send || machine.Files.Uploaded.Contains(other.Files.Id)
+            || (machine.Files.Has(other.Files.Id)
+                && (other.Name == FileSend.Job || _owed.Any(run => run.Slot == machine.Slot && run.Send == other.Number))))
         .Select(static other => other.Files).Distinct().Sum(static files => files.Manifest.Size + 16384);
+
+    /// <param name="Send">Null for the claim of a command.</param>
+    private sealed record Claim(Machine Machine, FileSend? Send, string Handler, FileClaim Request, Instant At);
 }

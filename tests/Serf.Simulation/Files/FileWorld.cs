@@ -3,6 +3,9 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Files;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Faults;
+using static Serf.Simulation.Agents.Scenarios;
 
 namespace Serf.Simulation.Files;
 
@@ -13,89 +16,104 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
 
     private readonly SimRandom _random = new(seed);
 
+    /// <summary>The workload of the last call of <see cref="Found"/>.</summary>
+    public FileWorkload Files { get; private set; } = null!;
+
+    public SimCluster Cluster => Files.Cluster;
+
+    private List<Machine> Machines => Cluster.Machines;
+
     /// <returns>Null, or what went wrong.</returns>
-    public string? Run()
+    public string? Run() => Scenarios.Run("-files", seed, (seed % 10) switch
     {
-        try
-        {
-            Action scenario = (seed % 10) switch { 0 => Spread, 1 => MissDeploys, 2 => CrashInEachStep, 3 => LoseSender, _ => MixFaults };
-            scenario();
-            return null;
-        }
-        catch (Exception exception)
-        {
-            return $"serf-sim -files {seed}..{seed} -log: {(exception is SimFailureException ? exception.Message : exception.ToString())}";
-        }
+        0 => Spread,
+        1 => MissDeploys,
+        2 => CrashInEachStep,
+        3 => LoseSender,
+        _ => MixFaults,
+    });
+
+    /// <summary>Starts a cluster without faults, and waits until it is calm.</summary>
+    /// <param name="configure">Changes a machine, and returns the number of its handlers for deploys.</param>
+    public void Found(int count, Func<Machine, int> configure)
+    {
+        Create(count, drawsFaults: false, hasJobs: false);
+        Machines.ForEach(machine => Files.Equip(machine, configure(machine)));
+        Start(count);
     }
 
-    private static void Require(string? complaint) => _ = complaint is null ? 0 : throw new SimFailureException(complaint);
-
-    private static void AwaitSuccess(FileCluster cluster, FileSend send, IEnumerable<FileMachine> machines, double seconds = 60) => cluster.RunUntil(
-        () => machines.FirstOrDefault(machine => machine.HandlerCount > 0 && !machine.Succeeded.Contains(send.Number)) is { } late
-            ? $"{late} has not run {send}"
-            : null,
+    public void AwaitSuccess(FileSend send, IEnumerable<Machine> machines, double seconds = 60) => Cluster.RunUntil(
+        () => machines.Where(machine => machine.HandlersOf(send.Name).Count > 0 && !FileWorkload.HasSucceeded(machine, send))
+            .Select(late => $"{late} has not run {send}").FirstOrDefault(),
         seconds);
 
-    private FileCluster Found(int count, Action<FileMachine> configure, int spareCount = 0, bool drawsFaults = false)
+    private void Create(int count, bool drawsFaults, bool hasJobs)
     {
-        FileCluster cluster = new(_random.Seed(), count + spareCount, drawsFaults) { Sights = sights, IsSigned = _random.Below(2) == 0 };
-        cluster.Begin(logs);
-        for (int index = 0; index < count; index++)
+        SimCluster cluster = new(SimCluster.NewWorld(_random.Seed(), count, drawsFaults, logs)) { Sights = sights };
+        Files = new(cluster) { IsSigned = _random.Below(2) == 0, HasJobs = hasJobs };
+        while (Machines.Count < count)
         {
-            cluster.Add(configure);
-            cluster.Run(0.05);
+            cluster.Add().Handlers.Add("user:ping=ping");
         }
-
-        cluster.RunUntil(cluster.Unfinished);
-        cluster.Run(3);
-        return cluster;
     }
+
+    private void Start(int count)
+    {
+        Cluster.Form(count);
+        Cluster.Run(3);
+    }
+
+    private void FoundWithStores(long size) => Found(3, machine =>
+    {
+        machine.FileStoreSize = size;
+        return 1;
+    });
 
     // Ten handlers, among up to a hundred members.
     private void Spread()
     {
         int stride = _random.Below(3) == 0 ? 1 : 2 + _random.Below(9);
-        FileCluster cluster = Found((10 * stride) + 1, machine => machine.HandlerCount = machine.Slot % stride == 0 && machine.Slot > 0 ? 1 : 0);
-        FileSend send = cluster.Plan(new SentFiles(_random, (16 * Piece) + _random.Below(8 * Piece)));
-        FileAgent sender = cluster.Machines[0].Agent!;
-        Require(cluster.SendAndWait(sender, send));
-        AwaitSuccess(cluster, send, cluster.Machines);
+        Found((10 * stride) + 1, machine => machine.Slot % stride == 0 && machine.Slot > 0 ? 1 : 0);
+        FileSend send = Files.Plan(new SentFiles(_random, (16 * Piece) + _random.Below(8 * Piece)));
+        SimAgent sender = Machines[0].Agent!;
+        Require(Files.SendAndWait(sender, send));
+        AwaitSuccess(send, Machines);
         (long sent, long size) = (sender.Host.Serf.Files.Server.SentSize, send.Files.Manifest.Size);
         Require(sent < 2 * size ? null : $"the sender has uploaded {(double)sent / size:F2} copies");
-        Require(cluster.Machines.Find(machine => machine.Disk.WrittenSize > size) is { } eager ? $"{eager} has fetched a piece twice" : null);
+        Require(Machines.Find(machine => machine.Files.WrittenSize > size) is { } eager ? $"{eager} has fetched a piece twice" : null);
     }
 
     // The stores have room for three deploys. The node that has missed them may be killed while it catches up.
     private void MissDeploys()
     {
         const int Size = 100_000;
-        FileCluster cluster = Found(3, static machine => machine.StoreSize = 350_000);
-        FileMachine absent = cluster.Machines[2];
+        FoundWithStores(350_000);
+        Machine absent = Machines[2];
         FileSend last = null!;
         for (int index = 0; index < 54; index++)
         {
             if (index == 4)
             {
-                absent.Agent!.End(isOrderly: true, isPowerLost: false);
+                absent.Agent!.Stop();
             }
 
-            last = cluster.Plan(new SentFiles(_random, Size)) with { Coalesces = true };
-            Require(cluster.SendAndWait(cluster.Machines[index % 2].Agent!, last));
-            AwaitSuccess(cluster, last, cluster.Machines.Where(static machine => machine.Agent is not null));
-            cluster.Run(1);
+            last = Files.Plan(new SentFiles(_random, Size)) with { Coalesces = true };
+            Require(Files.SendAndWait(Machines[index % 2].Agent!, last));
+            AwaitSuccess(last, Machines.Where(static machine => machine.Agent is not null));
+            Cluster.Run(1);
         }
 
-        long written = absent.Disk.WrittenSize;
-        cluster.Start(absent);
+        long written = absent.Files.WrittenSize;
+        Cluster.Start(absent);
         if (_random.Below(3) > 0)
         {
-            cluster.RunUntil(() => absent.Owed.Count > 0 ? null : "no event is fetched", step: 0.0005);
-            absent.Agent!.End(isOrderly: false, isPowerLost: false);
-            cluster.Start(absent);
+            Cluster.RunUntil(() => Files.Checker.OwedBy(absent) is null ? "no event is fetched" : null, step: 0.0005);
+            absent.Agent!.Kill(isPowerLost: false);
+            Cluster.Start(absent);
         }
 
-        AwaitSuccess(cluster, last, [absent], seconds: 30);
-        Require(absent.Disk.WrittenSize - written <= 3 * Size ? null : "it has fetched deploys that were replaced");
+        AwaitSuccess(last, [absent], seconds: 30);
+        Require(absent.Files.WrittenSize - written <= 3 * Size ? null : "it has fetched deploys that were replaced");
     }
 
     // Every write, sync and removal of a sender or a receiver, whose store is full.
@@ -104,23 +122,23 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
         int victim = (int)(seed / 10 % 2);
         for (int step = 1; ; step++)
         {
-            FileCluster cluster = Found(3, static machine => machine.StoreSize = 2 * Piece);
-            FileSend old = cluster.Plan(new SentFiles(_random, Piece, 1000));
-            Require(cluster.SendAndWait(cluster.Machines[0].Agent!, old));
-            AwaitSuccess(cluster, old, cluster.Machines);
-            cluster.Run(5);
-            cluster.Machines[victim].StepsLeft = step;
+            FoundWithStores(2 * Piece);
+            FileSend old = Files.Plan(new SentFiles(_random, Piece, 1000));
+            Require(Files.SendAndWait(Machines[0].Agent!, old));
+            AwaitSuccess(old, Machines);
+            Cluster.Run(5);
+            Machines[victim].Files.StepsLeft = step;
             SentFiles files = new(_random, Piece + 500, 0, 300);
-            FileSend send = cluster.Plan(files);
-            for (int count = 0; cluster.SendAndWait(cluster.Machines[0].Agent!, send) is { } error; count++)
+            FileSend send = Files.Plan(files);
+            for (int count = 0; Files.SendAndWait(Machines[0].Agent!, send) is { } error; count++)
             {
-                Require(count == 0 && cluster.Machines[0].StepsLeft <= 0 ? null : error);
-                cluster.Run(5);
-                send = cluster.Plan(files);
+                Require(count == 0 && Machines[0].Files.StepsLeft <= 0 ? null : error);
+                Cluster.Run(5);
+                send = Files.Plan(files);
             }
 
-            AwaitSuccess(cluster, send, cluster.Machines, seconds: 200);
-            if (cluster.Machines[victim].StepsLeft > 0)
+            AwaitSuccess(send, Machines, seconds: 200);
+            if (Machines[victim].Files.StepsLeft > 0)
             {
                 return;
             }
@@ -130,92 +148,54 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
     // The sender is lost for good when one other node has the files. The rest were cut off or down until then.
     private void LoseSender()
     {
-        FileCluster cluster = Found(4 + _random.Below(5), static machine => machine.ProcessCountMax = 1);
-        List<FileMachine> machines = cluster.Machines;
-        machines[2].Agent!.End(isOrderly: false, isPowerLost: true);
-        cluster.Isolate([0, 1], _random.Between(5, 40));
-        FileSend send = cluster.Plan(new SentFiles(_random, _random.Below(10 * Piece), 10));
-        Require(cluster.SendAndWait(machines[0].Agent!, send));
-        AwaitSuccess(cluster, send, [machines[1]]);
-        machines[0].IsRetired = true;
-        machines[0].Agent!.End(isOrderly: false, isPowerLost: true);
-        cluster.Restart(machines[1].Agent!, isOrderly: true, downSeconds: 1);
-        cluster.After(_random.Between(0, 60), () => cluster.Start(machines[2]));
-        AwaitSuccess(cluster, send, machines.Skip(1), seconds: 300);
+        Found(4 + _random.Below(5), static machine =>
+        {
+            machine.ProcessCountMax = 1;
+            return 1;
+        });
+        Machines[2].Agent!.Kill(isPowerLost: true);
+        Cluster.Isolate([0, 1], _random.Between(5, 40));
+        FileSend send = Files.Plan(new SentFiles(_random, _random.Below(10 * Piece), 10));
+        Require(Files.SendAndWait(Machines[0].Agent!, send));
+        AwaitSuccess(send, [Machines[1]]);
+        Machines[0].IsRetired = true;
+        Machines[0].Agent!.Kill(isPowerLost: true);
+        Cluster.Restart(Machines[1].Agent!, isOrderly: true, downSeconds: 1);
+        Cluster.After(_random.Between(0, 60), () => Cluster.Start(Machines[2]));
+        AwaitSuccess(send, Machines.Skip(1), seconds: 300);
 
         // Files that nobody can deliver delay no other handler, even if only one may run at a time.
-        cluster.RunUntil(cluster.Unfinished, 300);
-        machines[1].Disk.Garbles = true;
-        cluster.Send(machines[1].Agent!, cluster.Plan(new SentFiles(_random, 20 * Piece), nodes: [3]));
-        cluster.RunUntil(() => machines[3].Owed.Count > 0 ? null : "the event does not arrive", step: 0.001);
-        machines[1].Agent!.Host.BeginUserEvent(ByteString.FromText("ping"), [], coalesce: false, Require);
-        cluster.RunUntil(() => cluster.Checker.Pinged.Contains(3) ? null : "a fetch delays another handler", seconds: 10);
+        Cluster.RunUntil(Files.Unfinished, 300);
+        SimAgent sender = Machines[1].Agent!;
+        sender.Machine.Files.Garbles = true;
+        Files.Send(sender, Files.Plan(new SentFiles(_random, 20 * Piece), nodes: [3]), static (_, _) => { });
+        Cluster.RunUntil(() => Files.Checker.OwedBy(Machines[3]) is null ? "the event does not arrive" : null, step: 0.001);
+        sender.Send(ByteString.FromText("ping"), [], coalesce: false, static (_, error) => Require(error));
+        Cluster.RunUntil(
+            () => Machines[3].Runs.Exists(static run => run.Handler == "ping") ? null : "a fetch delays another handler",
+            seconds: 10);
     }
 
     private void MixFaults()
     {
-        const double Seconds = 30;
-        bool hasJobs = _random.Below(3) == 0;
+        int count = 3 + _random.Below(5);
         long storeSize = _random.Below(2) == 0 ? 1 << 30 : 8 * Piece;
-        void Configure(FileMachine machine)
-        {
-            machine.AltersFiles = !hasJobs && _random.Below(6) == 0;
-            machine.HandlerCount = machine.AltersFiles ? 1 : (_random.Below(5) + 2) / 3;
-            machine.Disk.Garbles = _random.Below(8) == 0;
-            (machine.TakesJobs, machine.StoreSize, machine.ProcessCountMax) = (hasJobs, storeSize, 1 + _random.Below(3));
-        }
-
-        FileCluster cluster = Found(3 + _random.Below(5), Configure, spareCount: 4, drawsFaults: true);
-        cluster.World.Chaos.Resume();
-        Repeat(cluster, 0.4, agent => SendAny(cluster, agent, hasJobs));
-        Repeat(cluster, _random.Swarm(0.1, 0.5), agent => cluster.Restart(agent, _random.Below(3) == 0, _random.Between(0, 10)));
-        Repeat(cluster, _random.Swarm(0.2, 1), agent => agent.Machine.StepsLeft = 1 + _random.Below(12));
-        Repeat(cluster, _random.Swarm(0.05, 0.2), _ => cluster.Isolate(
-            [.. cluster.Machines.Select(static machine => machine.Slot).Where(_ => _random.Below(3) == 0)], _random.Between(0, 20)));
-        Repeat(cluster, _random.Swarm(0.1, 0.4), agent => FillDisk(cluster, agent.Machine));
-        Repeat(cluster, _random.Swarm(0.05, 0.2), agent =>
-        {
-            if (cluster.Machines.Count < cluster.World.Options.NodeCount)
-            {
-                cluster.See("machine replaced");
-                agent.Machine.IsRetired = true;
-                agent.End(isOrderly: false, isPowerLost: true);
-                cluster.Add(Configure);
-            }
-        });
-        cluster.Run(Seconds);
-        cluster.World.Chaos.Skip();
-        cluster.Machines.ForEach(static machine => machine.StepsLeft = int.MaxValue);
-        cluster.Run(Seconds);
+        Create(count + 4, drawsFaults: true, hasJobs: _random.Below(3) == 0);
+        Machines.ForEach(Files.Equip);
+        Machines.ForEach(machine => (machine.FileStoreSize, machine.ProcessCountMax) = (storeSize, 1 + _random.Below(3)));
+        Start(count);
+        Cluster.World.Chaos.Resume();
+        Files.Begin();
+        AgentFaults.Begin(Cluster);
+        LinkFaults.Begin(Cluster);
+        DiskFaults.Begin(Cluster);
+        MachineFaults.Begin(Cluster);
+        Cluster.Run(30);
+        Cluster.World.Chaos.Skip();
+        DiskFaults.End(Cluster);
+        Cluster.Run(30);
 
         // Each lost set of files takes three attempts of two minutes.
-        cluster.RunUntil(cluster.Unfinished, 600 + (400 * cluster.Checker.Sends.Count), step: 1);
+        Cluster.RunUntil(Files.Unfinished, 600 + (400 * Files.Checker.Sends.Count), step: 1);
     }
-
-    private void SendAny(FileCluster cluster, FileAgent sender, bool hasJobs)
-    {
-        List<FileSend> earlier = cluster.Checker.Sends;
-        SentFiles files = earlier.Count > 0 && _random.Below(5) == 0
-            ? earlier[_random.Below(earlier.Count)].Files
-            : new(_random, [.. Enumerable.Range(0, 1 + _random.Below(2)).Select(_ => _random.Below(4) * _random.Below(Piece))]);
-        int[] nodes = _random.Below(3) > 0 ? [] : [.. Enumerable.Range(0, cluster.Machines.Count).Where(_ => _random.Below(2) == 0)];
-        cluster.Send(sender, hasJobs && _random.Below(2) == 0 ? cluster.Plan(files, FileSend.Job) : cluster.Plan(files, nodes: nodes) with
-        {
-            Coalesces = _random.Below(2) == 0,
-            IsFetchOnly = _random.Below(8) == 0,
-            IsForged = cluster.IsSigned && _random.Below(5) == 0,
-        });
-    }
-
-    private void FillDisk(FileCluster cluster, FileMachine machine)
-    {
-        if (!machine.Disk.IsFull)
-        {
-            double seconds = _random.Between(0, 8);
-            (machine.Disk.IsFull, machine.DiskFullUntil) = (true, cluster.World.Now + TimeSpan.FromSeconds(seconds));
-            cluster.After(seconds, () => machine.Disk.IsFull = false);
-        }
-    }
-
-    private void Repeat(FileCluster cluster, double rate, Action<FileAgent> act) => cluster.Repeat(_random, rate, () => cluster.Agents, act);
 }

@@ -2,8 +2,12 @@ using System;
 using System.Collections.Generic;
 using System.IO.Hashing;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Files;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Files;
 
@@ -44,7 +48,59 @@ internal sealed class SentFiles
         return [.. half, .. half];
     }
 
-    public byte[] Piece(int number)
+    /// <summary>One or two files of up to three pieces.</summary>
+    public static SentFiles Draw(SimRandom random) => new(
+        random,
+        [.. Enumerable.Range(0, 1 + random.Below(2)).Select(_ => random.Below(4) * random.Below(FileManifest.PieceSize))]);
+
+    /// <summary>Gives the files to an agent, as <c>-file</c> does.</summary>
+    /// <param name="ended">Gets null, or the error. It is not called if the agent ends first.</param>
+    public void Upload(SimAgent agent, bool isForCommand, Action<string?> ended)
+    {
+        agent.Machine.Files.Uploaded.Add(Id);
+        EventTarget? target = isForCommand ? new EventTarget([], Tags.Empty).With(new RemoteCommand(1)) : null;
+        agent.Enter(node => node.Files.Uploads.Begin(Manifest.Bytes, target, (error, missing) =>
+        {
+            if (error is null && missing.Length > 0)
+            {
+                Put(missing, 0);
+            }
+            else
+            {
+                ended(error);
+            }
+        }));
+
+        void Put(byte[] missing, int number)
+        {
+            while (number < missing.Length * 8 && (missing[number / 8] & (1 << (number % 8))) == 0)
+            {
+                number++;
+            }
+
+            if (number == missing.Length * 8)
+            {
+                Upload(agent, isForCommand, ended);
+                return;
+            }
+
+            agent.Host.Serf.Files.Uploads.Put(Id, number, Piece(number), Written, agent.Now);
+
+            void Written(string? error)
+            {
+                if (error is null)
+                {
+                    Put(missing, number + 1);
+                }
+                else
+                {
+                    ended(error);
+                }
+            }
+        }
+    }
+
+    private byte[] Piece(int number)
     {
         FilePiece piece = Manifest.PieceAt(number);
         return Contents[piece.File].Bytes.AsSpan((int)piece.Offset, piece.Size).ToArray();
@@ -56,11 +112,19 @@ internal sealed class SentFiles
 /// <param name="IsForged">Its signature is for other files.</param>
 internal sealed record FileSend(
     int Number, SentFiles Files, string Name, int[] Nodes, bool Coalesces = false, bool IsFetchOnly = false, bool IsForged = false)
+    : ISentEvent
 {
     public const string Deploy = "deploy";
     public const string Job = "encode";
 
-    public bool Selects(int slot) => !IsForged && (Nodes.Length == 0 || Nodes.Contains(slot));
+    public byte[] Payload => BitConverter.GetBytes(Number);
+
+    public EventTarget Target =>
+        new EventTarget(Array.ConvertAll(Nodes, SimHost.NameOf), Tags.Empty).With(new EventFiles(Files.Id, IsFetchOnly));
+
+    public bool IsFor(Machine machine) => Nodes.Length == 0 || Nodes.Contains(machine.Slot);
+
+    public bool MayRunOn(Machine machine) => !IsForged && IsFor(machine);
 
     public override string ToString() => $"{Name} {Number} ({Files.Manifest})";
 }

@@ -127,7 +127,8 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
     public string? Unrun(bool counts)
     {
         List<HashSet<SimJob>> lists = [.. record.Agents.Where(static agent => agent.Release.IsAtLeast118).Select(agent =>
-            agent.Host.Serf.Jobs.List(default, JobPhase.Failed, int.MaxValue).Select(info => record.Find(info.Event)).ToHashSet())];
+            agent.Host.Serf.Jobs.List(ByteString.FromText(SimJob.Name), JobPhase.Failed, int.MaxValue).Select(info => record.Find(info.Event)).ToHashSet())];
+        HashSet<JobLife> excusedSenders = [];
         foreach (SimJob job in record.Jobs)
         {
             bool isFailed = lists.Exists(list => list.Contains(job));
@@ -151,7 +152,8 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
                     : $"{job} of {job.Sender} has succeeded {successCount} times";
             }
 
-            if (counts)
+            // A sender without a store loses its whole backlog at once.
+            if (counts && (excuse != JobExcuses.UnrunWithoutStore || excusedSenders.Add(job.Sender)))
             {
                 world.Report.Excuses.Use(excuse);
             }

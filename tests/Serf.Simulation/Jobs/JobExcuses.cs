@@ -56,5 +56,5 @@ internal static class JobExcuses
 
     /// <summary>Its sender keeps no jobs, for lack of a store or of a job table, and no node that does has received it.</summary>
     public static readonly Excuse UnrunWithoutStore = new(
-        nameof(UnrunWithoutStore), Manual, "a sender needs an event store to keep its jobs until then", Jobs, 0.001);
+        nameof(UnrunWithoutStore), Manual, "a sender needs an event store to keep its jobs until then", Ends, 0.01);
 }

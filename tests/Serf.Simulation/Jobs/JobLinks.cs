@@ -164,7 +164,7 @@ internal sealed class JobLinks(SimWorld world, JobLife?[] agents)
         {
             (link.Cause, link.CauseUntil) = (JobExcuses.AgainAfterFreeze, now + _verdictTime);
         }
-        else if (isCut)
+        else if (isCut || (areStrangers && world.Network.Rejects(one, other, Rejected.Connections)))
         {
             (link.Cause, link.CauseUntil) = (isParted ? JobExcuses.AgainAfterCut : JobExcuses.AgainAfterBrokenLink, now + _verdictTime);
         }

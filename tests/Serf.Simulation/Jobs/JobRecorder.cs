@@ -91,7 +91,8 @@ internal sealed class JobRecorder
 
     /// <summary>Makes a node send a job.</summary>
     /// <param name="twin">A job of another node, whose name and payload this one gets too.</param>
-    public SimJob Send(SimHost host, bool coalesce, SimJob? twin = null)
+    /// <param name="accepted">Runs after the node has reported success.</param>
+    public SimJob Send(SimHost host, bool coalesce, SimJob? twin = null, Action<SimJob, EventId>? accepted = null)
     {
         int payload = twin?.Number ?? _jobs.Count;
         SimJob job = new(_jobs.Count, payload, Of(host), _world.Now);
@@ -110,6 +111,7 @@ internal sealed class JobRecorder
                 SimJob owner = _byId.GetValueOrDefault(id, job);
                 host.Require(owner == job ? null : $"{job} has got the ID of {owner}");
                 NoteId(job, id);
+                _world.Schedule(TimeSpan.Zero, () => accepted?.Invoke(job, id));
             }
         }
     }

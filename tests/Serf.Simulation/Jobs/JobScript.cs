@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
 using Serf.Swim;
 
 namespace Serf.Simulation.Jobs;
@@ -55,11 +56,11 @@ internal sealed class JobScript
 
     public List<string> Log { get; } = [];
 
-    public JobRecorder Record => _jobs.Record;
+    public JobRecorder Record => _jobs.Jobs.Record;
 
-    public JobMachine Machine(int slot) => _jobs.Machines[slot];
+    public Machine Machine(int slot) => _jobs.Cluster.Machines[slot];
 
-    public JobAgent Agent(int slot) => Machine(slot).Agent!;
+    public SimAgent Agent(int slot) => Machine(slot).Agent!;
 
     public SimHost Host(int slot) => Agent(slot).Host;
 
@@ -82,7 +83,7 @@ internal sealed class JobScript
     public void Join(int slot) => _jobs.Join(Agent(slot));
 
     /// <inheritdoc cref="JobRecorder.Send"/>
-    public SimJob Send(int slot, SimJob? twin = null) => Agent(slot).Send(twin);
+    public SimJob Send(int slot, SimJob? twin = null) => _jobs.Jobs.Send(Agent(slot), twin);
 
     public void Retry(int slot) => _jobs.RetryOne(Agent(slot));
 
@@ -91,15 +92,7 @@ internal sealed class JobScript
     /// <summary>Cuts both directions between these machines and all others.</summary>
     public void Isolate(double seconds, params int[] slots)
     {
-        foreach (int other in Enumerable.Range(0, World.Options.NodeCount).Except(slots))
-        {
-            foreach (int slot in slots)
-            {
-                World.Network.Cut(slot, other, World.Now + TimeSpan.FromSeconds(seconds));
-                World.Network.Cut(other, slot, World.Now + TimeSpan.FromSeconds(seconds));
-            }
-        }
-
+        _jobs.Cluster.Isolate(slots, seconds);
         Record.Links.Look();
     }
 

@@ -5,6 +5,8 @@ using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Once;
 
 namespace Serf.Simulation.Jobs;
 
@@ -18,26 +20,26 @@ internal sealed class JobWorld
     private static readonly TimeSpan _settling = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan _calmMax = TimeSpan.FromMinutes(10);
 
-    // The last marks are confirmed within this time. For as long again nothing may be sent.
-    private static readonly TimeSpan _restTime = TimeSpan.FromSeconds(6);
-
     private readonly SimWorld _world;
     private readonly SimRandom _random;
-    private readonly JobMachine[] _machines;
-    private readonly OnceCallChecker _once;
+    private readonly SimCluster _cluster;
+    private readonly Machine[] _machines;
+    private readonly JobSettings[] _settings;
+    private readonly JobWorkload _jobs;
+    private readonly OnceWorkload _once;
+    private readonly JobTraffic _traffic;
 
     // Nodes that have started, and have not tried to join yet.
-    private readonly HashSet<JobAgent> _loners = [];
+    private readonly HashSet<SimAgent> _loners = [];
 
     // Machines that are members, and whose files show that after any failure.
-    private readonly HashSet<JobMachine> _settled = [];
+    private readonly HashSet<Machine> _settled = [];
 
     // Nodes that are down, and will start again.
     private int _startCount;
 
     // In a gentle world the next node ends after this.
     private Instant _steadyAt;
-    private Instant _busyAt;
 
     // In a gentle world no other node ends while a replacement waits for its turn.
     private bool _isReplacing;
@@ -45,27 +47,33 @@ internal sealed class JobWorld
     public JobWorld(SimWorld world, JobWorldOptions options)
     {
         (_world, _random, Options) = (world, world.Random, options);
-        _machines = [.. Enumerable.Range(0, world.Options.NodeCount).Select(slot => new JobMachine(world, slot, options))];
-        _once = new OnceCallChecker(world, () => Agents);
-        Record = new JobRecorder(world);
-        Checker = new JobChecker(world, Record, options.IsGentle);
+        _cluster = new SimCluster(world) { FailingStarts = options.FailingRuns / 10 };
+        _machines = [.. Enumerable.Range(0, world.Options.NodeCount).Select(_ => _cluster.Add())];
+        _settings = Array.ConvertAll(_machines, machine => new JobSettings(machine, options));
+        _once = new OnceWorkload(_cluster) { MayNeedReset = !options.IsGentle };
+        _jobs = new JobWorkload(_cluster, options.IsGentle)
+        {
+            RunTime = options.RunTime,
+            LongRuns = options.LongRuns,
+            FailingRuns = options.FailingRuns,
+            BrokenSlot = options.BrokenSlot,
+            Poison = Poison,
+        };
+        _traffic = new JobTraffic(world, Record);
+        _cluster.Observers.Add(_traffic);
     }
 
     public JobWorldOptions Options { get; }
 
-    public IReadOnlyList<JobMachine> Machines => _machines;
+    public SimCluster Cluster => _cluster;
 
-    public JobRecorder Record { get; }
+    public JobWorkload Jobs => _jobs;
 
-    public JobChecker Checker { get; }
+    private JobRecorder Record => _jobs.Record;
 
-    /// <summary>No message of the work queue may be sent.</summary>
-    public bool IsAtRest => !_world.Chaos.IsOn && _busyAt + _restTime <= _world.Now;
+    private JobChecker Checker => _jobs.Checker;
 
-    private IEnumerable<JobAgent> Agents => _machines.Select(machine => machine.Agent).OfType<JobAgent>();
-
-    /// <summary>The cluster is not at rest. A node may fetch a missed job long after all others have finished.</summary>
-    public void NoteWork() => _busyAt = _world.Now;
+    private IEnumerable<SimAgent> Agents => _cluster.Agents;
 
     /// <returns>Null, or what went wrong.</returns>
     public string? Run()
@@ -76,7 +84,7 @@ internal sealed class JobWorld
             See(JobCoveragePoint.GentleWorld);
         }
 
-        foreach (JobMachine machine in _machines.Where(static machine => !machine.IsReplacement))
+        foreach (Machine machine in _machines[..Options.OriginalCount])
         {
             TimeSpan wait = machine.Slot < Options.FounderCount ? _second * machine.Slot / 10 : _settling + Within(options.Chaos / 2);
             _world.Schedule(wait, () => Start(machine));
@@ -86,7 +94,7 @@ internal sealed class JobWorld
         _world.RunUntil(_world.Now + _settling);
         Repeat(Options.Jobs, () => Send(Draw(), 1));
         Repeat(Options.Twins, SendTwins);
-        Repeat(rate: 1, () => CallOnce(Draw()));
+        _once.Begin();
         Repeat(Options.Reloads, Reload);
         Repeat(options.Leaves, EndOne);
         Repeat(options.Crashes, KillOne);
@@ -106,12 +114,12 @@ internal sealed class JobWorld
 
     /// <summary>Ends all faults, and waits until all jobs have ended.</summary>
     /// <returns>Null, or what went wrong.</returns>
-    public string? Finish() => RunCalm() ?? _once.Examine([.. Agents], mayReset: !Options.IsGentle);
+    public string? Finish() => RunCalm() ?? _once.Examine();
 
-    public void CallOnce(JobAgent? agent) => _once.Call(agent);
+    public void CallOnce(SimAgent agent) => _once.SendAny(agent);
 
-    /// <summary>A job kills the agent that runs it.</summary>
-    public void Poison(JobAgent agent)
+    // A job kills the agent that runs it.
+    private void Poison(SimAgent agent)
     {
         if (!agent.Host.IsStopped)
         {
@@ -124,9 +132,9 @@ internal sealed class JobWorld
     // One by one, while the other faults go on: a machine is added, and the oldest is removed soon after.
     private void Replace()
     {
-        foreach (JobMachine added in _machines.Where(static machine => machine.IsReplacement))
+        foreach (Machine added in _machines[Options.OriginalCount..])
         {
-            JobMachine old = _machines[added.Slot - Options.OriginalCount];
+            Machine old = _machines[added.Slot - Options.OriginalCount];
             AwaitTurn();
             Start(added);
             _steadyAt = _world.Now + _settling;
@@ -149,7 +157,7 @@ internal sealed class JobWorld
         _isReplacing = false;
     }
 
-    private void Retire(JobMachine machine)
+    private void Retire(Machine machine)
     {
         machine.IsRetired = true;
         if (machine.Agent is { IsEnding: false, Host.IsPaused: false } agent && (Options.IsGentle || _random.Below(2) == 0))
@@ -164,28 +172,20 @@ internal sealed class JobWorld
 
     private void AddWorkers()
     {
-        See(JobCoveragePoint.WorkersAddedLate, Options.HasLateWorkers && _machines[0].AwaitsHandlers);
-        foreach (JobMachine machine in _machines.Where(static machine => machine is { AwaitsHandlers: true, HasHandlers: true }))
-        {
-            machine.AwaitsHandlers = false;
-            machine.Agent?.Reload();
-        }
+        See(JobCoveragePoint.WorkersAddedLate, Options.HasLateWorkers && _settings[0].AwaitsHandlers);
+        Array.ForEach(_settings, static settings => settings.AwaitsHandlers = false);
     }
 
     private void FillDisk()
     {
-        if (Draw() is { Machine: { Disk: { IsFull: false } disk } machine } agent)
+        if (Draw() is { Store: not null } agent)
         {
-            TimeSpan time = Within(_second * 9);
             See(JobCoveragePoint.DiskFull);
-            agent.Note($"has a full disk for {time.TotalSeconds:F3}s");
-            disk.IsFull = true;
-            Record.Disks.NoteFull(machine.Slot, _world.Now + time);
-            _world.Schedule(time, () => disk.IsFull = false);
+            agent.Machine.FillDisk(DiskParts.Store, _random.Between(0, 9));
         }
     }
 
-    public void RetryOne(JobAgent? agent)
+    public void RetryOne(SimAgent? agent)
     {
         if (agent is not null && agent.Host.Serf.Jobs.List(default, JobPhase.Failed, 1) is [{ } job])
         {
@@ -201,20 +201,15 @@ internal sealed class JobWorld
         _world.Chaos.Skip();
         _world.Network.Heal();
         AddWorkers();
-        foreach (JobMachine machine in _machines.Where(machine => machine.IsHandlerRemoved))
-        {
-            machine.IsHandlerRemoved = false;
-            machine.Agent?.Reload();
-        }
-
+        Array.ForEach(_settings, static settings => settings.IsHandlerRemoved = false);
         Instant end = _world.Now + _calmMax;
-        for (NoteWork(); _world.Now < _busyAt + (_restTime * 2);)
+        for (_traffic.NoteWork(); !_traffic.HasRested;)
         {
             _world.RunUntil(_world.Now + _second);
             Reconnect();
             if (Unfinished() is { } work)
             {
-                NoteWork();
+                _traffic.NoteWork();
                 if (end < _world.Now)
                 {
                     return work;
@@ -238,11 +233,11 @@ internal sealed class JobWorld
     private string? Unfinished()
     {
         int count = Agents.Count();
-        foreach (JobAgent agent in Agents)
+        foreach (SimAgent agent in Agents)
         {
             WorkQueueSizes tables = agent.Host.Serf.JobTables;
             string? work = agent.IsEnding || agent.Host.IsPaused || agent.Host.Serf.Swim.AliveCount != count ? "is not calm"
-                : agent.IsBusy ? $"has open items: {tables}"
+                : agent.Handlers.IsBusy ? $"has open items: {tables}"
                 : tables != default ? $"keeps {tables}"
                 : null;
             if (work is not null)
@@ -256,14 +251,14 @@ internal sealed class JobWorld
 
     private void Watch()
     {
-        foreach (JobAgent agent in Agents)
+        foreach (SimAgent agent in Agents)
         {
             WorkQueueSizes tables = agent.Host.Serf.JobTables;
 
             // A node has up to four slots.
             bool isLarge = tables.Held > 4 * LeaseRequest.JobsPerMessageMax || tables.Rounds > 4 * (_machines.Length + 1) || tables.Leases > LeaseGrantor.LeaseCountMax;
             agent.Host.Require(isLarge ? $"it keeps {tables}" : null);
-            if (Agents.Any(other => other != agent && other.Machine.Disk is not null
+            if (Agents.Any(other => other != agent && other.Store is not null
                 && Record.Disks.MustHave(agent.Machine.Slot, new JobNews(Record.Of(other.Host), SimWorld.Origin))))
             {
                 _settled.Add(agent.Machine);
@@ -273,10 +268,11 @@ internal sealed class JobWorld
         _world.Schedule(JobLinks.Interval, Watch);
     }
 
-    private void Start(JobMachine machine)
+    private void Start(Machine machine)
     {
-        bool isLoner = machine is { LifeCount: 0, IsReplacement: false } && machine.Slot >= Options.FounderCount && _random.Below(2) == 0;
-        JobAgent agent = Start(machine, isLoner, mayWorkAlone: isLoner && _random.Below(3) > 0);
+        bool isLoner = machine.LifeCount == 0 && machine.Slot >= Options.FounderCount
+            && machine.Slot < Options.OriginalCount && _random.Below(2) == 0;
+        SimAgent agent = Start(machine, isLoner, mayWorkAlone: isLoner && _random.Below(3) > 0);
         if (isLoner)
         {
             Send(agent, 1 + _random.Below(8));
@@ -286,14 +282,12 @@ internal sealed class JobWorld
 
     /// <param name="isLoner">It waits for <see cref="Join"/>.</param>
     /// <param name="mayWorkAlone">Nothing in its configuration says that it will join.</param>
-    public JobAgent Start(JobMachine machine, bool isLoner, bool mayWorkAlone = false)
+    public SimAgent Start(Machine machine, bool isLoner, bool mayWorkAlone = false)
     {
-        bool isFirst = machine.LifeCount++ == 0;
+        bool isFirst = machine.LifeCount == 0;
         bool expectsPeers = !isFirst || (machine.Slot > 0 && !mayWorkAlone);
-        JobAgent agent = machine.Agent = new JobAgent(_world, this, machine, expectsPeers);
-        agent.Note($"starts, store={machine.Disk is not null} release={machine.Release} expects-peers={expectsPeers}");
-        _world.Put(agent.Host);
-        agent.Host.Start();
+        machine.Start(expectsPeers);
+        SimAgent agent = machine.Agent!;
         agent.Host.HasJoined = isFirst && machine.Slot == 0;
         if (isLoner)
         {
@@ -307,7 +301,7 @@ internal sealed class JobWorld
         return agent;
     }
 
-    public void Join(JobAgent agent)
+    public void Join(SimAgent agent)
     {
         List<JoinTarget> targets = [.. _random.Shuffled([.. Agents]).Where(other => other != agent && !_loners.Contains(other))
             .Take(3).Select(other => new JoinTarget(other.Host.Address.ToString(), other.Host.Address, null))];
@@ -322,7 +316,7 @@ internal sealed class JobWorld
         }
     }
 
-    private void StartLater(JobMachine machine, TimeSpan wait)
+    private void StartLater(Machine machine, TimeSpan wait)
     {
         _startCount++;
         _world.Schedule(wait, () =>
@@ -337,7 +331,7 @@ internal sealed class JobWorld
     }
 
     // Half of all restarts are quicker than any verdict. The last of the late nodes may stay away.
-    private void Restart(JobMachine machine)
+    private void Restart(Machine machine)
     {
         if (machine.Slot < Options.FounderCount || machine.Slot != Options.OriginalCount - 1 || _random.Below(2) == 0)
         {
@@ -345,7 +339,7 @@ internal sealed class JobWorld
         }
     }
 
-    private void Send(JobAgent? agent, int count)
+    private void Send(SimAgent? agent, int count)
     {
         if (agent is null)
         {
@@ -359,10 +353,10 @@ internal sealed class JobWorld
 
         for (int index = 0; index < count; index++)
         {
-            agent.Send().IsPoison = _random.Happens(Options.Poison);
+            _jobs.Send(agent).IsPoison = _random.Happens(Options.Poison);
             See(JobCoveragePoint.JobSent);
             See(JobCoveragePoint.JobSentInGentleWorld, Options.IsGentle);
-            See(JobCoveragePoint.JobSentWithoutStore, agent.Machine.Disk is null);
+            See(JobCoveragePoint.JobSentWithoutStore, agent.Store is null);
             See(JobCoveragePoint.JobSentBeforeContact, _loners.Contains(agent));
         }
     }
@@ -371,30 +365,28 @@ internal sealed class JobWorld
     private void SendTwins()
     {
         if (Draw() is { } first && Draw() is { } second && first != second && Record.Of(first.Host) is { Release.IsAtLeast119: true, KeepsJobs: true }
-            && _settled.Contains(first.Machine) && Array.TrueForAll(_machines, static machine => machine.SharesWork))
+            && _settled.Contains(first.Machine) && Array.TrueForAll(_machines, static machine => machine.Release.IsAtLeast112))
         {
             See(JobCoveragePoint.JobSentByTwo);
             See(JobCoveragePoint.JobSentByTwoApart, Record.Links.WereTroubled(first.Machine.Slot, second.Machine.Slot, _world.Now));
-            second.Send(twin: first.Send());
+            _jobs.Send(second, twin: _jobs.Send(first));
         }
     }
 
     private void Reload()
     {
-        if (Draw() is { Machine: { HasHandlers: true } machine } agent)
+        if (Draw() is { } agent && _settings[agent.Machine.Slot] is { HasHandlers: true } settings)
         {
-            if (machine.IsHandlerRemoved || _random.Below(2) == 0)
+            if (settings.IsHandlerRemoved || _random.Below(2) == 0)
             {
-                machine.IsHandlerRemoved = !machine.IsHandlerRemoved;
-                See(JobCoveragePoint.HandlerRemoved, machine.IsHandlerRemoved);
+                settings.IsHandlerRemoved = !settings.IsHandlerRemoved;
+                See(JobCoveragePoint.HandlerRemoved, settings.IsHandlerRemoved);
             }
             else
             {
                 See(JobCoveragePoint.HandlerEdited);
-                machine.EditHandler();
+                settings.EditHandler();
             }
-
-            agent.Reload();
         }
     }
 
@@ -412,11 +404,11 @@ internal sealed class JobWorld
         }
     }
 
-    private void End(JobAgent agent, Action ended)
+    private void End(SimAgent agent, Action ended)
     {
         bool leaves = _random.Below(2) == 0;
         See(leaves ? JobCoveragePoint.NodeLeft : JobCoveragePoint.NodeStopped);
-        agent.End(leaves, ended);
+        agent.Terminate(leaves, ended);
     }
 
     private void KillOne()
@@ -428,7 +420,7 @@ internal sealed class JobWorld
         }
     }
 
-    private void Kill(JobAgent agent, bool isPowerLost)
+    private void Kill(SimAgent agent, bool isPowerLost)
     {
         See(isPowerLost ? JobCoveragePoint.NodePowerLost : JobCoveragePoint.NodeKilled);
         agent.Kill(isPowerLost);
@@ -443,7 +435,7 @@ internal sealed class JobWorld
 
         See(JobCoveragePoint.NodesAllRestarted);
         int way = Options.IsGentle ? 0 : _random.Below(3);
-        foreach (JobAgent agent in Agents.Where(static agent => agent is { IsEnding: false, Host.IsPaused: false }).ToList())
+        foreach (SimAgent agent in Agents.Where(static agent => agent is { IsEnding: false, Host.IsPaused: false }).ToList())
         {
             if (way == 0)
             {
@@ -462,7 +454,7 @@ internal sealed class JobWorld
         if (Draw() is { } agent)
         {
             See(JobCoveragePoint.NodeFrozen);
-            agent.Freeze(Within(_random.Below(2) == 0 ? _second * 4 : _second * 20));
+            agent.Freeze(_random.Between(0, _random.Below(2) == 0 ? 4 : 20));
         }
     }
 
@@ -483,9 +475,9 @@ internal sealed class JobWorld
     {
         See(JobCoveragePoint.LinksCut);
         TimeSpan time = Within(_random.Below(2) == 0 ? _second * 4 : _second * 30);
-        foreach (JobMachine from in _machines)
+        foreach (Machine from in _machines)
         {
-            foreach (JobMachine to in _machines.Where(to => to != from && isCut(from.Slot, to.Slot)))
+            foreach (Machine to in _machines.Where(to => to != from && isCut(from.Slot, to.Slot)))
             {
                 from.Agent?.Note($"does not reach {to} for {time.TotalSeconds:F3}s");
                 _world.Network.Cut(from.Slot, to.Slot, _world.Now + time);
@@ -495,7 +487,7 @@ internal sealed class JobWorld
         Record.Links.Look();
     }
 
-    private JobAgent? Draw() =>
+    private SimAgent? Draw() =>
         _random.Shuffled([.. Agents]) is [{ IsEnding: false, Host.IsPaused: false } agent, ..] ? agent : null;
 
     private TimeSpan Within(TimeSpan time) => _random.Between(TimeSpan.Zero, time);

@@ -115,7 +115,7 @@ internal sealed record JobWorldOptions
                 RunTime = TimeSpan.FromMilliseconds(backlog > 1000 ? 2 << (2 * random.Below(3)) : 2 << (3 * random.Below(4))),
                 LongRuns = backlog > 1000 ? 0.001 : random.Swarm(0.01, 0.05),
                 FailingRuns = random.Swarm(0.02, backlog > 1000 ? 0.03 : 0.2),
-                Twins = random.Swarm(0.05, 0.3),
+                Twins = random.Swarm(0.2, 1),
                 Reloads = random.Swarm(0.1, 0.5),
                 RestartsAll = random.Below(5) == 0,
             },

@@ -3,13 +3,15 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Jobs;
 
 /// <summary>A job as the checker knows it.</summary>
 /// <param name="payload">Its own number, or that of an earlier job that it equals.</param>
-internal sealed class SimJob(int number, int payload, JobLife sender, Instant sentAt)
+internal sealed class SimJob(int number, int payload, JobLife sender, Instant sentAt) : ISentEvent
 {
     public const string Name = "queue";
 
@@ -57,6 +59,10 @@ internal sealed class SimJob(int number, int payload, JobLife sender, Instant se
 
     /// <summary>Those in which a run has begun.</summary>
     public List<JobTurn> Turns { get; } = [];
+
+    string ISentEvent.Name => Name;
+
+    public bool IsFor(Machine machine) => true;
 
     public override string ToString() => $"item {Number}";
 }

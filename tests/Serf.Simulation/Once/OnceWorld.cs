@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Once;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Once;
 
@@ -20,22 +21,22 @@ internal sealed class OnceWorld
     private const double PeriodSeconds = 40;
     private const int KeyCount = 12;
 
-    private readonly OnceCluster _cluster;
+    private readonly SimCluster _cluster;
     private readonly SimWorld _world;
     private readonly SimRandom _random;
     private readonly OnceChecker _checker;
-    private readonly List<OnceMachine> _members = [];
+    private readonly List<Machine> _members = [];
     private readonly int _of;
     private readonly bool _isUpgrade;
 
     /// <param name="disksLie">Breaks the rule that a vote is on disk before it is given.</param>
-    public OnceWorld(ulong seed, bool disksLie = false)
+    public OnceWorld(ulong seed, bool disksLie = false, bool logs = false)
     {
-        _cluster = new OnceCluster(seed, drawsFaults: true);
+        _cluster = OnceMachines.NewCluster(seed, drawsFaults: true, logs);
         _world = _cluster.World;
         _random = _world.Random;
         _checker = new OnceChecker(_world, () => _cluster.Machines
-            .Where(static machine => machine is { HasStore: true, Agent: not null, DiskFault: null })
+            .Where(static machine => machine is { Store: not null, Agent: not null, Votes.IsFull: false })
             .Select(static machine => machine.Agent!.Host));
         int voterCount = 3 + _random.Below(5);
         _isUpgrade = _random.Happens(0.25);
@@ -45,10 +46,10 @@ internal sealed class OnceWorld
         double diskSecondsMax = _random.Happens(0.5) ? 0.005 : 0.2;
         for (int index = voterCount + _random.Below(3); index > 0; index--)
         {
-            OnceMachine machine = _cluster.Add(
+            Machine machine = _cluster.Add(
                 _members.Count < voterCount ? voter : (OnceMachineKind)(1 + _random.Below(2)));
-            machine.ClockOffsetSeconds = _random.Between(-30, 30);
-            (machine.DiskSecondsMax, machine.DiskLies) = (diskSecondsMax, disksLie);
+            machine.Skew = (long)_random.Between(-30_000, 30_000);
+            (machine.Votes.WriteSecondsMax, machine.Votes.Lies) = (diskSecondsMax, disksLie);
             machine.RefusesWhenDown = _random.Happens(0.5);
             machine.ReapTime = reapsSoon ? TimeSpan.FromSeconds(5) : machine.ReapTime;
             _members.Add(machine);
@@ -60,7 +61,7 @@ internal sealed class OnceWorld
 
     public ExcuseTally Excuses => _world.Report.Excuses;
 
-    private List<OnceMachine> Voters => _members.FindAll(machine => machine.HasStore);
+    private List<Machine> Voters => _members.FindAll(machine => machine.Store is not null);
 
     private bool IsLegacy => _members.Exists(machine => machine.Kind == OnceMachineKind.LegacyVoter);
 
@@ -74,8 +75,7 @@ internal sealed class OnceWorld
         int failureCount = 0;
         for (ulong seed = first; seed <= last; seed++)
         {
-            OnceWorld world = new(seed);
-            world._cluster.Log = first < last ? null : text => Console.WriteLine($"{world.Seconds,9:F3} {text}");
+            OnceWorld world = new(seed, logs: first == last);
             if (world.Run() is { } failure)
             {
                 failureCount++;
@@ -123,9 +123,9 @@ internal sealed class OnceWorld
         }
     }
 
-    private OnceMachine Draw(List<OnceMachine> machines) => machines[_random.Below(machines.Count)];
+    private Machine Draw(List<Machine> machines) => machines[_random.Below(machines.Count)];
 
-    private List<OnceResult> Call(OnceMachine machine, string key) => machine.Call(key, _of, result =>
+    private List<OnceResult> Call(Machine machine, string key) => machine.Call(key, _of, result =>
     {
         Counts[(int)result.Outcome]++;
         if (result.Outcome == OnceOutcome.Won && _checker.Begin(key, machine.Agent!.Host) is { } complaint)
@@ -134,7 +134,7 @@ internal sealed class OnceWorld
         }
     });
 
-    private void Upgrade(OnceMachine machine)
+    private void Upgrade(Machine machine)
     {
         machine.Kill();
         machine.Kind = OnceMachineKind.Voter;
@@ -147,7 +147,7 @@ internal sealed class OnceWorld
         _world.Chaos.Skip();
         _world.Network.CalmLoss = 0;
         _world.Network.Heal();
-        _cluster.Machines.ForEach(machine => machine.DiskFault = null);
+        _cluster.Machines.ForEach(machine => machine.Votes.IsFull = false);
         for (int round = 0; round < 2; round++)
         {
             _members.ForEach(machine => machine.Start());
@@ -193,7 +193,7 @@ internal sealed class OnceWorld
         Calm();
         EnsureMajority();
         double pause = _random.Between(0.1, 3);
-        foreach (OnceMachine old in Voters)
+        foreach (Machine old in Voters)
         {
             Add(old, 0);
             _cluster.Run(pause);
@@ -229,9 +229,9 @@ internal sealed class OnceWorld
         return errors is [null] ? true : throw new SimFailureException($"a reset has ended with [{string.Join(", ", errors)}]");
     }
 
-    private void Add(OnceMachine seed, double delay)
+    private void Add(Machine seed, double delay)
     {
-        OnceMachine joiner = _cluster.Add();
+        Machine joiner = _cluster.Add();
         joiner.RefusesWhenDown = _random.Happens(0.5);
         _members.Add(joiner);
         joiner.Start();
@@ -242,16 +242,16 @@ internal sealed class OnceWorld
     {
         if (Voters.Count > 3 && _random.Happens(0.5))
         {
-            OnceMachine leaver = Draw(Voters);
+            Machine leaver = Draw(Voters);
             _members.Remove(leaver);
             (_random.Happens(0.5) ? leaver.Leave : (Action)leaver.Kill)();
             _cluster.After(10, leaver.Kill);
         }
         else if (_random.Happens(0.3))
         {
-            OnceMachine wiped = Draw(Voters);
+            Machine wiped = Draw(Voters);
             wiped.Kill();
-            wiped.File = [];
+            wiped.WipeStore();
             _checker.Wipe(wiped.Slot);
             _cluster.After(_random.Between(0, 5), () => Restart(wiped));
         }
@@ -263,7 +263,7 @@ internal sealed class OnceWorld
 
     private void Fault()
     {
-        OnceMachine machine = Draw(_members);
+        Machine machine = Draw(_members);
         switch (_random.Below(9))
         {
             case 0 or 1:
@@ -277,7 +277,7 @@ internal sealed class OnceWorld
                 machine.Agent?.Freeze(_random.Between(0, 20));
                 break;
             case 4:
-                machine.DiskFault = machine.DiskFault is null ? "no space left on device" : null;
+                machine.Votes.IsFull = !machine.Votes.IsFull;
                 break;
             case 5:
                 machine.Leave();
@@ -297,7 +297,7 @@ internal sealed class OnceWorld
         }
     }
 
-    private void Restart(OnceMachine machine)
+    private void Restart(Machine machine)
     {
         if (_members.Contains(machine))
         {
@@ -312,15 +312,15 @@ internal sealed class OnceWorld
     {
         _cluster.Run(15);
         EnsureMajority();
-        OnceMachine[] voters = _random.Shuffled([.. Voters]);
-        OnceMachine[] agreed = [.. voters.Where(machine => IsLegacy || machine.Set?.Has(ByteString.FromText(machine.Name)) == true)];
+        Machine[] voters = _random.Shuffled([.. Voters]);
+        Machine[] agreed = [.. voters.Where(machine => IsLegacy || machine.Set?.Has(ByteString.FromText(machine.Name)) == true)];
         if (!IsLegacy && (agreed.Length != Math.Min(voters.Length, Limits.VoterCountMax) || agreed[0].Set!.Voters.Length != agreed.Length))
         {
             throw new SimFailureException($"the voters are {voters[0].Set} among {string.Join(", ", voters.Select(one => one.Name))}");
         }
 
         _world.Network.CalmLoss = _random.Swarm(0.05, 0.2);
-        OnceMachine[] minority = agreed[..((agreed.Length - 1) / 2)];
+        Machine[] minority = agreed[..((agreed.Length - 1) / 2)];
         if (_random.Happens(0.5))
         {
             _cluster.Isolate(minority);
@@ -333,10 +333,10 @@ internal sealed class OnceWorld
         _cluster.Run(_random.Happens(0.5) ? 0 : 20);
 
         // Some nodes call twice.
-        List<(OnceMachine Machine, List<OnceResult> Results)> calls =
+        List<(Machine Machine, List<OnceResult> Results)> calls =
             [.. voters.Concat(voters[^_random.Below(3)..]).Select(machine => (machine, Call(machine, key)))];
         _cluster.Run(16);
-        foreach ((OnceMachine machine, List<OnceResult> results) in calls)
+        foreach ((Machine machine, List<OnceResult> results) in calls)
         {
             bool isDecided = results is [{ Outcome: OnceOutcome.Won or OnceOutcome.Taken }];
             if (isDecided == minority.Contains(machine))

@@ -1,7 +1,6 @@
 using System.Linq;
-using Serf.Cluster;
+using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
-using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Files;
@@ -9,14 +8,15 @@ namespace Serf.Core.Tests.Cluster.Files;
 /// <summary>What happens to files after minutes and hours. The times are virtual seconds.</summary>
 public sealed class FileRetentionTests
 {
-    private readonly FileCluster _cluster = new(seed: 1, machineCountMax: 1);
-    private readonly FileMachine _machine;
+    private readonly FileWorkload _files;
+    private readonly SimCluster _cluster;
+    private readonly Machine _machine;
 
     public FileRetentionTests()
     {
-        _cluster.World.Chaos.Skip();
-        _machine = _cluster.Add();
-        _cluster.RunUntil(_cluster.Unfinished);
+        FileWorld world = new(seed: 1, []);
+        world.Found(count: 1, static _ => 1);
+        (_files, _cluster, _machine) = (world.Files, world.Cluster, world.Cluster.Machines[0]);
     }
 
     [Fact]
@@ -24,17 +24,16 @@ public sealed class FileRetentionTests
     {
         SentFiles ofEvent = Deploy();
         SentFiles ofCommand = new(_cluster.World.Random, 0);
-        FileAgent agent = _machine.Agent!;
-        _machine.Uploaded.Add(ofCommand.Id);
-        agent.Host.Enter(() => agent.Host.Serf.Files.Uploads.Begin(ofCommand.Manifest.Bytes, new EventTarget([], Tags.Empty).With(new RemoteCommand(1)), static (error, _) => Assert.Null(error)));
+        SimAgent agent = _machine.Agent!;
+        ofCommand.Upload(agent, isForCommand: true, Assert.Null);
         _cluster.Run(5);
 
         _cluster.Restart(agent, isOrderly: false, downSeconds: 1);
 
         _cluster.Run(3000);
-        Assert.True(_machine.Disk.Has(ofCommand.Id));
+        Assert.True(_machine.Files.Has(ofCommand.Id));
         _cluster.Run(700);
-        Assert.Equal((true, false), (_machine.Disk.Has(ofEvent.Id), _machine.Disk.Has(ofCommand.Id)));
+        Assert.Equal((true, false), (_machine.Files.Has(ofEvent.Id), _machine.Files.Has(ofCommand.Id)));
     }
 
     [Fact]
@@ -42,21 +41,21 @@ public sealed class FileRetentionTests
     {
         SentFiles[] sent = [Deploy(), Deploy(), Deploy(), Deploy()];
         _cluster.Run(700);
-        Assert.All(sent, files => Assert.True(_machine.Disk.Has(files.Id)));
+        Assert.All(sent, files => Assert.True(_machine.Files.Has(files.Id)));
 
-        _machine.Disk.Capacity = 700_000;
+        _machine.Files.Capacity = 700_000;
         _cluster.Run(700);
-        Assert.Equal([false, false, true, true], sent.Select(files => _machine.Disk.Has(files.Id)));
+        Assert.Equal([false, false, true, true], sent.Select(files => _machine.Files.Has(files.Id)));
 
-        _machine.Disk.Capacity = 0;
+        _machine.Files.Capacity = 0;
         _cluster.Run(700);
-        Assert.Equal([false, false, false, true], sent.Select(files => _machine.Disk.Has(files.Id)));
+        Assert.Equal([false, false, false, true], sent.Select(files => _machine.Files.Has(files.Id)));
     }
 
     private SentFiles Deploy()
     {
         SentFiles files = new(_cluster.World.Random, 100_000);
-        Assert.Null(_cluster.SendAndWait(_machine.Agent!, _cluster.Plan(files)));
+        Assert.Null(_files.SendAndWait(_machine.Agent!, _files.Plan(files)));
         _cluster.Run(5);
         return files;
     }

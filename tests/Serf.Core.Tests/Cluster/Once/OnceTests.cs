@@ -1,9 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using System.Text;
 using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Simulation;
+using Serf.Simulation.Agents;
 using Serf.Simulation.Once;
 using Xunit;
 
@@ -11,7 +13,7 @@ namespace Serf.Core.Tests.Cluster.Once;
 
 public sealed class OnceTests
 {
-    private readonly OnceCluster _cluster = new(1);
+    private readonly SimCluster _cluster = OnceMachines.NewCluster(seed: 1);
 
     [Fact]
     public void No_key_starts_twice_in_random_worlds_and_a_majority_starts_it()
@@ -30,7 +32,7 @@ public sealed class OnceTests
     [Fact]
     public void A_call_that_expects_the_former_number_of_voters_works_after_a_reset_to_fewer()
     {
-        OnceMachine[] machines = Form(6);
+        Machine[] machines = Form(6);
         Assert.Equal(OnceOutcome.Won, Call(machines[5], "key", of: 6).Outcome);
         Array.ForEach(machines[..3], machine => machine.Kill());
         Assert.Equal(OnceOutcome.NoMajority, Call(machines[5], "lost", of: 6).Outcome);
@@ -44,8 +46,8 @@ public sealed class OnceTests
     [Fact]
     public void A_voter_fetches_again_from_a_source_that_has_become_ready()
     {
-        OnceMachine[] old = Form(3);
-        (OnceMachine source, OnceMachine added) = (old[0], _cluster.Add());
+        Machine[] old = Form(3);
+        (Machine source, Machine added) = (old[0], _cluster.Add());
         Array.ForEach(old[1..], machine => _cluster.Cut(added.Slot, machine.Slot));
         added.Start();
         added.Join([source]);
@@ -58,10 +60,10 @@ public sealed class OnceTests
         Array.ForEach(old[1..], machine => machine.Agent!.Freeze(0.6));
         _cluster.Run(0.5);
         Assert.Equal(4, added.Set!.Voters.Length);
-        Assert.All([source, added], machine => Assert.NotEqual(added.Set.Epoch, machine.Agent!.Votes!.ReadyEpoch));
+        Assert.All([source, added], machine => Assert.NotEqual(added.Set!.Epoch, machine.Agent!.Votes!.ReadyEpoch));
 
         _cluster.Run(1);
-        Assert.Equal(added.Set.Epoch, added.Agent!.Votes!.ReadyEpoch);
+        Assert.Equal(added.Set!.Epoch, added.Agent!.Votes!.ReadyEpoch);
     }
 
     [Fact]
@@ -72,7 +74,7 @@ public sealed class OnceTests
     [Fact]
     public void A_node_alone_is_its_own_voter_unless_the_call_expects_more()
     {
-        OnceMachine alone = Form(1)[0];
+        Machine alone = Form(1)[0];
 
         Assert.Equal(OnceOutcome.NoMajority, Call(alone, "key", of: 3).Outcome);
         Assert.Equal(OnceOutcome.Won, Call(alone, "key").Outcome);
@@ -83,11 +85,11 @@ public sealed class OnceTests
     [Fact]
     public void A_key_stays_taken_while_the_cluster_shrinks_to_one_new_node()
     {
-        OnceMachine[] old = Form(6);
+        Machine[] old = Form(6);
         Assert.Equal(OnceOutcome.Won, Call(old[5], "key").Outcome);
-        OnceMachine last = Form(1)[^1];
+        Machine last = Form(1)[^1];
 
-        foreach (OnceMachine machine in old)
+        foreach (Machine machine in old)
         {
             machine.Leave();
             _cluster.Run(3);
@@ -100,9 +102,9 @@ public sealed class OnceTests
     [Fact]
     public void All_voters_can_leave_at_once()
     {
-        OnceMachine[] all = Form(10);
+        Machine[] all = Form(10);
         Assert.Equal(OnceOutcome.Won, Call(all[0], "key").Outcome);
-        ILookup<bool, OnceMachine> byVote = all.ToLookup(one => all[0].Set!.Has(ByteString.FromText(one.Name)));
+        ILookup<bool, Machine> byVote = all.ToLookup(one => all[0].Set!.Has(ByteString.FromText(one.Name)));
 
         byVote[true].ToList().ForEach(voter => voter.Leave());
         _cluster.Run(20);
@@ -114,10 +116,10 @@ public sealed class OnceTests
     [Fact]
     public void Voters_whose_disks_fill_up_are_replaced()
     {
-        OnceMachine[] all = Form(7);
-        foreach (OnceMachine voter in all.Where(one => all[0].Set!.Has(ByteString.FromText(one.Name))).Take(3).ToList())
+        Machine[] all = Form(7);
+        foreach (Machine voter in all.Where(one => all[0].Set!.Has(ByteString.FromText(one.Name))).Take(3).ToList())
         {
-            voter.DiskFault = "no space left on device";
+            voter.Votes.IsFull = true;
             Assert.Equal(OnceOutcome.Won, Call(all[^1], voter.Name).Outcome);
             _cluster.Run(20);
         }
@@ -128,11 +130,11 @@ public sealed class OnceTests
     [Fact]
     public void A_member_with_a_full_disk_does_not_become_a_voter()
     {
-        OnceMachine full = _cluster.Add();
-        full.DiskFault = "no space left on device";
+        Machine full = _cluster.Add();
+        full.Votes.IsFull = true;
         full.Start();
 
-        OnceMachine[] all = Form(2);
+        Machine[] all = Form(2);
 
         Assert.Equal(OnceOutcome.Won, Call(all[^1], "key").Outcome);
         Assert.Equal("n1, n2", $"{all[^1].Set}");
@@ -141,7 +143,7 @@ public sealed class OnceTests
     [Fact]
     public void A_call_needs_no_more_packets_in_a_large_cluster()
     {
-        OnceMachine caller = Form(80)[^1];
+        Machine caller = Form(80)[^1];
         _cluster.Run(60);
         long before = _cluster.PacketCount;
 
@@ -156,7 +158,7 @@ public sealed class OnceTests
     [Fact]
     public void A_reset_is_refused_until_the_majority_is_gone_and_keeps_the_votes_of_the_living()
     {
-        OnceMachine[] machines = Form(5);
+        Machine[] machines = Form(5);
         Assert.Equal(OnceOutcome.Won, Call(machines[0], "key").Outcome);
         Assert.Contains("no need", Reset(machines[4]), StringComparison.Ordinal);
         Array.ForEach(machines[..3], machine => machine.Kill());
@@ -170,7 +172,7 @@ public sealed class OnceTests
     [Fact]
     public void The_keys_of_two_clusters_stay_taken_when_they_are_joined()
     {
-        OnceMachine[] all = [.. Enumerable.Range(0, 12).Select(_ => _cluster.Add())];
+        Machine[] all = [.. Enumerable.Range(0, 12).Select(_ => _cluster.Add())];
         Array.ForEach(all, machine => machine.Start());
         Array.ForEach(all[1..6], machine => machine.Join(all[..1]));
         _cluster.Run(5);
@@ -187,10 +189,10 @@ public sealed class OnceTests
     [Fact]
     public void A_machine_from_a_cluster_that_is_gone_adopts_the_voters_of_a_working_one()
     {
-        OnceMachine[] gone = Form(3);
+        Machine[] gone = Form(3);
         Assert.Equal(OnceOutcome.Won, Call(gone[0], "old").Outcome);
         Array.ForEach(gone, machine => machine.Kill());
-        OnceMachine[] working = [_cluster.Add(), _cluster.Add(), _cluster.Add()];
+        Machine[] working = [_cluster.Add(), _cluster.Add(), _cluster.Add()];
         Array.ForEach(working, machine => machine.Start());
         working[0].Join(working);
         _cluster.Run(70);
@@ -205,9 +207,9 @@ public sealed class OnceTests
     [Fact]
     public void A_node_that_was_told_to_join_does_not_vote_alone_after_the_loss_of_its_disk()
     {
-        OnceMachine wiped = Form(3)[2];
+        Machine wiped = Form(3)[2];
         wiped.Kill();
-        wiped.File = [];
+        wiped.WipeStore();
         _cluster.Isolate(wiped);
         wiped.Start();
 
@@ -217,8 +219,8 @@ public sealed class OnceTests
     [Fact]
     public void Agreed_voters_yield_to_a_majority_with_an_earlier_release_and_fetch_its_keys_later()
     {
-        OnceMachine[] agreed = Form(2);
-        OnceMachine[] earlier = Form(3, kind: OnceMachineKind.LegacyVoter)[2..];
+        Machine[] agreed = Form(2);
+        Machine[] earlier = Form(3, kind: OnceMachineKind.LegacyVoter)[2..];
         _cluster.Isolate(agreed);
         Restart(agreed[0], OnceMachineKind.Voter);
 
@@ -232,7 +234,7 @@ public sealed class OnceTests
     [Fact]
     public void A_period_is_skipped_while_an_earlier_one_runs_on_a_live_node()
     {
-        OnceMachine[] machines = Form(6);
+        Machine[] machines = Form(6);
         OnceResult first = Call(machines[5], "job@1");
         _cluster.Run(2 * 3600);
 
@@ -247,7 +249,7 @@ public sealed class OnceTests
     [Fact]
     public void A_command_that_has_not_started_leaves_its_key_to_one_other_call()
     {
-        OnceMachine[] machines = Form(3);
+        Machine[] machines = Form(3);
         machines[0].Report("key", Call(machines[0], "key"), OnceRunState.Released);
 
         Assert.Equal(OnceOutcome.Won, Call(machines[1], "key").Outcome);
@@ -257,7 +259,7 @@ public sealed class OnceTests
     [Fact]
     public void Keys_stay_taken_through_an_upgrade_and_for_a_late_node_of_the_earlier_release()
     {
-        OnceMachine[] machines = Form(3, kind: OnceMachineKind.LegacyVoter);
+        Machine[] machines = Form(3, kind: OnceMachineKind.LegacyVoter);
         for (int count = 0; count < 3; count++)
         {
             Assert.Equal(OnceOutcome.Won, Call(machines[0], $"key{count}").Outcome);
@@ -266,7 +268,7 @@ public sealed class OnceTests
 
         Assert.Equal("n0, n1, n2", $"{machines[0].Set}");
         Assert.All([0, 1, 2], count => Assert.Equal(OnceOutcome.Taken, Call(machines[count], $"key{count}").Outcome));
-        OnceMachine late = Form(1, kind: OnceMachineKind.LegacyVoter)[^1];
+        Machine late = Form(1, kind: OnceMachineKind.LegacyVoter)[^1];
         Assert.Equal((OnceOutcome.Taken, OnceOutcome.Won), (Call(late, "key0").Outcome, Call(late, "late").Outcome));
         Assert.Equal(OnceOutcome.Taken, Call(machines[1], "late").Outcome);
     }
@@ -274,18 +276,21 @@ public sealed class OnceTests
     [Fact]
     public void Before_an_agreed_set_restarted_nodes_and_one_that_joins_them_count_the_voters_that_they_do_not_see()
     {
-        OnceMachine[] machines = Form(7, kind: OnceMachineKind.LegacyVoter);
+        Machine[] machines = Form(7, kind: OnceMachineKind.LegacyVoter);
         Array.ForEach(machines, machine => machine.Kill());
+
+        // Only their votes tell them of the others.
+        Array.ForEach(machines, machine => machine.Members = []);
         Array.ForEach(machines[..2], machine => machine.Start());
         machines[0].Join(machines[..2]);
-        OnceMachine fresh = _cluster.Add(OnceMachineKind.LegacyVoter);
+        Machine fresh = _cluster.Add(OnceMachineKind.LegacyVoter);
         fresh.Start();
         fresh.Join(machines[..1]);
 
         Assert.Equal("3 of 8 voters have answered; no answer from n2, n3, n4, n5, n6", Call(machines[0], "a").Detail);
         Assert.StartsWith("3 of 8 voters have answered; other", Call(fresh, "a").Detail, StringComparison.Ordinal);
 
-        foreach (OnceMachine gone in machines[2..5])
+        foreach (Machine gone in machines[2..5])
         {
             byte[] name = System.Text.Encoding.UTF8.GetBytes(gone.Name);
             fresh.Agent!.Enter(node => node.BeginForceLeave(name, prune: false, (_, _, _) => { }, _cluster.World.Now));
@@ -297,7 +302,7 @@ public sealed class OnceTests
     [Fact]
     public void Only_the_larger_side_of_a_long_cut_forgets_the_other()
     {
-        OnceMachine[] machines = Form(5, reapSeconds: 30);
+        Machine[] machines = Form(5, reapSeconds: 30);
         _cluster.Isolate(machines[3..]);
         _cluster.Run(180);
         Assert.Equal(2, machines[4].Agent!.Host.Serf.Members().Count);
@@ -310,10 +315,10 @@ public sealed class OnceTests
     [Fact]
     public void A_voter_that_has_joined_while_the_disk_was_full_is_stored_when_there_is_room()
     {
-        OnceMachine first = Form(2)[0];
-        first.DiskFault = "no space left on device";
+        Machine first = Form(2)[0];
+        first.Votes.IsFull = true;
         _ = Form(1);
-        first.DiskFault = null;
+        first.Votes.IsFull = false;
         _cluster.Run(10);
         first.Kill();
         first.Start();
@@ -327,7 +332,7 @@ public sealed class OnceTests
     internal void Members_that_cannot_vote_do_not_count(OnceMachineKind kind)
     {
         _ = Enumerable.Range(0, 6).Select(_ => _cluster.Add(kind)).ToList();
-        OnceMachine[] voters = Form(3)[6..];
+        Machine[] voters = Form(3)[6..];
         voters[2].Kill();
 
         Assert.Equal(OnceOutcome.Won, Call(voters[0], "key").Outcome);
@@ -338,9 +343,9 @@ public sealed class OnceTests
     [Fact]
     public void A_key_stays_taken_when_new_voters_outnumber_the_slow_old_ones()
     {
-        OnceMachine[] old = Form(2);
+        Machine[] old = Form(2);
         Assert.Equal(OnceOutcome.Won, Call(old[0], "key").Outcome);
-        OnceMachine[] all = Form(5);
+        Machine[] all = Form(5);
         Array.ForEach(old, machine => machine.Agent!.Freeze(0.5));
 
         Assert.Equal(new OnceResult(OnceOutcome.Taken, "n0"), Call(all[^1], "key"));
@@ -349,7 +354,7 @@ public sealed class OnceTests
     [Fact]
     public void A_call_whose_client_is_gone_leaves_the_key_to_others()
     {
-        OnceMachine[] machines = Form(3);
+        Machine[] machines = Form(3);
         _cluster.Isolate(machines[0]);
         bool waits = true;
         List<OnceResult> results = machines[0].Call("key", waits: () => waits);
@@ -372,7 +377,7 @@ public sealed class OnceTests
     }
 
     // Adds voters, and joins all machines.
-    private OnceMachine[] Form(int count, int reapSeconds = 86_400, OnceMachineKind kind = OnceMachineKind.Voter)
+    private Machine[] Form(int count, int reapSeconds = 86_400, OnceMachineKind kind = OnceMachineKind.Voter)
     {
         for (int index = 0; index < count; index++)
         {
@@ -385,7 +390,7 @@ public sealed class OnceTests
         return [.. _cluster.Machines];
     }
 
-    private void Restart(OnceMachine machine, OnceMachineKind kind)
+    private void Restart(Machine machine, OnceMachineKind kind)
     {
         machine.Kill();
         machine.Kind = kind;
@@ -394,14 +399,14 @@ public sealed class OnceTests
         _cluster.Run(10);
     }
 
-    private string? Reset(OnceMachine machine)
+    private string? Reset(Machine machine)
     {
         List<string?> errors = machine.ResetVoters();
         _cluster.Run(15);
         return Assert.Single(errors);
     }
 
-    private OnceResult Call(OnceMachine machine, string key, int of = 0)
+    private OnceResult Call(Machine machine, string key, int of = 0)
     {
         _cluster.Run(2);
         List<OnceResult> results = machine.Call(key, of);

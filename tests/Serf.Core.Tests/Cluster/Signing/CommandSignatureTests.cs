@@ -1,10 +1,12 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
 using Serf.Simulation.Commands;
 using Serf.Wire.Messages;
 using Xunit;
@@ -19,7 +21,7 @@ public sealed class CommandSignatureTests : ISignatureFile
     private const string Replayed = "the signature was used before";
 
     private static readonly SentCommand _command = new(1, 0, 0) { SignedAt = SignedAt, LifetimeSeconds = 60, Nodes = [1], Excluded = [2] };
-    private static readonly List<Signer> _anna = [new("anna", new(SentCommand.Key))];
+    private static readonly List<Signer> _anna = [new("anna", new(SimSigner.Key))];
 
     private byte[] _file = [];
     private long _addedCount;
@@ -61,10 +63,10 @@ public sealed class CommandSignatureTests : ISignatureFile
     [Fact]
     public void The_signers_of_names_cannot_run_commands()
     {
-        _gate.Signers = new([new("*", ["anna:" + Convert.ToBase64String(SentCommand.Key)])]);
+        _gate.Signers = new([new("*", ["anna:" + Convert.ToBase64String(SimSigner.Key)])]);
         Assert.Equal(SignatureGate.NoCommands, CommandAdmission.UseSignature(_gate, Event(), SignedAt).Rejection);
 
-        _gate.Signers = new([new("run", ["anna:" + Convert.ToBase64String(SentCommand.Key)])]) { OfCommands = [new("bob", new(new byte[32]))] };
+        _gate.Signers = new([new("run", ["anna:" + Convert.ToBase64String(SimSigner.Key)])]) { OfCommands = [new("bob", new(new byte[32]))] };
         Assert.Equal("the key is not in run_signers", CommandAdmission.UseSignature(_gate, Event(), SignedAt).Rejection);
     }
 
@@ -110,12 +112,12 @@ public sealed class CommandSignatureTests : ISignatureFile
     public void A_stop_needs_its_own_signature_for_that_command()
     {
         EventId id = Event().Id;
-        Signature stop = _command.Sign(SignatureGate.StopOf(id), SentCommand.Key);
+        Signature stop = _command.Sign(SignatureGate.StopOf(id), SimSigner.Key);
 
         Assert.All([stop, stop], signature => Assert.Equal("anna", _gate.AdmitStop(id, signature).Signer!.Name));
         Assert.Null(_gate.AdmitStop(id with { Hash = id.Hash + 1 }, stop).Signer);
         Assert.All(
-            [Event().Signature!, _command.Sign(SignatureGate.RetryOf(id), SentCommand.Key), _command.Sign(SignatureGate.StopOf(id), SentCommand.OtherKey)],
+            [Event().Signature!, _command.Sign(SignatureGate.RetryOf(id), SimSigner.Key), _command.Sign(SignatureGate.StopOf(id), SimSigner.OtherKey)],
             signature => Assert.Null(_gate.AdmitStop(id, signature).Signer));
     }
 
@@ -133,5 +135,5 @@ public sealed class CommandSignatureTests : ISignatureFile
 
     private static UserEvent Event(ByteString? wireName = null) => new(1, wireName ?? _command.WireName, _command.Payload, false) { Position = 5 };
 
-    private SignatureGate Open(long wallTime) => new(SentCommand.Verify, new(_file, this, wallTime), this) { Signers = new([]) { OfCommands = _anna } };
+    private SignatureGate Open(long wallTime) => new(SimSigner.Verify, new(_file, this, wallTime), this) { Signers = new([]) { OfCommands = _anna } };
 }

@@ -1,0 +1,48 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Simulation;
+using Serf.Simulation.Everything;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+/// <summary>A few worlds with everything on; <c>make simall</c> runs as many as there is time for.</summary>
+public sealed class FullWorldTests
+{
+    [Fact]
+    public void The_first_worlds_keep_the_promises_of_all_workloads_under_all_faults()
+    {
+        SortedDictionary<string, int> sights = [];
+        ExcuseTally excuses = new();
+
+        Assert.Empty(
+            Enumerable.Range(1, 20).Select(seed => new FullWorld((ulong)seed, sights, excuses).Run()).OfType<string>().ToList());
+
+        Assert.Empty(excuses.Overused());
+        Assert.All(
+            [
+                "partition", "link broken", "connections blocked", "agent killed", "power lost", "agent frozen",
+                "agent left", "agent stopped", "machine replaced", "disk filled", "crash in a disk step",
+                "member of release 1.12.33", "member of release 1.18.0",
+                "event for some nodes", "forged event refused", "report of a replaced event", "retry succeeded",
+                "success of an earlier agent reported", "equal jobs", "once: Won", "once: Taken", "once: NoMajority",
+                "deploy succeeded", "encode succeeded", "prefetch", "command with files: None", "stopped by anna",
+                "refused: the signature was used before", "refused: expired", "the agent ended during the run",
+            ],
+            sight => Assert.True(sights.GetValueOrDefault(sight) > 0, $"{sight} was not seen"));
+        Assert.All(
+            from name in (string[])["notify", "configure", "release", "queue", "deploy", "run"]
+            from verdict in (string[])["success", "failure", "success in calm"]
+            select $"verdict {verdict}: {name}",
+            sight => Assert.True(sights.GetValueOrDefault(sight) > 0, $"{sight} was not seen"));
+    }
+
+    [Fact]
+    public void A_seed_repeats_its_world()
+    {
+        (SortedDictionary<string, int> first, SortedDictionary<string, int> second) = ([], []);
+
+        Assert.Equal(new FullWorld(4, first, new()).Run(), new FullWorld(4, second, new()).Run());
+        Assert.Equal(first, second);
+    }
+}

@@ -1,0 +1,226 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Files;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Results;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Simulation.Handlers;
+
+namespace Serf.Simulation.Agents;
+
+/// <summary>The thread of the handlers and commands of a <see cref="SimAgent"/>.</summary>
+internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost, IHandlerObserver
+{
+    private static readonly TimeSpan _orphanPollTime = TimeSpan.FromMilliseconds(1);
+
+    private readonly SimAgent _agent;
+    private readonly Lane _inbox;
+    private readonly HandlerScheduler _scheduler;
+    private readonly WatchedWorkQueue _workQueue;
+    private Instant _wakeAt = Instant.Never;
+    private ulong _end;
+    private int _directoryCount;
+
+    public AgentHandlers(SimAgent agent)
+    {
+        (_agent, _end) = (agent, agent.Store?.Events.End ?? 0);
+        _inbox = Lane.ToThread(World, agent.Host);
+        _workQueue = new WatchedWorkQueue(agent);
+        _scheduler = new HandlerScheduler(this, this, queueDepthMax: 64, this)
+        {
+            ProcessCountMax = Machine.ProcessCountMax,
+            StoredEnd = _end,
+            Retries = Machine.Retries,
+            Gate = agent.Gate,
+        };
+        _scheduler.Table.Checkpoints = agent.Store is null ? null : Machine.Checkpoints;
+        Processes = new AgentProcesses(agent, _scheduler);
+    }
+
+    public AgentProcesses Processes { get; }
+
+    public HandlerMatcher Matcher { get; private set; } = new([], hasStore: false);
+
+    /// <summary>A run is in progress, or has left its directory behind.</summary>
+    public bool IsBusy => _scheduler.Count > 0 || _directoryCount != 0;
+
+    /// <summary>The thread has learned of the agent's signal.</summary>
+    public bool IsDraining => _scheduler.LeavesStored;
+
+    public ulong FirstNeeded => _scheduler.Table.FirstNeeded;
+
+    public long Now => (World.Now - SimWorld.Origin).Ticks / TimeSpan.TicksPerMillisecond;
+
+    public long WallTime => _agent.WallTime;
+
+    public bool IsEnding { get; private set; }
+
+    private Machine Machine => _agent.Machine;
+
+    private SimCluster Cluster => Machine.Cluster;
+
+    private SimWorld World => Cluster.World;
+
+    public void Configure(List<HandlerRule> rules)
+    {
+        ulong end = _end;
+        Matcher = new HandlerMatcher(rules, hasStore: _agent.Store is not null);
+        Post(() => _scheduler.Configure(rules, end));
+    }
+
+    /// <summary>A handler that is configured from now on begins after this event.</summary>
+    public void NotePosition(UserEvent userEvent)
+    {
+        if (userEvent.IsStored)
+        {
+            _end = Math.Max(_end, userEvent.Position + 1);
+        }
+    }
+
+    /// <summary>The agent ends in order.</summary>
+    public void Finish()
+    {
+        IsEnding = true;
+        _scheduler.LeavesStored = true;
+        _inbox.Drain();
+        _scheduler.End();
+        Processes.KillCommands();
+        _scheduler.Table.Close();
+    }
+
+    public void Post(Action work) => _inbox.Post(() =>
+    {
+        work();
+        Turn();
+    });
+
+    public void Do(Action<HandlerScheduler> work) => Post(() => work(_scheduler));
+
+    public bool TryPass(HandlerInvocation invocation, bool isMerging)
+    {
+        Action<HandlerInvocation> take = isMerging ? _scheduler.Merging : _scheduler.Accept;
+        Post(() => take(invocation));
+        return true;
+    }
+
+    OutputHolder? IHandlerThread.HolderOf(EventId id) => null;
+
+    void IHandlerThread.RemoveOutput(EventId id) => Machine.Outputs.Remove(id);
+
+    string IHandlerHost.TimeText(long moment) => moment.ToString(CultureInfo.InvariantCulture);
+
+    IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) =>
+        Machine.Processes.Find(process, start);
+
+    void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation) => Processes.Start(queue, invocation);
+
+    void ICommandHost.Start(CommandRun run, HandlerInvocation invocation) => Processes.Start(run, invocation);
+
+    void ICommandHost.Stop(CommandRun run, string failure) => Processes.Stop(run, failure);
+
+    // The copying of files takes time, in which the command may expire or be stopped.
+    void ICommandHost.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
+    {
+        _directoryCount++;
+        double seconds = World.Chaos.IsOn && World.Random.Below(5) == 0 ? World.Random.Between(0, 10) : 0;
+        Cluster.After(seconds, () => Post(() => onCompleted(id.ToString(), null)));
+    }
+
+    void ICommandHost.RemoveDirectory(string path) => _directoryCount--;
+
+    void IHandlerObserver.Report(LogLevel level, string text) => ((ILog)_agent.Host).Write(level, text);
+
+    void IHandlerObserver.Respond(QueryEvent query, byte[] output) => _agent.Host.Require("a handler answers a query");
+
+    void IHandlerObserver.Drained() => _agent.Note("has drained its handlers");
+
+    void IHandlerObserver.Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver) =>
+        End(invocation, command, outcome, isOver);
+
+    void IHandlerObserver.Dropped(HandlerInvocation invocation, string command, string reason) =>
+        End(invocation, command, new RunOutcome(reason), isOver: true);
+
+    void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) => ((IStoreRunner)_agent.Store!).ReadFrom(
+        position, (events, next, lostCount) => _agent.Link.Fill(queue, events, next, lostCount));
+
+    void IHandlerObserver.RunOnDisk(Action work) => _agent.Store!.RunSynced(work);
+
+    void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _agent.Post(now => work(_workQueue, now));
+
+    void IHandlerObserver.ClaimFiles(FileClaim claim)
+    {
+        string handler = _scheduler.Table.Queues.FirstOrDefault(queue => queue.Claim == claim)?.Command ?? "";
+        Cluster.Tell(observer => observer.OnFilesClaimed(_agent, claim, handler));
+        _agent.Post(now => _agent.Host.Serf.Files.Claim(claim, now));
+    }
+
+    void IHandlerObserver.ReleaseFiles(FileClaim claim) =>
+        _agent.Post(now => _agent.Host.Serf.Files.Release(claim, now));
+
+    private void End(HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
+    {
+        UserEvent userEvent = (UserEvent)invocation.Event;
+        _agent.Note($"ends {userEvent.Name} {userEvent.Id}: {outcome.Failure ?? "ok"}{(isOver ? "" : ", for now")}");
+        Machine.Outputs.Of(userEvent.Id).NoteResult(RunResults.Of(invocation, handler, outcome, isOver, WallTime));
+        Cluster.Tell(observer => observer.OnOutcome(_agent, invocation, handler, outcome, isOver));
+        _agent.Link.Ended(invocation, handler, outcome, isOver);
+    }
+
+    private void Turn()
+    {
+        if (IsEnding)
+        {
+            return;
+        }
+
+        Instant wakeAt = WatchOrphans();
+        bool hasMore;
+        long next;
+        do
+        {
+            hasMore = _scheduler.StartReady();
+            next = _scheduler.ActivateDue();
+        }
+        while (hasMore);
+
+        if (next != long.MaxValue)
+        {
+            wakeAt = Instant.Min(wakeAt, World.Now + TimeSpan.FromMilliseconds(Math.Max(next - Now, 1)));
+        }
+
+        if (wakeAt != Instant.Never && (wakeAt < _wakeAt || _wakeAt <= World.Now))
+        {
+            _wakeAt = wakeAt;
+            World.ScheduleAt(wakeAt, () => _agent.Host.Enter(Turn));
+        }
+    }
+
+    /// <returns>When the next process of an earlier agent has ended.</returns>
+    private Instant WatchOrphans()
+    {
+        Instant next = Instant.Never;
+        foreach (HandlerQueue queue in _scheduler.Table.Queues)
+        {
+            if (queue.Source is not { Orphan: SimProcess process } source)
+            {
+                continue;
+            }
+
+            if (Machine.Processes.IsThere(process))
+            {
+                next = Instant.Min(next, Instant.Max(process.EndAt, World.Now) + _orphanPollTime);
+            }
+            else
+            {
+                source.EndOrphan(failure: null);
+            }
+        }
+
+        return next;
+    }
+}

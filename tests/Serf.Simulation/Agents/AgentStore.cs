@@ -1,0 +1,96 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Once;
+using Serf.Cluster.Results;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Repair;
+using Serf.Primitives;
+
+namespace Serf.Simulation.Agents;
+
+/// <summary>The event store of a <see cref="SimAgent"/>, the files beside it, and the thread of their disk.</summary>
+internal sealed class AgentStore : IStoreRunner, IStoredResults
+{
+    private readonly SimAgent _agent;
+    private readonly Lane _thread;
+
+    public AgentStore(SimAgent agent, SimHost host)
+    {
+        (_agent, Machine machine) = (agent, agent.Machine);
+        _thread = Lane.ToDisk(machine.Cluster.World, host);
+        Events = StoreLoader.Open(machine.Store!, new StoreOptions { Node = host.Name }, host);
+        Votes = new VoteStore(
+            machine.Votes.Content,
+            (bytes, replaces, ended) => machine.Votes.Write(host, bytes, replaces, ended),
+            () => agent.WallTime,
+            () => agent.Now.Nanoseconds / 1_000_000,
+            host);
+    }
+
+    public EventStore Events { get; }
+
+    public VoteStore Votes { get; }
+
+    /// <summary>The node and the handlers exist now.</summary>
+    public void Start()
+    {
+        Machine machine = _agent.Machine;
+        Events.Synced = () => _agent.Handlers.Do(static scheduler => scheduler.Table.SaveCheckpoints());
+        Events.FirstNeeded = () => _agent.Handlers.FirstNeeded;
+        _agent.Host.Serf.KeepMembers(machine.Members, WriteMembers, _agent.Now);
+        machine.RecordedCommands.ForEach(
+            run => Add(run.Event.Id, RunResults.OfInterruptedCommand(run.Handler, _agent.WallTime)));
+        machine.RecordedCommands.Clear();
+    }
+
+    /// <summary>The agent ends in order.</summary>
+    public void Finish()
+    {
+        _thread.Drain();
+        _ = Events.Sync();
+    }
+
+    public void Run(StoreWork work) => _thread.Post(() =>
+    {
+        if (work(Events, _agent.WallTime) is { } reply)
+        {
+            _agent.Post(reply);
+        }
+    });
+
+    /// <summary>Does work on the disk's thread, when the events so far are synced.</summary>
+    public void RunSynced(Action work) => _thread.Post(() =>
+    {
+        _ = Events.Sync();
+        work();
+    });
+
+    public void FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found) => Run((store, _) =>
+    {
+        List<HandlerResult> results = [];
+        UserEvent? userEvent = store.Find(id, results);
+        return _ => found(userEvent, results);
+    });
+
+    // On a full disk the result is lost.
+    public void Add(EventId id, HandlerResult result) => _thread.Post(() =>
+    {
+        using ByteBuffer record = new();
+        AuxiliaryRecords.Write(id, result, record);
+        _ = Events.AddNotes(record.Written.ToArray());
+    });
+
+    private void WriteMembers(byte[] content, Action onCompleted) => RunSynced(() =>
+    {
+        if (!_agent.Machine.Store!.IsFull)
+        {
+            _agent.Machine.Members = content;
+        }
+
+        _agent.Post(_ => onCompleted());
+    });
+}

@@ -1,0 +1,40 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Primitives;
+
+namespace Serf.Simulation.Agents;
+
+/// <summary>Work for another thread of an agent: done in its order, a little later, and now and then much later.</summary>
+internal sealed class Lane(SimWorld world, SimHost host, TimeSpan delayMax, TimeSpan stallMax)
+{
+    private const int StallShare = 200;
+
+    private readonly Queue<Action> _waiting = [];
+    private Instant _lastAt;
+
+    /// <summary>To a thread that waits for a disk.</summary>
+    public static Lane ToDisk(SimWorld world, SimHost host) =>
+        new(world, host, TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(700));
+
+    /// <summary>To the thread of the node or of the handlers.</summary>
+    public static Lane ToThread(SimWorld world, SimHost host) =>
+        new(world, host, TimeSpan.FromMilliseconds(0.5), TimeSpan.FromMilliseconds(100));
+
+    public void Post(Action work)
+    {
+        _waiting.Enqueue(work);
+        TimeSpan longest = _waiting.Count == 1 && world.Random.Below(StallShare) == 0 ? stallMax : delayMax;
+        _lastAt = Instant.Max(_lastAt, world.Now + world.Random.Between(TimeSpan.Zero, longest));
+        world.ScheduleAt(_lastAt, () => host.Enter(() => _waiting.Dequeue()()));
+    }
+
+    /// <summary>The process is about to end in order.</summary>
+    public void Drain()
+    {
+        while (_waiting.TryDequeue(out Action? work))
+        {
+            work();
+        }
+    }
+}

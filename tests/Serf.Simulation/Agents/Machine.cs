@@ -1,0 +1,185 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+using Serf.Simulation.Handlers;
+using Serf.Wire.Messages;
+
+namespace Serf.Simulation.Agents;
+
+/// <summary>
+/// The settings, disks and processes of one node, through all lives of its agent. The defaults are those that
+/// <c>serf init -signer</c> writes. A changed setting takes effect at the next start.
+/// </summary>
+internal sealed class Machine
+{
+    public Machine(SimCluster cluster, int slot)
+    {
+        (Cluster, Slot) = (cluster, slot);
+        Store = new StoreDisk(cluster.Random);
+        Snapshot = cluster.World.Options.HasSnapshots ? new SimDisk(cluster.World) : null;
+        Files = new FileDisk(cluster.Random);
+        Votes = new VoteDisk(cluster);
+        Outputs = new SimOutputs(this);
+        Processes = new SimProcesses(cluster.World);
+    }
+
+    public SimCluster Cluster { get; }
+
+    public int Slot { get; }
+
+    public string Name => SimHost.NameOf(Slot).ToString();
+
+    public NodeAddress Address => NodeAddress.FromIPv4(0x0A000001 + (uint)Slot, 7946);
+
+    public ProgramRelease Release { get; set; } = ProgramRelease.Current;
+
+    /// <summary>Its release knows neither files, commands nor live output.</summary>
+    public bool IsBefore118 => !Release.IsAtLeast118;
+
+    public Tags Tags { get; set; } = Tags.Empty;
+
+    /// <summary>The setting <c>event_handlers</c>.</summary>
+    public List<string> Handlers { get; } = [];
+
+    /// <summary>The names in <c>signers</c>.</summary>
+    public List<string> SignedNames { get; } = [];
+
+    /// <summary>It has <c>run_signers</c>.</summary>
+    public bool AllowsCommands { get; set; } = true;
+
+    public HandlerRetryPolicy Retries { get; set; } = new(2, KeepsOrder: true, TimeSpan.Zero);
+
+    public int ProcessCountMax { get; set; } = 4;
+
+    public long FileStoreSize { get; set; } = 1 << 30;
+
+    /// <summary>After this time the node reaps a failed member.</summary>
+    public TimeSpan ReapTime { get; set; } = new SerfOptions().ReconnectTimeout;
+
+    /// <summary>Milliseconds that its clock is ahead.</summary>
+    public long Skew { get; set; }
+
+    /// <summary>After a power failure it refuses packets and connections instead of being silent.</summary>
+    public bool RefusesWhenDown { get; set; }
+
+    /// <summary>Null without an event store.</summary>
+    public StoreDisk? Store { get; set; }
+
+    public SimDisk? Snapshot { get; }
+
+    public FileDisk Files { get; }
+
+    public VoteDisk Votes { get; }
+
+    public SimOutputs Outputs { get; }
+
+    public SimCheckpoints Checkpoints { get; private set; } = NoCheckpoints();
+
+    /// <summary>What has reached the disk of the file of <see cref="UsedSignatures"/>.</summary>
+    public byte[] Signatures { get; set; } = [];
+
+    public bool IsSignatureFileFull { get; set; }
+
+    /// <summary>The file of <see cref="PersistedMembers"/>.</summary>
+    public byte[] Members { get; set; } = [];
+
+    /// <summary>The commands that have a file <c>commands/ID.process</c>.</summary>
+    public List<SimRun> RecordedCommands { get; } = [];
+
+    /// <summary>The end of the last time in which a disk was full.</summary>
+    public Instant DiskFullUntil { get; private set; } = Instant.LongAgo;
+
+    public SimProcesses Processes { get; }
+
+    /// <summary>All processes that have ever started here, in that order.</summary>
+    public List<SimRun> Runs { get; } = [];
+
+    /// <summary>Null while the node is down.</summary>
+    public SimAgent? Agent { get; set; }
+
+    public int LifeCount { get; private set; }
+
+    /// <summary>It is gone for good, with its disks, or about to go.</summary>
+    public bool IsRetired { get; set; }
+
+    /// <summary>Its agent has begun to leave at some time, or an operator has removed it from the member list.</summary>
+    public bool HasLeft { get; set; }
+
+    public override string ToString() => Name;
+
+    /// <summary>The handlers that each event of this name is for, by their commands. They take no jobs.</summary>
+    public List<string> HandlersOf(string name) =>
+        [.. Handlers.Select(static text => text.Split('=')).Where(parts => parts[0] == $"user:{name}").Select(static parts => parts[1])];
+
+    /// <summary>Starts the agent unless it runs. It joins nobody but the peers in its snapshot.</summary>
+    /// <param name="expectsPeers">It has join addresses.</param>
+    public void Start(bool expectsPeers)
+    {
+        if (Agent is null)
+        {
+            LifeCount++;
+            SimAgent agent = Agent = new SimAgent(this, expectsPeers);
+            agent.Note($"starts, store={Store is not null} release={Release} expects-peers={expectsPeers}");
+            Cluster.World.Put(agent.Host);
+            Cluster.Tell(observer => observer.OnAgentStarted(agent));
+            agent.Host.Start();
+        }
+    }
+
+    /// <summary>Tries one time.</summary>
+    public void Join(IEnumerable<Machine> others)
+    {
+        JoinTarget[] targets =
+            [.. others.Where(other => other != this).Select(static other => new JoinTarget(other.Name, other.Address, null))];
+        if (targets.Length > 0)
+        {
+            Agent?.Enter(node => node.BeginJoin(targets, ignoreOld: true, static (_, _, _) => { }, Cluster.World.Now));
+        }
+    }
+
+    /// <summary>No file of these kinds can grow for a while, unless a disk is full already.</summary>
+    public void FillDisk(DiskParts parts, double seconds)
+    {
+        if (DiskFullUntil < Cluster.World.Now)
+        {
+            Agent?.Note($"has no room for {parts} for {seconds:F3}s");
+            DiskFullUntil = Cluster.World.Now + TimeSpan.FromSeconds(seconds);
+            Snapshot?.Fill(parts.HasFlag(DiskParts.Snapshot) ? DiskFullUntil : default);
+            SetFull(parts);
+            Cluster.Tell(observer => observer.OnDiskFull(this));
+            Cluster.After(seconds, () => SetFull(DiskParts.None));
+        }
+    }
+
+    /// <summary>Deletes the event store, and all files that are kept in it.</summary>
+    public void WipeStore()
+    {
+        (Store, Checkpoints) = (new StoreDisk(Cluster.Random), NoCheckpoints());
+        (Votes.Content, Signatures, Members) = ([], [], []);
+    }
+
+    /// <summary>All processes end, and what was not synced may be lost.</summary>
+    public void LosePower()
+    {
+        Store?.LosePower();
+        Files.LosePower();
+        Checkpoints.LosePower();
+        Processes.LosePower();
+        RecordedCommands.RemoveAll(_ => Cluster.Random.Below(2) == 0);
+    }
+
+    private static SimCheckpoints NoCheckpoints() => new(static () => null, static () => false);
+
+    private void SetFull(DiskParts parts)
+    {
+        Store?.IsFull = parts.HasFlag(DiskParts.Store);
+        Votes.IsFull = parts.HasFlag(DiskParts.Store);
+        Files.IsFull = parts.HasFlag(DiskParts.Files);
+        IsSignatureFileFull = parts.HasFlag(DiskParts.Signatures);
+    }
+}

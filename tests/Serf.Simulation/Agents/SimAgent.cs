@@ -1,0 +1,276 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Once;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Simulation.Agents;
+
+/// <summary>
+/// One life of an agent. It connects the production node, event store, scheduler, signature gate and result store as
+/// the program does. Only threads, disks and processes are models.
+/// </summary>
+internal sealed class SimAgent : IHandlerLinkHost
+{
+    private readonly bool _expectsPeers;
+    private readonly Lane _inbox;
+    private Instant _frozenUntil;
+
+    public SimAgent(Machine machine, bool expectsPeers)
+    {
+        (Machine, _expectsPeers, StartedAt) = (machine, expectsPeers, machine.Cluster.World.Now);
+        SignatureDisk signatures = new(this);
+        Gate = new(SimSigner.Verify, new(machine.Signatures, signatures, WallTime), signatures);
+        Results = new AgentResults(this);
+        FileHost = machine.Store is null ? null : new SimFileHost(this);
+        Host = new SimHost(
+            World, machine.Slot, machine.Address, machine.Tags, World.Random.Seed(), machine.Snapshot, agent: this);
+        _inbox = Lane.ToThread(World, Host);
+        Handlers = new AgentHandlers(this);
+        Link = new HandlerLink(Host.Serf, this, Handlers, Store, Gate, Store?.Events.End ?? 0);
+        Store?.Start();
+        Configure();
+    }
+
+    public Machine Machine { get; }
+
+    public SimHost Host { get; }
+
+    /// <summary>Null without an event store.</summary>
+    public AgentStore? Store { get; private set; }
+
+    public VoteStore? Votes => Store?.Votes;
+
+    public SimFileHost? FileHost { get; }
+
+    public SignatureGate Gate { get; }
+
+    public AgentHandlers Handlers { get; }
+
+    public HandlerLink Link { get; }
+
+    public AgentResults Results { get; }
+
+    public Instant Now => World.Now;
+
+    public long WallTime => SimStore.TimeOf(World.Now) + Machine.Skew;
+
+    public Instant StartedAt { get; }
+
+    public Instant EndedAt { get; private set; } = Instant.Never;
+
+    public bool IsKilled { get; private set; }
+
+    /// <summary>It has got its signal.</summary>
+    public bool IsEnding { get; private set; }
+
+    /// <summary>It serves clients.</summary>
+    public bool IsAvailable => !IsEnding && Host is { IsPaused: false, IsStopped: false };
+
+    /// <summary>Gets each packet that the node sends; null for nobody.</summary>
+    public Action<byte[]>? PacketSent { get; set; }
+
+    private SimCluster Cluster => Machine.Cluster;
+
+    private SimWorld World => Cluster.World;
+
+    public override string ToString() => Machine.Name;
+
+    public void Note(string text) => World.Log?.Invoke(Host, LogLevel.Debug, $"simulation: {text}");
+
+    public bool WasFrozenSince(Instant since) => _frozenUntil >= since;
+
+    /// <summary>A client calls the node.</summary>
+    public void Enter(Action<SerfNode> call) => Host.Enter(() => call(Host.Serf));
+
+    /// <summary>Another thread of the agent passes work to the node's.</summary>
+    public void Post(Action<Instant> work) => _inbox.Post(() => work(World.Now));
+
+    /// <summary>Whether the agent would take an event with this target from a client.</summary>
+    public bool Accepts(EventTarget target) =>
+        target.Bytes.IsEmpty || target.Check(Host.Serf.MembersOfCluster(Now)) is null;
+
+    /// <param name="ended">Gets the ID, and null or the refusal. It is not called if the agent ends first.</param>
+    public void Send(ByteString wireName, byte[] payload, bool coalesce, Action<EventId, string?> ended) =>
+        Enter(node => node.SendUserEvent(
+            wireName.Span,
+            payload,
+            coalesce,
+            lifetime: 0,
+            (id, rejection) => Cluster.After(0, () => ended(id, rejection?.Text)),
+            Now));
+
+    /// <summary>Applies the machine's signers and handlers, as a reload does.</summary>
+    public void Reload() => Host.Enter(() =>
+    {
+        Configure();
+        Cluster.Tell(observer => observer.OnReloaded(this));
+    });
+
+    public void Freeze(double seconds)
+    {
+        Note($"is frozen for {seconds:F3}s");
+        _frozenUntil = Now + TimeSpan.FromSeconds(seconds);
+        Cluster.NoteCut(_frozenUntil);
+        Host.Pause();
+        Cluster.Tell(observer => observer.OnFrozen(this, _frozenUntil));
+        Cluster.After(seconds, Host.Resume);
+    }
+
+    /// <summary>Waits for the jobs and then ends, as after a signal.</summary>
+    /// <param name="ended">Runs when the process is gone, unless it is killed first.</param>
+    public void Terminate(bool leaves, Action ended)
+    {
+        Note(leaves ? "is about to leave" : "is about to stop");
+        IsEnding = true;
+        Machine.HasLeft |= leaves;
+        Cluster.Tell(observer => observer.OnSignal(this));
+        Instant since = Now;
+        TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
+        Handlers.Do(static scheduler => scheduler.LeavesStored = true);
+        Enter(node => node.FinishJobs(limit, _ => Cluster.After(0, () => Host.Enter(Finished)), Now));
+
+        void Finished()
+        {
+            Cluster.Tell(observer => observer.OnJobsFinished(this, since));
+            if (leaves)
+            {
+                Host.Leave(End);
+            }
+            else
+            {
+                Cluster.After(0, End);
+            }
+        }
+
+        void End()
+        {
+            if (!Host.IsStopped)
+            {
+                Stop();
+                ended();
+            }
+        }
+    }
+
+    /// <summary>Writes all files and ends at once, as after a second signal.</summary>
+    public void Stop()
+    {
+        if (FileHost is { IsDying: true })
+        {
+            Kill(isPowerLost: false);
+            return;
+        }
+
+        Note("stops");
+        Cluster.Tell(observer => observer.OnAgentEnding(this, isPowerLost: false));
+        Host.Serf.Shutdown(Now);
+        Machine.Snapshot?.Finish();
+        Handlers.Finish();
+        Store?.Finish();
+        Remove(isSilent: World.Random.Below(2) == 0, isPowerLost: false);
+    }
+
+    public void Kill(bool isPowerLost)
+    {
+        Note(isPowerLost ? "loses power" : "is killed");
+        IsKilled = true;
+        Cluster.Tell(observer => observer.OnAgentEnding(this, isPowerLost));
+        Remove(isSilent: isPowerLost && !Machine.RefusesWhenDown, isPowerLost);
+        Machine.Snapshot?.Crash(isPowerLost);
+        Machine.Votes.TearWrite();
+
+        // The agent's guard ends its commands. Handlers go on.
+        Machine.RecordedCommands.ForEach(run => Machine.Processes.End(run.Process!));
+        if (isPowerLost)
+        {
+            Machine.LosePower();
+        }
+    }
+
+    public SerfOptions Adjust(SerfOptions options) =>
+        options with { Release = Machine.Release, ExpectsPeers = _expectsPeers, ReconnectTimeout = Machine.ReapTime };
+
+    /// <returns>Null for a node without an event store.</returns>
+    public (EventStore Store, IStoreRunner Runner)? OpenStore(SimHost host)
+    {
+        Store = Machine.Store is null ? null : new AgentStore(this, host);
+        return Store is null ? null : (Store.Events, Store);
+    }
+
+    /// <summary>The node delivers a user event, or holds it back to merge it with others.</summary>
+    public void Take(UserEvent userEvent, bool isMerging)
+    {
+        Note($"{(isMerging ? "holds" : "gets")} {userEvent.Name} {userEvent.Id} at {userEvent.Position}");
+        Cluster.Tell(observer => observer.OnEvent(this, userEvent, isMerging));
+        Handlers.NotePosition(userEvent);
+        if (isMerging)
+        {
+            Link.Merging(userEvent);
+        }
+        else if (userEvent.Command is not null && Machine.IsBefore118)
+        {
+            // To these releases, a command is an event for other nodes.
+            Handlers.TryPass(new HandlerInvocation(userEvent, Host.Name, Machine.Tags), isMerging: false);
+        }
+        else
+        {
+            Link.Deliver(userEvent);
+        }
+    }
+
+    /// <inheritdoc cref="ISerfEffects.Refused"/>
+    public void OnRefused(UserEvent command)
+    {
+        Cluster.Tell(observer => observer.OnCommandRefused(this, command));
+        Link.Results.Refuse(command);
+    }
+
+    /// <inheritdoc cref="ISerfEffects.JobEnded"/>
+    public void OnJobEnded(HistoryEntry done)
+    {
+        Cluster.Tell(observer => observer.OnJobEnded(this, done));
+        Link.Results.OnJobEnded(done.Id);
+    }
+
+    public void OnPacketSent(ReadOnlySpan<byte> packet)
+    {
+        Cluster.PacketCount++;
+        PacketSent?.Invoke(packet.ToArray());
+        foreach (AgentObserver observer in Cluster.Observers)
+        {
+            observer.OnPacketSent(this, packet);
+        }
+    }
+
+    void IHandlerLinkHost.Post(Action<Instant> work, bool canWait) => Post(work);
+
+    // The history and the feeds of clients are no part of the core.
+    void IHandlerLinkHost.RunEnded(HistoryEntry run)
+    {
+    }
+
+    private void Configure()
+    {
+        List<HandlerRule> rules = [.. Machine.Handlers.SelectMany(static text => HandlerRule.Parse(text))];
+        Note($"has the handlers {string.Join(", ", Machine.Handlers)}");
+        Gate.Signers = SimSigner.SignersOf(Machine);
+        Host.Serf.ConfigureJobs(rules, Machine.ProcessCountMax, Now);
+        Handlers.Configure(rules);
+    }
+
+    private void Remove(bool isSilent, bool isPowerLost)
+    {
+        World.Remove(Host, isSilent);
+        Machine.Outputs.Close(isPowerLost);
+        (Machine.Agent, EndedAt) = (null, Now);
+    }
+}

@@ -1,0 +1,117 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Delivery;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Signing;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Files;
+
+namespace Serf.Simulation.Commands;
+
+/// <summary>The promises of <c>serf run</c>: a command starts only if it is signed, at most once, and only now.</summary>
+internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
+{
+    private readonly HashSet<(SimAgent Agent, EventId Id)> _stored = [];
+    private readonly HashSet<(SimAgent Agent, EventId Id)> _refused = [];
+    private readonly HashSet<(SimAgent Agent, int Send)> _stopped = [];
+
+    public List<SentCommand> Sends { get; } = [];
+
+    /// <summary>The machines that have known live output, or on which a client has followed an event.</summary>
+    public HashSet<Machine> MayBeAskedForOutput { get; } = [];
+
+    /// <returns>Null if the event differs from all that were planned.</returns>
+    public SentCommand? Find(UserEvent userEvent) => Sends.Find(send =>
+        send.Payload.AsSpan().SequenceEqual(userEvent.Payload) && send.Name == userEvent.Name.ToString()
+        && (send.IsBuild || send.WireName.Equals(SenderMark.RemoveFrom(userEvent.WireName.Span))));
+
+    public override void OnAgentStarted(SimAgent agent)
+    {
+        if (!agent.Machine.IsBefore118)
+        {
+            MayBeAskedForOutput.Add(agent.Machine);
+        }
+    }
+
+    public override void OnOutputRead(SimAgent agent) =>
+        agent.Host.Require(MayBeAskedForOutput.Contains(agent.Machine) ? null : "an earlier release is asked for output");
+
+    public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
+    {
+        if (userEvent.Command is not null)
+        {
+            _stored.Add((agent, userEvent.Id));
+            bool hasRun = agent.Machine.Runs.Exists(run => run.Event.Id == userEvent.Id);
+            agent.Host.Require(hasRun ? "it has lost the event of a command that has run" : null);
+        }
+    }
+
+    public override void OnCommandRefused(SimAgent agent, UserEvent command)
+    {
+        cluster.See("event store full");
+        agent.Host.Require(_stored.Contains((agent, command.Id)) ? $"it refuses {command.Id}, which it has stored before" : null);
+        _refused.Add((agent, command.Id));
+    }
+
+    // The stop has gone to the handlers' thread just before this check.
+    public override void OnStopRequested(SimAgent agent, EventId id, Signature signature)
+    {
+        if (agent.Machine.AllowsCommands && Sends.Find(one => one.Ids.Contains(id)) is { Stop: { } signed } send
+            && signed.Proof.SequenceEqual(signature.Proof))
+        {
+            agent.Handlers.Post(() =>
+            {
+                _stopped.Add((agent, send.Number));
+                bool goesOn = agent.Handlers.Processes.Running.Exists(run => run is { IsAlive: true, IsStopped: false } && run.IsOf(send));
+                agent.Host.Require(goesOn ? $"it does not stop {send}" : null);
+            });
+        }
+    }
+
+    public override void OnRunStarted(SimRun run)
+    {
+        if (run.IsCommand)
+        {
+            run.Agent.Host.Require(run.Script is not CommandRun ? $"the handler '{run.Handler}' receives a command" : null);
+            SentCommand? send = Find(run.Event);
+            run.Agent.Host.Require(send is null ? $"it starts {run.Event.Id}, which nobody has signed" : null);
+            run.Agent.Host.Require(ComplaintAbout(run, send!) is { } complaint ? $"it starts {send} {complaint}" : null);
+            run.Agent.Host.Require(send!.Files is null ? null : FileChecker.ComplaintAbout(run, send.Files));
+        }
+    }
+
+    public override void OnOutcome(
+        SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
+    {
+        if (invocation.Event is UserEvent { Command: not null } command)
+        {
+            cluster.See(command.Files is null ? outcome.Failure?.Split(';')[0] ?? "success" : $"command with files: {outcome.Kind}");
+            agent.Host.Require(
+                outcome.Kind.IsStop && Find(command)?.Stop is null ? $"it stops {command.Id} without a signature" : null);
+        }
+    }
+
+    private string? ComplaintAbout(SimRun run, SentCommand send)
+    {
+        (SimAgent agent, Machine machine) = (run.Agent, run.Machine);
+        long age = agent.WallTime - send.SignedAt;
+        int runningCount = agent.Handlers.Processes.Running.Count(static other => other.IsCommand);
+        (bool IsBroken, string Text)[] rules =
+        [
+            (machine.Runs.Exists(other => other.IsOf(send)), "again"),
+            (send.IsFetchOnly, "although it only fetches files"),
+            (!machine.AllowsCommands, "without run_signers"),
+            (!send.IsFor(machine) || send.Excluded.Contains(machine.Slot), "although it is for other nodes"),
+            (Math.Abs(age) > send.LifetimeSeconds * 1000, $"{age} ms after its signing"),
+            (age > (agent.Now - agent.StartedAt).TotalMilliseconds + 1, "although it is older than the agent"),
+            (_stopped.Contains((agent, send.Number)), "after its stop"),
+            (_refused.Contains((agent, run.Event.Id)), "after it has refused it"),
+            (agent.Handlers.IsDraining, "during its shutdown"),
+            (runningCount >= CommandAdmission.CountMax, $"while {runningCount} commands run"),
+        ];
+        return Array.Find(rules, static rule => rule.IsBroken).Text;
+    }
+}

@@ -1,0 +1,109 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Handlers;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Commands;
+using Serf.Simulation.Events;
+using Serf.Simulation.Faults;
+using Serf.Simulation.Files;
+using Serf.Simulation.Jobs;
+using Serf.Simulation.Once;
+using Serf.Simulation.Verdicts;
+
+namespace Serf.Simulation.Everything;
+
+/// <summary>
+/// The world with everything on: all workloads at once, under all faults, and then in calm. A new workload or fault
+/// needs one line here. Times are in seconds.
+/// </summary>
+internal sealed class FullWorld(ulong seed, SortedDictionary<string, int> sights, ExcuseTally excuses, bool logs = false)
+{
+    private const int SpareCount = 2;
+    private const double ChaosSeconds = 20;
+
+    // Each set of files that was lost with its machine takes three attempts of two minutes.
+    private const double RecoverySecondsMax = 3600;
+
+    /// <returns>Null, or what went wrong.</returns>
+    public string? Run() => Scenarios.Run("-all", seed, Play);
+
+    private static void Configure(Machine machine, bool isEarlier)
+    {
+        SimRandom random = machine.Cluster.Random;
+        if (isEarlier)
+        {
+            machine.Release = random.Below(2) == 0 ? Releases.V1_12 : Releases.V1_18;
+            machine.Cluster.See($"member of release {machine.Release}");
+        }
+
+        machine.Retries = new HandlerRetryPolicy(random.Below(3), KeepsOrder: random.Below(2) == 0, TimeSpan.Zero);
+        machine.ProcessCountMax = 2 + random.Below(7);
+        machine.Skew = (long)random.Between(-300, 300);
+    }
+
+    private void Play()
+    {
+        SimRandom random = new(seed);
+        int count = 3 + random.Below(3);
+        int earlierSlot = random.Below(3) == 0 ? random.Below(count) : -1;
+        SimCluster cluster = new(SimCluster.NewWorld(random.Seed(), count + SpareCount, drawsFaults: true, logs))
+        {
+            Sights = sights,
+            FailingStarts = random.Swarm(0.01, 0.05),
+        };
+        List<Workload> workloads =
+        [
+            new EventWorkload(cluster),
+            new JobWorkload(cluster),
+            new OnceWorkload(cluster),
+            new FileWorkload(cluster) { IsSigned = random.Below(2) == 0, HasJobs = earlierSlot < 0 && random.Below(2) == 0 },
+            new CommandWorkload(cluster) { SkewMax = random.Swarm(1000, 10_000), OutputSizeMax = 20_000 },
+        ];
+        WaitingClients clients = new(cluster);
+        workloads.ForEach(workload => workload.Accepted = clients.Await);
+        while (cluster.Machines.Count < count + SpareCount)
+        {
+            Machine machine = cluster.Add();
+            Configure(machine, isEarlier: machine.Slot == earlierSlot);
+            workloads.ForEach(workload => workload.Equip(machine));
+        }
+
+        cluster.Form(count);
+        cluster.Run(3);
+
+        cluster.World.Chaos.Resume();
+        workloads.ForEach(workload => workload.Begin(pace: random.Between(0.2, 0.8)));
+        AgentFaults.Begin(cluster);
+        LinkFaults.Begin(cluster);
+        DiskFaults.Begin(cluster);
+        MachineFaults.Begin(cluster);
+        cluster.Run(ChaosSeconds);
+
+        cluster.World.Chaos.Skip();
+        DiskFaults.End(cluster);
+        cluster.RunUntil(() => cluster.CutUntil > cluster.World.Now ? "a link is cut" : null, step: 1);
+        AwaitRest();
+        MachineFaults.End(cluster);
+        cluster.Run(3);
+
+        clients.IsCalm = true;
+        clients.AskAgain(count: 5);
+        for (int round = 0; round < 2; round++)
+        {
+            workloads.ForEach(workload => workload.SendAny(cluster.AnyAgent()!));
+            cluster.Run(random.Between(0, 2));
+        }
+
+        cluster.Run(3);
+        AwaitRest();
+        workloads.ForEach(static workload => Scenarios.Require(workload.Examine()));
+        excuses.Add(cluster.World.Report.Excuses);
+
+        void AwaitRest() => cluster.RunUntil(
+            () => cluster.Unsettled() ?? clients.Unfinished()
+                ?? workloads.Select(static workload => workload.Unfinished()).OfType<string>().FirstOrDefault(),
+            RecoverySecondsMax,
+            step: 1);
+    }
+}

@@ -1,0 +1,47 @@
+using System;
+using System.Linq;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+
+namespace Serf.Simulation.Faults;
+
+/// <summary>Partitions, broken links and firewalls. <see cref="SimNetwork"/> loses and delays packets.</summary>
+internal static class LinkFaults
+{
+    public static void Begin(SimCluster cluster)
+    {
+        SimRandom random = cluster.Random;
+        cluster.Repeat(random.Swarm(0.05, 0.2), _ =>
+        {
+            cluster.See("partition");
+            cluster.Isolate(cluster.AnySlots(), random.Between(0, 25));
+        });
+        cluster.Repeat(random.Swarm(0.05, 0.2), _ => BlockConnections(cluster, random.Between(0, 15)));
+        cluster.Repeat(
+            random.Swarm(0.1, 0.6),
+            agent => Break(cluster, agent.Machine.Slot, random.Below(cluster.Machines.Count), random.Between(0, 25)));
+    }
+
+    /// <summary>Cuts a link in either direction, or in both.</summary>
+    public static void Break(SimCluster cluster, int one, int other, double seconds)
+    {
+        cluster.See("link broken");
+        foreach ((int from, int to) in cluster.Random.Shuffled([(one, other), (other, one)]).Take(1 + cluster.Random.Below(2)))
+        {
+            cluster.Cut(from, to, seconds);
+        }
+    }
+
+    /// <summary>Only packets pass between any two machines.</summary>
+    public static void BlockConnections(SimCluster cluster, double seconds)
+    {
+        Instant until = cluster.World.Now + TimeSpan.FromSeconds(seconds);
+        cluster.See("connections blocked");
+        cluster.NoteCut(until);
+        foreach (Machine from in cluster.Machines)
+        {
+            from.Agent?.Note($"has no connections for {seconds:F3}s");
+            cluster.Machines.ForEach(to => cluster.World.Network.Reject(from.Slot, to.Slot, until, Rejected.Connections));
+        }
+    }
+}

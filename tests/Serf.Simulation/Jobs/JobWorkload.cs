@@ -1,0 +1,173 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+
+namespace Serf.Simulation.Jobs;
+
+/// <summary>Clients send jobs to <c>one:</c> handlers. It tells the recorder and the checker what becomes of them.</summary>
+internal sealed class JobWorkload : Workload
+{
+    private static readonly TimeSpan _longRun = TimeSpan.FromSeconds(12);
+    private static readonly ByteString _name = ByteString.FromText(SimJob.Name);
+
+    private readonly Dictionary<JobLease, JobTurn> _turns = [];
+
+    /// <inheritdoc cref="JobChecker" path="/param"/>
+    public JobWorkload(SimCluster cluster, bool isGentle = false)
+        : base(cluster)
+    {
+        Record = new JobRecorder(cluster.World);
+        Checker = new JobChecker(cluster.World, Record, isGentle);
+    }
+
+    public JobRecorder Record { get; }
+
+    public JobChecker Checker { get; }
+
+    /// <inheritdoc cref="JobWorldOptions.RunTime"/>
+    public TimeSpan RunTime { get; init; } = TimeSpan.FromMilliseconds(300);
+
+    /// <inheritdoc cref="JobWorldOptions.LongRuns"/>
+    public double LongRuns { get; init; } = 0.03;
+
+    /// <inheritdoc cref="JobWorldOptions.FailingRuns"/>
+    public double FailingRuns { get; init; } = 0.15;
+
+    /// <inheritdoc cref="JobWorldOptions.BrokenSlot"/>
+    public int BrokenSlot { get; init; } = -1;
+
+    /// <summary>Kills the agent that runs a job with <see cref="SimJob.IsPoison"/>.</summary>
+    public Action<SimAgent>? Poison { get; init; }
+
+    // The first machines are all workers, so that some are left after any replacements.
+    public override void Equip(Machine machine)
+    {
+        if (machine.Slot != 3 || Random.Below(2) == 0)
+        {
+            machine.Handlers.Add($"one:{SimJob.Name},concurrency:{1 + Random.Below(2)}=work");
+        }
+    }
+
+    public override void Begin(double pace = 1)
+    {
+        Cluster.Repeat(pace * 2, SendAny);
+        Cluster.Repeat(pace * Random.Swarm(0.1, 0.5), SendTwins);
+    }
+
+    public override void SendAny(SimAgent agent) =>
+        Record.Send(agent.Host, coalesce: Random.Below(2) == 0, accepted: (job, id) => Accepted?.Invoke(agent, job, id));
+
+    /// <inheritdoc cref="JobRecorder.Send" path="/param"/>
+    public SimJob Send(SimAgent agent, SimJob? twin = null)
+    {
+        SimJob job = Record.Send(agent.Host, coalesce: Random.Below(2) == 0, twin);
+        agent.Note($"sends {job}");
+        return job;
+    }
+
+    // Release 1.12 has no job table that members would repair.
+    public override string? Unfinished() => Cluster.Agents
+        .Where(static agent => !agent.Machine.IsBefore118 && agent.Host.Serf.JobTables != default)
+        .Select(static agent => $"{agent} keeps {agent.Host.Serf.JobTables}").FirstOrDefault() ?? Checker.Unrun(counts: false);
+
+    public override string? Examine() => Checker.Unrun(counts: true);
+
+    public override void OnAgentStarted(SimAgent agent)
+    {
+        Record.NoteStart(agent.Host, agent.Machine.Release, hasStore: agent.Store is not null);
+        OnReloaded(agent);
+    }
+
+    public override void OnReloaded(SimAgent agent) => Record.NoteHandlers(
+        agent.Host, agent.Machine.Handlers.Exists(static text => text.StartsWith($"one:{SimJob.Name}", StringComparison.Ordinal)));
+
+    public override void OnFrozen(SimAgent agent, Instant until) => Record.NoteFreeze(agent.Host, until);
+
+    public override void OnDiskFull(Machine machine) => Record.Disks.NoteFull(machine.Slot, machine.DiskFullUntil);
+
+    public override void OnSignal(SimAgent agent) => Record.NoteSignal(agent.Host);
+
+    public override void OnJobsFinished(SimAgent agent, Instant since) => agent.Host.Require(Checker.End(agent.Host, since));
+
+    // A stop without waiting abandons the running jobs, as a crash does.
+    public override void OnAgentEnding(SimAgent agent, bool isPowerLost) =>
+        Record.NoteEnd(agent.Host, isKilled: agent.IsKilled || !agent.IsEnding);
+
+    public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
+    {
+        if (userEvent.Name == _name)
+        {
+            Record.NoteEvent(agent.Host, userEvent);
+            agent.Note($"knows {Record.Find(userEvent)} as {userEvent.Id}");
+        }
+    }
+
+    public override void OnJobGiven(SimAgent agent, HandlerInvocation invocation)
+    {
+        if (invocation.Event is UserEvent userEvent && userEvent.Name == _name)
+        {
+            SimJob job = Record.Find(userEvent);
+            agent.Note($"takes {job}, attempt {invocation.Attempt}");
+            _turns[invocation.Lease!] = Checker.Give(job, agent.Host);
+        }
+    }
+
+    public override void OnRunStarted(SimRun run)
+    {
+        if (TurnOf(run.Invocation.Lease) is not { } turn)
+        {
+            return;
+        }
+
+        run.Agent.Note($"begins {turn.Job}");
+        run.Agent.Host.Require(Checker.Begin(turn));
+        bool isChaotic = Cluster.World.Chaos.IsOn;
+        run.Duration = turn.Job.RunTime
+            ?? Random.Between(TimeSpan.Zero, isChaotic && Random.Happens(LongRuns) ? _longRun : RunTime);
+        bool fails = turn.Job.Fails || (isChaotic && run.Machine.Slot == BrokenSlot) || Random.Happens(FailingRuns);
+        run.Failure = fails ? SimRun.ExitFailure : null;
+        if (turn.Job.IsPoison)
+        {
+            Cluster.World.Schedule(run.Duration / 2, () => Poison!(run.Agent));
+            run.Duration = _longRun;
+        }
+    }
+
+    public override void OnOutcome(
+        SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
+    {
+        if (outcome.IsAttempt && TurnOf(invocation.Lease) is { } turn)
+        {
+            agent.Host.Require(Checker.EndRun(turn, outcome.IsSuccess, isOver, agent.Machine.Retries.Count));
+        }
+    }
+
+    public override void OnJobReturned(SimAgent agent, JobLease lease) => TurnOf(lease)?.ReturnedAt = agent.Now;
+
+    public override void OnJobEnded(SimAgent agent, HistoryEntry done)
+    {
+        if (Record.Find(done.Id) is not null || Record.Jobs.Any(job => job.Ids.Any(id => id.Hash == done.Id.Hash)))
+        {
+            Record.NoteJobEnded(agent.Host, done);
+            agent.Note($"knows that {Record.Find(done.Id)} is done as {done.Id}");
+        }
+    }
+
+    private JobTurn? TurnOf(JobLease? lease) => lease is null ? null : _turns.GetValueOrDefault(lease);
+
+    // Equal jobs stay apart only among members that can mark them.
+    private void SendTwins(SimAgent first)
+    {
+        if (Cluster.AnyAgent() is { } second && second != first && first.Host.Serf.Swim.AliveCount > 1
+            && Cluster.Machines.TrueForAll(static machine => machine.Release.IsAtLeast119))
+        {
+            Cluster.See("equal jobs");
+            Send(second, twin: Send(first));
+        }
+    }
+}

@@ -1,0 +1,139 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Once;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Jobs;
+
+namespace Serf.Simulation.Once;
+
+/// <summary>Clients call <c>serf once</c>, beside other workloads.</summary>
+internal sealed class OnceWorkload : Workload
+{
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(15);
+
+    private readonly OnceChecker _checker;
+
+    // The voters at the first start of each key. They only tell what a campaign has covered.
+    private readonly Dictionary<string, VoterSet> _firstVoters = [];
+    private int _keyCount;
+
+    public OnceWorkload(SimCluster cluster)
+        : base(cluster) => _checker = new OnceChecker(
+            cluster.World, () => Voters.Where(static agent => !agent.Machine.Votes.IsFull).Select(static agent => agent.Host));
+
+    /// <summary>Machines may go faster than the voters can change.</summary>
+    public bool MayNeedReset { get; init; } = true;
+
+    private List<SimAgent> Voters => [.. Cluster.Agents.Where(CanVote)];
+
+    private SimReport Report => Cluster.World.Report;
+
+    // An event store is all that a voter needs.
+    public override void Equip(Machine machine) => machine.Votes.WriteSecondsMax = Random.Below(2) == 0 ? 0.005 : 0.2;
+
+    public override void Begin(double pace = 1) => Cluster.Repeat(pace, SendAny);
+
+    /// <summary>Calls a new key, the latest one or any earlier one, at times on a second node too.</summary>
+    public override void SendAny(SimAgent agent)
+    {
+        int way = Random.Below(3);
+        _keyCount += way == 0 ? 1 : 0;
+        string key = $"key{(way == 2 ? Random.Below(_keyCount + 1) : _keyCount)}";
+        foreach (SimAgent? caller in (SimAgent?[])[agent, Random.Below(2) == 0 ? Cluster.AnyAgent() : null])
+        {
+            if (caller is not null && CanVote(caller))
+            {
+                Call(caller, key);
+            }
+        }
+    }
+
+    // Each call ends at its timeout at the latest, and leaves no work behind.
+    public override string? Unfinished() => null;
+
+    /// <summary>In a calm cluster, every call is decided, and a new key starts.</summary>
+    public override string? Examine()
+    {
+        List<SimAgent> agents = Voters;
+        if (agents.Count < 2)
+        {
+            return null;
+        }
+
+        // Beside a member of release 1.12, all members are the voters.
+        if (!agents.Exists(static agent => agent.Machine.IsBefore118) && EnsureMajority(agents) is { } error)
+        {
+            return error;
+        }
+
+        List<List<OnceResult>> calls = agents.ConvertAll(agent => Call(agent, "last"));
+        calls.AddRange(Enumerable.Range(0, Math.Min(_keyCount, 8)).Select(number => Call(agents[^1], $"key{number}")));
+        Cluster.RunUntil(() => calls.Exists(static call => call.Count == 0) ? "a call does not end" : null, 16, step: 0.5);
+        if (calls.Find(static call => call is not [{ Outcome: OnceOutcome.Won or OnceOutcome.Taken }]) is { } failed)
+        {
+            return $"a call in a calm cluster has ended with [{string.Join(", ", failed)}]";
+        }
+
+        return _checker.HasStarted("last") ? null : "a new key has not started in a calm cluster";
+    }
+
+    private static bool CanVote(SimAgent agent) => agent is { Votes: not null, Machine.Release.IsAtLeast112: true };
+
+    private string? EnsureMajority(List<SimAgent> agents)
+    {
+        List<VoteStore> books = agents.ConvertAll(static agent => agent.Votes!);
+        Report.Excuses.Count(OnceChecker.Examinations);
+        if (VoterMajority.Exists(books))
+        {
+            return null;
+        }
+
+        if (!MayNeedReset)
+        {
+            return $"the voters {VoterMajority.LatestOf(books)} need a reset";
+        }
+
+        Report.See(JobCoveragePoint.OnceVotersReset);
+        _checker.Reset();
+        List<string?> errors = agents[0].Machine.ResetVoters();
+        Cluster.Run(_timeout.TotalSeconds);
+        return errors is [null] ? null : $"a reset of the voters has ended with [{string.Join(", ", errors)}]";
+    }
+
+    private List<OnceResult> Call(SimAgent agent, string key)
+    {
+        List<OnceResult> results = [];
+        OnceParameters order = new(ByteString.FromText(key), 0, TimeSpan.FromDays(7), _timeout) { ReportsRun = true };
+        agent.Enter(node => node.BeginOnce(order, new OnceClient(static () => true, End), agent.Now));
+        return results;
+
+        void End(OnceResult result)
+        {
+            agent.Note($"has called {key}: {result}");
+            results.Add(result);
+            Cluster.See($"once: {result.Outcome}");
+            Check(agent, key, result.Outcome);
+        }
+    }
+
+    private void Check(SimAgent agent, string key, OnceOutcome outcome)
+    {
+        VoterSet? set = agent.Votes!.Set;
+        if (outcome == OnceOutcome.Taken)
+        {
+            bool isChanged = set is not null && _firstVoters.TryGetValue(key, out VoterSet? first) && !first.Voters.Any(set.Has);
+            Report.See(isChanged ? JobCoveragePoint.OnceTakenAfterAllVotersChanged : JobCoveragePoint.OnceTaken);
+        }
+        else if (outcome == OnceOutcome.Won)
+        {
+            agent.Host.Require(_checker.Begin(key, agent.Host));
+            Report.See(JobCoveragePoint.OnceStarted);
+            if (set is not null)
+            {
+                _firstVoters.TryAdd(key, set);
+            }
+        }
+    }
+}

@@ -1,0 +1,158 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+
+namespace Serf.Simulation.Verdicts;
+
+/// <summary>
+/// Compares what clients are told with the processes that have run (<c>docs/commands.md#wait-for-the-results</c>).
+/// Whatever the faults, no report and no success may be untrue. Without faults, no failure may be untrue either.
+/// </summary>
+internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
+{
+    private const string CommandName = "run";
+
+    // A result is on the disk this long after its run.
+    private static readonly TimeSpan _syncTime = TimeSpan.FromSeconds(4);
+
+    private readonly Dictionary<EventId, UserEvent> _events = [];
+
+    // The commands that a client was told a machine has not started.
+    private readonly HashSet<(Machine Machine, EventId Id)> _refusals = [];
+
+    public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging) => _events[userEvent.Id] = userEvent;
+
+    public override void OnRunStarted(SimRun run) => run.Agent.Host.Require(
+        _refusals.Contains((run.Machine, run.Event.Id)) ? $"it starts {run.Event.Id}, which it has reported as refused" : null);
+
+    /// <summary>The machines that are selected, have work to do, and are members for all that a client can know.</summary>
+    public List<Machine> CountedFor(SimAgent agent, ISentEvent sent) => cluster.Machines.FindAll(machine =>
+        sent.IsFor(machine) && (sent.Name == CommandName || machine.HandlersOf(sent.Name).Count > 0)
+        && agent.Host.StatusOf(SimHost.NameOf(machine.Slot)) switch
+        {
+            MemberStatus.Alive => true,
+            MemberStatus.Failed => !machine.HasLeft,
+            _ => false,
+        });
+
+    /// <returns>Null, or what is untrue in the report of a node.</returns>
+    public string? ExamineReport(Wait wait, string node, EventReport report)
+    {
+        Machine machine = cluster.Machines.First(one => one.Name == node);
+        if (report.ReplacedBy is { } newer && (newer.Time < wait.Id.Time || _events[newer].Name.ToString() != wait.Sent.Name))
+        {
+            return $"{node} reports that {newer} has replaced it";
+        }
+
+        List<SimRun> runs = RunsOf(wait, machine, report);
+        cluster.See("report of a replaced event", report.ReplacedBy is not null);
+        if (report.Results.FirstOrDefault(result => !IsTrue(result, runs)) is { } untrue)
+        {
+            return $"{node} reports '{untrue.Failure}' for attempt {untrue.Attempt} of {untrue.Command}, and no run has ended so";
+        }
+
+        if (report.IsSuccess && !HasSucceeded(wait, machine, report))
+        {
+            return $"{node} reports a success, and has not had one of each handler";
+        }
+
+        if (report.State == RunState.NoHandler && wait.Counted.Contains(machine))
+        {
+            return $"{node} reports that it has no handler";
+        }
+
+        if (wait.Sent.Name == CommandName && report.Results is [{ Kind.IsRefusal: true }])
+        {
+            _refusals.Add((machine, wait.Id));
+            return runs.Count > 0 ? $"{node} reports '{report.Results[0].Failure}', and has started it" : null;
+        }
+
+        return null;
+    }
+
+    /// <returns>Null, or why the verdict of a wait that has ended is untrue.</returns>
+    public string? ExamineVerdict(Wait wait)
+    {
+        IReadOnlyDictionary<string, EventReport> reports = wait.Outcome.Reports;
+        bool HasOwnSuccess(Machine machine) => HasSucceeded(wait, machine, reports.GetValueOrDefault(machine.Name));
+        Machine? failed = wait.Counted.Find(machine => !HasOwnSuccess(machine));
+        bool hasSuccess = cluster.Machines.Exists(HasOwnSuccess);
+        bool isSuccess = wait.Outcome.Verdict == OutcomeVerdict.Success;
+        cluster.See($"verdict {(isSuccess ? "success" : "failure")}{(wait.IsCalm ? " in calm" : "")}: {wait.Sent.Name}");
+        if (isSuccess)
+        {
+            string? complaint = failed is null ? null : $"it succeeds, and {failed} has not";
+            return hasSuccess ? complaint : "it succeeds, and no node has";
+        }
+
+        // A node that has run two events out of order fails both.
+        if (!wait.IsCalm || reports.Values.Any(static report => report.IsOutOfOrder))
+        {
+            return null;
+        }
+
+        if (hasSuccess && failed is null)
+        {
+            return $"it ends with {wait.Outcome.Verdict} without any fault, and all nodes have succeeded";
+        }
+
+        return wait.Counted.Find(machine => reports.GetValueOrDefault(machine.Name) is not { State: RunState.Ended }) is { } open
+            ? $"it ends without any fault, and without a result of {open}"
+            : null;
+    }
+
+    /// <summary>Results outlive their agent, so a later client must learn of each success that had time to be stored.</summary>
+    /// <returns>Null, or a success that a wait in a calm cluster has not been told.</returns>
+    public string? ExamineHistory(Wait wait)
+    {
+        foreach (Machine machine in cluster.Present.Where(machine => machine.HandlersOf(wait.Sent.Name).Count > 0))
+        {
+            List<SimRun> runs = RunsOf(wait, machine, report: null);
+            bool isStored = machine.HandlersOf(wait.Sent.Name).TrueForAll(handler =>
+                runs.FindLast(run => run.Handler == handler) is { HasSucceeded: true } last && IsStored(last, wait));
+            EventReport? report = wait.Outcome.Reports.GetValueOrDefault(machine.Name);
+            cluster.See("success of an earlier agent reported", isStored && runs[^1].Agent != machine.Agent);
+            if (isStored && report is not ({ IsSuccess: true } or { IsOutOfOrder: true }))
+            {
+                return $"{wait} on {wait.Agent}: {machine} has succeeded long ago, and reports {report?.State}";
+            }
+        }
+
+        return null;
+    }
+
+    private static bool IsStored(SimRun run, Wait wait) =>
+        run.SeenAt != Instant.Never && run.Event.Id == wait.Id && run.Machine.DiskFullUntil < run.StartedAt
+        && run.SeenAt + _syncTime < Instant.Min(run.Agent.EndedAt, wait.BegunAt) && !run.Agent.WasFrozenSince(run.SeenAt);
+
+    // The other kinds of failure say nothing about a process.
+    private static bool IsTrue(HandlerResult result, List<SimRun> runs) =>
+        result.Kind is not (FailureKind.None or FailureKind.Exited or FailureKind.Stopped)
+        || (result.Kind == FailureKind.Stopped && runs.Count == 0)
+        || runs.Exists(run => run.HasExited && run.Handler == result.Command && (run.Failure ?? "") == result.Failure);
+
+    // A copy of a command has its own result. Any other event is the same under each ID that it gets.
+    private List<SimRun> RunsOf(Wait wait, Machine machine, EventReport? report)
+    {
+        if (report?.ReplacedBy is { } id)
+        {
+            UserEvent newer = _events[id];
+            return machine.Runs.FindAll(run => run.Event.Name == newer.Name && run.Event.Payload.SequenceEqual(newer.Payload));
+        }
+
+        return machine.Runs.FindAll(run => run.IsCommand ? run.Event.Id == wait.Id : run.IsOf(wait.Sent));
+    }
+
+    private bool HasSucceeded(Wait wait, Machine machine, EventReport? report)
+    {
+        List<SimRun> successes = RunsOf(wait, machine, report).FindAll(static run => run.HasSucceeded);
+        return successes.Count > 0 && (wait.Sent.Name == CommandName
+            || machine.HandlersOf(wait.Sent.Name).TrueForAll(handler => successes.Exists(run => run.Handler == handler)));
+    }
+}
