@@ -108,8 +108,12 @@ internal sealed class PaxosProposer(
     private ulong NewToken() => Node.Random.NextUInt64() | 1;
 
     // Earlier releases take no part in a change of the set, in later instances, or in the end of a call.
+    private bool NeedsAllMembers(PaxosProposal call) =>
+        legacy.IsInUse && call is { Decided: null, Instance: 0, Wanted.IsFinal: false };
+
+    // The set comes first, because a majority of all members may have joined after it has decided a key.
     private VoterSet? SetFor(PaxosProposal call) =>
-        legacy.IsInUse && call is { Decided: null, Instance: 0, Wanted.IsFinal: false } ? null : store.Set;
+        NeedsAllMembers(call) && call.WinnerOfSet is not null ? null : store.Set;
 
     private int VoterCountOf(PaxosProposal call) => call.Set?.Voters.Length ?? legacy.VoterCountOf(call);
 
@@ -151,7 +155,15 @@ internal sealed class PaxosProposer(
 
         Ballot own = call.Wanted.Promised;
         bool hasMajority = HasMajority(call, response => call.IsGranted(response.Vote));
-        if (latest.IsFinal || (hasMajority && call.Wanted.Accepted == own))
+        bool isChosen = hasMajority && call.Wanted.Accepted == own;
+        if (isChosen && !latest.IsFinal && call.Set is not null && NeedsAllMembers(call))
+        {
+            call.WinnerOfSet = call.Wanted.Winner;
+            call.Restart(set: null, NewToken(), now);
+            return false;
+        }
+
+        if (latest.IsFinal || isChosen)
         {
             return Conclude(call, (latest.IsFinal ? latest : call.Wanted).Winner, isReleased, now);
         }
@@ -168,7 +180,8 @@ internal sealed class PaxosProposer(
         if (hasMajority && (call.Set is not null || legacy.HasHeardEnough(call, now)))
         {
             // A winner that any voter has accepted may have started already.
-            call.Want(new Vote(own, own, latest.Accepted == default ? call.Proposal : latest.Winner), now);
+            Winner winner = latest.Accepted == default ? call.WinnerOfSet ?? call.Proposal : latest.Winner;
+            call.Want(new Vote(own, own, winner), now);
         }
         else if (rival.IsAbove(own) && call.OutbidAt == Instant.Never)
         {
@@ -209,7 +222,7 @@ internal sealed class PaxosProposer(
 
         if (isReleased && !hasWon && call is { Set: not null, Decided: null })
         {
-            call.Instance++;
+            (call.Instance, call.WinnerOfSet) = (call.Instance + 1, null);
             call.Want(default, now);
             call.Restart(call.Set, NewToken(), now);
             return false;
