@@ -274,6 +274,22 @@ public sealed class OnceTests
     }
 
     [Fact]
+    public void Newcomers_do_not_grant_a_key_of_the_set_while_an_earlier_release_votes()
+    {
+        Machine[] set = Form(5);
+        Assert.Equal(OnceOutcome.Won, Call(set[0], "key").Outcome);
+        _ = Form(1, kind: OnceMachineKind.LegacyVoter);
+        Machine newcomer = Form(6)[^1];
+
+        _cluster.Isolate(set);
+        Assert.Equal(OnceOutcome.NoMajority, Call(newcomer, "key").Outcome);
+
+        _cluster.World.Network.Heal();
+        _cluster.Run(120);
+        Assert.Equal((OnceOutcome.Taken, OnceOutcome.Won), (Call(newcomer, "key").Outcome, Call(newcomer, "next").Outcome));
+    }
+
+    [Fact]
     public void Before_an_agreed_set_restarted_nodes_and_one_that_joins_them_count_the_voters_that_they_do_not_see()
     {
         Machine[] machines = Form(7, kind: OnceMachineKind.LegacyVoter);
