@@ -71,6 +71,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             JobJournalReader reader = new(store, _table, node.Log);
             long? size = reader.Read();
             _table.Journal = new JobJournal(node, stored.Writer, _table, reader.Progress) { FileSize = size };
+            stored.Writer.OnNoRoom = _table.Journal.MakeRoom;
             (_storeEnd, _isUpgraded, _hadQueues) =
                 (store.End, reader.IsMissing && store.HasPast, _table.HasQueues);
             _registry.Traits = HelloTraits.HasStore;

@@ -129,6 +129,9 @@ internal sealed class StoreWriter : NodePart
     /// </summary>
     public bool KnowsAllSenders { get; }
 
+    /// <summary>Runs when the disk is still full although the store has dropped what it may.</summary>
+    public Action<Instant>? OnNoRoom { get; set; }
+
     public override Instant Deadline => Instant.Min(_tidyAt, _retryAt);
 
     public void Start(Instant now) => _tidyAt = now + _tidyInterval;
@@ -275,10 +278,18 @@ internal sealed class StoreWriter : NodePart
             }
             while (error is not null && makesRoom && store.MakeRoom(dropsNeeded));
             bool isTidyDue = store.IsTidyDue;
+            bool hasNoRoom = error is not null && makesRoom && store.Directory.IsFull;
 
             // The batch may hold a second copy of a stored command, which runs and must not be reported as refused.
             UserEvent[] missing = error is null ? [] : makesRoom ? found : store.SelectNew(events);
-            return now => EndWrite(batch, error, missing, isTidyDue, now);
+            return now =>
+            {
+                EndWrite(batch, error, missing, isTidyDue, now);
+                if (hasNoRoom)
+                {
+                    OnNoRoom?.Invoke(now);
+                }
+            };
         });
     }
 
