@@ -107,6 +107,49 @@ public class CatchUpTests
     }
 
     [Fact]
+    public void A_store_that_returns_before_it_has_met_another_gets_what_it_missed_after_a_failed_transfer()
+    {
+        ClusterWorld world = new(52);
+        MemoryDirectory folder = new();
+        SerfOptions options = _options with { EventBufferCount = 16 };
+        SerfHost plain = world.Add("plain", options, _swim);
+        SerfHost holder = world.Add("holder", options, _swim, store: new MemoryDirectory());
+        SerfHost node = world.Add("node", options, _swim, store: folder);
+        world.Net.StreamPasses = (from, to) => from == plain || to == plain;
+        holder.Join([plain]);
+        node.Join([plain]);
+        world.Run(3);
+        plain.BeginEvent("first", "");
+        world.Run(3);
+        world.Kill(node);
+
+        // More than a state holds.
+        for (int number = 0; number < 100; number++)
+        {
+            holder.BeginEvent("missed", $"{number}");
+            world.Run(0.1);
+        }
+
+        world.Run(10);
+        node = world.Add("node", options, _swim, node.Address, store: folder);
+
+        // The node joins through the member without a store, and the holder's pieces do not arrive.
+        int joinCount = 0;
+        world.Net.StreamPasses = (from, to) => from == node && (to == holder || joinCount++ == 0);
+        node.Join([plain]);
+        world.Run(0.5);
+        node.Join([holder]);
+        world.Run(60);
+        Assert.Contains(node.Lines, static line => line.Contains("holder sends no events", StringComparison.Ordinal));
+        Assert.InRange(node.CountOf("user missed"), 0, 50);
+
+        world.Net.StreamPasses = (_, _) => true;
+        node.Join([holder]);
+        world.Run(60);
+        Assert.Equal(100, node.CountOf("user missed"));
+    }
+
+    [Fact]
     public void An_early_event_that_a_peer_has_asked_for_comes_once()
     {
         SerfHost plain = _world.Add("n2", _options, _swim);

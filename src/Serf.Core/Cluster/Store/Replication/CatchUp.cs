@@ -179,9 +179,13 @@ internal sealed class CatchUp(
         ulong? common = StoreLineages.SharedSince(writer.Lineages, peer.Lineages);
         ulong since = common ?? eventState.MissedFrom ?? (isNew ? eventState.TimeMin : present);
 
+        // A node that has come back is about to fetch what it missed, and has no event of those times. The lineage
+        // must include them, or the node could not ask again after a failed transfer.
+        bool isReturn = _transfer is null && writer.TimeMax < eventState.MissedFrom;
+
         // The past of another cluster is kept separate. On arrival a node has only events that it has sent
         // itself.
-        ulong joinedSince = common is null && !isArrival && writer.TimeMax > 0 ? present : since;
+        ulong joinedSince = common is null && !isArrival && !isReturn && writer.TimeMax > 0 ? present : since;
         if (StoreLineages.Join(writer.Lineages, peer.Lineages, joinedSince) is { } joined)
         {
             writer.SetLineages(joined);
