@@ -50,9 +50,11 @@ internal static class Program
         ExcuseTally excuses = new();
         return kind switch
         {
-            "-all" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new FullWorld(seed, sights, excuses, logs).Run()),
+            "-all" =>
+                Scenarios.RunMany(seeds, excuses, (seed, sights) => new FullWorld(seed, sights, excuses, logs).Run()),
             "-files" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new FileWorld(seed, sights, logs).Run()),
-            "-commands" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new CommandWorld(seed, sights, logs).Run()),
+            "-commands" =>
+                Scenarios.RunMany(seeds, excuses, (seed, sights) => new CommandWorld(seed, sights, logs).Run()),
             "-once" => OnceWorld.RunMany(seeds.First, seeds.Last),
             _ => null,
         };

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -9,7 +8,6 @@ using Serf.Simulation.Checkers;
 using Serf.Swim;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
-using Serf.Wire.Crypto;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation;

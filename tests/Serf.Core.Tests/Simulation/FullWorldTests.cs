@@ -16,7 +16,8 @@ public sealed class FullWorldTests
         ExcuseTally excuses = new();
 
         Assert.Empty(
-            Enumerable.Range(1, 20).Select(seed => new FullWorld((ulong)seed, sights, excuses).Run()).OfType<string>().ToList());
+            Enumerable.Range(1, 20).Select(seed => new FullWorld((ulong)seed, sights, excuses).Run()).OfType<string>()
+                .ToList());
 
         Assert.Empty(excuses.Overused());
         Assert.All(

@@ -2,14 +2,13 @@ using System;
 using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
-using Serf.Swim.FailureDetection;
 
 namespace Serf.Simulation.Agents;
 
 /// <summary>Passes requests to the production result store, and hides commands from it on an earlier release.</summary>
 internal sealed class AgentResults(SimAgent agent) : IHandlerResultStore
 {
-    private IHandlerResultStore Store => agent.Link.Results;
+    private HandlerResultStore Store => agent.Link.Results;
 
     public void Report(EventId id, Action<EventReport> found) => Store.Report(id, report => found(Review(report)));
 

@@ -107,14 +107,17 @@ internal sealed class Machine
     /// <summary>It is gone for good, with its disks, or about to go.</summary>
     public bool IsRetired { get; set; }
 
-    /// <summary>Its agent has begun to leave at some time, or an operator has removed it from the member list.</summary>
+    /// <summary>
+    /// Its agent has begun to leave at some time, or an operator has removed it from the member list.
+    /// </summary>
     public bool HasLeft { get; set; }
 
     public override string ToString() => Name;
 
     /// <summary>The handlers that each event of this name is for, by their commands. They take no jobs.</summary>
     public List<string> HandlersOf(string name) =>
-        [.. Handlers.Select(static text => text.Split('=')).Where(parts => parts[0] == $"user:{name}").Select(static parts => parts[1])];
+        [.. Handlers.Select(static text => text.Split('=')).Where(parts => parts[0] == $"user:{name}")
+            .Select(static parts => parts[1])];
 
     /// <summary>Starts the agent unless it runs. It joins nobody but the peers in its snapshot.</summary>
     /// <param name="expectsPeers">It has join addresses.</param>
@@ -135,7 +138,8 @@ internal sealed class Machine
     public void Join(IEnumerable<Machine> others)
     {
         JoinTarget[] targets =
-            [.. others.Where(other => other != this).Select(static other => new JoinTarget(other.Name, other.Address, null))];
+            [.. others.Where(other => other != this)
+                .Select(static other => new JoinTarget(other.Name, other.Address, null))];
         if (targets.Length > 0)
         {
             Agent?.Enter(node => node.BeginJoin(targets, ignoreOld: true, static (_, _, _) => { }, Cluster.World.Now));

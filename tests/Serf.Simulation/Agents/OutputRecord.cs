@@ -13,7 +13,9 @@ internal sealed class OutputRecord
     /// <summary>All that the agents have read, whether the node still has it or not.</summary>
     public List<byte> Printed { get; } = [];
 
-    /// <summary>The places in <see cref="Printed"/> at which the node began an output. The last is its offset 0.</summary>
+    /// <summary>
+    /// The places in <see cref="Printed"/> at which the node began an output. The last is its offset 0.
+    /// </summary>
     public List<int> Starts { get; } = [];
 
     /// <summary>The bytes of that output that the node has counted; null if it has lost the output.</summary>

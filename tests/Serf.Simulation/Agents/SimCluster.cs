@@ -7,7 +7,9 @@ using Serf.Swim;
 
 namespace Serf.Simulation.Agents;
 
-/// <summary>The machines of a world in which a scenario starts agents and causes faults. Times are in seconds.</summary>
+/// <summary>
+/// The machines of a world in which a scenario starts agents and causes faults. Times are in seconds.
+/// </summary>
 internal sealed class SimCluster(SimWorld world)
 {
     public SimWorld World => world;
@@ -108,7 +110,9 @@ internal sealed class SimCluster(SimWorld world)
         After(downSeconds, () => Start(agent.Machine));
     }
 
-    /// <summary>Starts the first machines, and waits until they know each other. They keep joining from now on.</summary>
+    /// <summary>
+    /// Starts the first machines, and waits until they know each other. They keep joining from now on.
+    /// </summary>
     public void Form(int count)
     {
         KeepJoining();

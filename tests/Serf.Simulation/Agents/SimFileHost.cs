@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Files;
 using Serf.Primitives;
-using Serf.Primitives.RegularExpressions;
 using Serf.Simulation.Files;
 
 namespace Serf.Simulation.Agents;

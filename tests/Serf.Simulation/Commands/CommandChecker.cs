@@ -11,7 +11,9 @@ using Serf.Simulation.Files;
 
 namespace Serf.Simulation.Commands;
 
-/// <summary>The promises of <c>serf run</c>: a command starts only if it is signed, at most once, and only now.</summary>
+/// <summary>
+/// The promises of <c>serf run</c>: a command starts only if it is signed, at most once, and only now.
+/// </summary>
 internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
 {
     private readonly HashSet<(SimAgent Agent, EventId Id)> _stored = [];
@@ -37,7 +39,8 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
     }
 
     public override void OnOutputRead(SimAgent agent) =>
-        agent.Host.Require(MayBeAskedForOutput.Contains(agent.Machine) ? null : "an earlier release is asked for output");
+        agent.Host.Require(
+            MayBeAskedForOutput.Contains(agent.Machine) ? null : "an earlier release is asked for output");
 
     public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
     {
@@ -52,7 +55,8 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
     public override void OnCommandRefused(SimAgent agent, UserEvent command)
     {
         cluster.See("event store full");
-        agent.Host.Require(_stored.Contains((agent, command.Id)) ? $"it refuses {command.Id}, which it has stored before" : null);
+        agent.Host.Require(
+            _stored.Contains((agent, command.Id)) ? $"it refuses {command.Id}, which it has stored before" : null);
         _refused.Add((agent, command.Id));
     }
 
@@ -65,7 +69,8 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
             agent.Handlers.Post(() =>
             {
                 _stopped.Add((agent, send.Number));
-                bool goesOn = agent.Handlers.Processes.Running.Exists(run => run is { IsAlive: true, IsStopped: false } && run.IsOf(send));
+                bool goesOn = agent.Handlers.Processes.Running.Exists(
+                    run => run is { IsAlive: true, IsStopped: false } && run.IsOf(send));
                 agent.Host.Require(goesOn ? $"it does not stop {send}" : null);
             });
         }
@@ -75,10 +80,12 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
     {
         if (run.IsCommand)
         {
-            run.Agent.Host.Require(run.Script is not CommandRun ? $"the handler '{run.Handler}' receives a command" : null);
+            run.Agent.Host.Require(
+                run.Script is not CommandRun ? $"the handler '{run.Handler}' receives a command" : null);
             SentCommand? send = Find(run.Event);
             run.Agent.Host.Require(send is null ? $"it starts {run.Event.Id}, which nobody has signed" : null);
-            run.Agent.Host.Require(ComplaintAbout(run, send!) is { } complaint ? $"it starts {send} {complaint}" : null);
+            run.Agent.Host.Require(
+                ComplaintAbout(run, send!) is { } complaint ? $"it starts {send} {complaint}" : null);
             run.Agent.Host.Require(send!.Files is null ? null : FileChecker.ComplaintAbout(run, send.Files));
         }
     }
@@ -88,9 +95,13 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
     {
         if (invocation.Event is UserEvent { Command: not null } command)
         {
-            cluster.See(command.Files is null ? outcome.Failure?.Split(';')[0] ?? "success" : $"command with files: {outcome.Kind}");
+            cluster.See(command.Files is null
+                ? outcome.Failure?.Split(';')[0] ?? "success"
+                : $"command with files: {outcome.Kind}");
             agent.Host.Require(
-                outcome.Kind.IsStop && Find(command)?.Stop is null ? $"it stops {command.Id} without a signature" : null);
+                outcome.Kind.IsStop && Find(command)?.Stop is null
+                    ? $"it stops {command.Id} without a signature"
+                    : null);
         }
     }
 

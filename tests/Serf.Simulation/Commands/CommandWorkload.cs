@@ -95,7 +95,8 @@ internal sealed class CommandWorkload : Workload
         TimeSpan limit = TimeSpan.FromSeconds(FollowSeconds);
         _checker.MayBeAskedForOutput.Add(agent.Machine);
         agent.Enter(node => follow.IsAbandoned = node.BeginRunWatch(
-            id, follows: true, new(0, stop), outputSizeMax, limit, follow, agent.Now, unknownLimit: limit / 2) is not null);
+            id, follows: true, new(0, stop), outputSizeMax, limit, follow, agent.Now,
+                unknownLimit: limit / 2) is not null);
         _follows.Add((follow, agent.Now));
         return follow;
     }
@@ -222,7 +223,8 @@ internal sealed class CommandWorkload : Workload
 
     private void AbandonAny()
     {
-        if (Random.Shuffled([.. _follows.Select(static one => one.Follow).Where(static one => one.IsOpen)]) is [{ } follow, ..]
+        if (Random.Shuffled(
+            [.. _follows.Select(static one => one.Follow).Where(static one => one.IsOpen)]) is [{ } follow, ..]
             && follow.Agent.IsAvailable)
         {
             follow.Agent.Enter(node => node.AbandonRunWatch(follow));

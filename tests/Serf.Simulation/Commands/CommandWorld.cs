@@ -3,11 +3,9 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Results;
-using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Faults;
-using Serf.Wire.Messages;
 using static Serf.Simulation.Agents.Scenarios;
 
 namespace Serf.Simulation.Commands;

@@ -33,7 +33,8 @@ internal sealed class EventRunChecker(SimCluster cluster) : AgentObserver
     /// <summary>The client is told that the event is sent.</summary>
     public void Accept(SentEvent send, SimAgent agent)
     {
-        // Such an event is never sent if a new node is the sender's first peer (docs/protocol/extensions.md#early-events).
+        // Such an event is never sent if a new node is the sender's first peer
+        // (docs/protocol/extensions.md#early-events).
         bool mayBeEarly = !_founders.Contains(agent.Machine) && agent.Host.Serf.Swim.AliveCount == 1;
         if (!mayBeEarly && !send.IsForged)
         {
@@ -47,7 +48,8 @@ internal sealed class EventRunChecker(SimCluster cluster) : AgentObserver
         // Acceptance means one disk, which may have gone with its machine.
         foreach ((SentEvent send, _) in _accepted.Where(static one => !one.Sender.IsRetired))
         {
-            foreach (Machine machine in cluster.Present.Where(machine => send.IsFor(machine) && _founders.Contains(machine)))
+            foreach (Machine machine in cluster.Present.Where(
+                machine => send.IsFor(machine) && _founders.Contains(machine)))
             {
                 if (machine.HandlersOf(send.Name).Find(handler => !IsOver(machine, send, handler)) is { } late)
                 {
@@ -108,7 +110,8 @@ internal sealed class EventRunChecker(SimCluster cluster) : AgentObserver
         {
             _over.Add((agent.Machine, send.Number, handler));
             cluster.See("forged event refused", outcome.Kind.IsRefusal);
-            agent.Host.Require(outcome.Kind.IsRefusal && !send.IsForged ? $"{send} ends with '{outcome.Failure}'" : null);
+            agent.Host.Require(
+                outcome.Kind.IsRefusal && !send.IsForged ? $"{send} ends with '{outcome.Failure}'" : null);
         }
     }
 
@@ -116,5 +119,6 @@ internal sealed class EventRunChecker(SimCluster cluster) : AgentObserver
     private bool IsOver(Machine machine, SentEvent send, string handler) =>
         _over.Contains((machine, send.Number, handler))
         || (send.Name == SentEvent.Coalesced && _received.Contains((machine, send.Number)) && Sends.Exists(other =>
-            other.Role == send.Role && other.Nodes.SequenceEqual(send.Nodes) && _over.Contains((machine, other.Number, handler))));
+            other.Role == send.Role && other.Nodes.SequenceEqual(send.Nodes)
+                && _over.Contains((machine, other.Number, handler))));
 }

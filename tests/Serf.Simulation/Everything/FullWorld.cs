@@ -17,7 +17,8 @@ namespace Serf.Simulation.Everything;
 /// The world with everything on: all workloads at once, under all faults, and then in calm. A new workload or fault
 /// needs one line here. Times are in seconds.
 /// </summary>
-internal sealed class FullWorld(ulong seed, SortedDictionary<string, int> sights, ExcuseTally excuses, bool logs = false)
+internal sealed class FullWorld(
+    ulong seed, SortedDictionary<string, int> sights, ExcuseTally excuses, bool logs = false)
 {
     private const int SpareCount = 2;
     private const double ChaosSeconds = 20;
@@ -57,7 +58,8 @@ internal sealed class FullWorld(ulong seed, SortedDictionary<string, int> sights
             new EventWorkload(cluster),
             new JobWorkload(cluster),
             new OnceWorkload(cluster),
-            new FileWorkload(cluster) { IsSigned = random.Below(2) == 0, HasJobs = earlierSlot < 0 && random.Below(2) == 0 },
+            new FileWorkload(
+                cluster) { IsSigned = random.Below(2) == 0, HasJobs = earlierSlot < 0 && random.Below(2) == 0 },
             new CommandWorkload(cluster) { SkewMax = random.Swarm(1000, 10_000), OutputSizeMax = 20_000 },
         ];
         WaitingClients clients = new(cluster);

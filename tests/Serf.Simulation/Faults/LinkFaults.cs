@@ -26,7 +26,8 @@ internal static class LinkFaults
     public static void Break(SimCluster cluster, int one, int other, double seconds)
     {
         cluster.See("link broken");
-        foreach ((int from, int to) in cluster.Random.Shuffled([(one, other), (other, one)]).Take(1 + cluster.Random.Below(2)))
+        foreach ((int from, int to) in cluster.Random.Shuffled([(one, other), (other, one)])
+            .Take(1 + cluster.Random.Below(2)))
         {
             cluster.Cut(from, to, seconds);
         }
@@ -41,7 +42,8 @@ internal static class LinkFaults
         foreach (Machine from in cluster.Machines)
         {
             from.Agent?.Note($"has no connections for {seconds:F3}s");
-            cluster.Machines.ForEach(to => cluster.World.Network.Reject(from.Slot, to.Slot, until, Rejected.Connections));
+            cluster.Machines.ForEach(
+                to => cluster.World.Network.Reject(from.Slot, to.Slot, until, Rejected.Connections));
         }
     }
 }

@@ -3,7 +3,9 @@ using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Faults;
 
-/// <summary>Machines go for good, with their disks. Those of the cluster that have never started replace them.</summary>
+/// <summary>
+/// Machines go for good, with their disks. Those of the cluster that have never started replace them.
+/// </summary>
 internal static class MachineFaults
 {
     public static void Begin(SimCluster cluster) => cluster.Repeat(cluster.Random.Swarm(0.05, 0.2), agent =>

@@ -66,7 +66,8 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
     {
         if (SendOf(run.Event) is { } send)
         {
-            run.Agent.Host.Require(send.IsFetchOnly || !send.MayRunOn(run.Machine) ? $"a handler runs for {send}" : null);
+            run.Agent.Host.Require(
+                send.IsFetchOnly || !send.MayRunOn(run.Machine) ? $"a handler runs for {send}" : null);
             run.Agent.Host.Require(ComplaintAbout(run, send.Files));
         }
     }
@@ -85,23 +86,28 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
             _owed.Remove((machine.Slot, send.Number, handler));
         }
 
-        List<Claim> claims = _claims.FindAll(one => one.Machine == machine && one.Send == send && one.Handler == handler);
+        List<Claim> claims =
+            _claims.FindAll(one => one.Machine == machine && one.Send == send && one.Handler == handler);
         Instant begunAt = claims.Count > 0 ? claims[^1].At : agent.Now;
         (string sight, bool isRight) = outcome.Failure switch
         {
-            null when send.IsFetchOnly => ("prefetch", machine.Files.HasWhole(send.Files) || machine.Files.IsAlteredByHandler),
+            null when send.IsFetchOnly =>
+                ("prefetch", machine.Files.HasWhole(send.Files) || machine.Files.IsAlteredByHandler),
             null => ($"{send.Name} succeeded", true),
             SimRun.ExitFailure => ("handler failed", true),
             AgentProcesses.StartFailure => ("handler not started", true),
             _ when outcome.IsInterrupted => ("run interrupted", true),
             _ when outcome.Kind.IsRefusal => ("signature refused", send.IsForged),
             ['s', 'k', 'i', 'p', ..] => ("deploy skipped", IsReplaced(machine, send)),
-            ['n', 'o', ' ', 'l', ..] => ("files lost", !cluster.Agents.Any(other => other != agent && Keeps(other, send, begunAt))),
-            string text when text.EndsWith("file_store_size", StringComparison.Ordinal) => ("store full", IsCrowded(machine, send)),
+            ['n', 'o', ' ', 'l', ..] =>
+                ("files lost", !cluster.Agents.Any(other => other != agent && Keeps(other, send, begunAt))),
+            string text when text.EndsWith("file_store_size", StringComparison.Ordinal) =>
+                ("store full", IsCrowded(machine, send)),
             _ => ("disk full", begunAt <= machine.DiskFullUntil),
         };
         cluster.See(sight);
-        cluster.See("silent source named", outcome.Failure?.EndsWith("does not answer over TCP", StringComparison.Ordinal) == true);
+        cluster.See("silent source named",
+            outcome.Failure?.EndsWith("does not answer over TCP", StringComparison.Ordinal) == true);
         agent.Host.Require(isRight ? null : $"{send} ends with '{outcome.Failure}'");
         int fetchCount = claims.Count(static claim => !claim.Request.IsWaiting);
         agent.Host.Require(send is { Name: FileSend.Deploy, IsForged: false } && invocation.Attempt > fetchCount
@@ -126,17 +132,20 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
         other != send && other is { Coalesces: true, IsFetchOnly: false } && other.Name == send.Name
         && other.MayRunOn(machine) && other.Nodes.SequenceEqual(send.Nodes));
 
-    // The member has had all files, and has been within reach, since before the fetch.
+    // The member has had all files, and has been within reach, since before the fetch. An agent verifies its
+    // files once, so it gives up those that its disk has once read wrongly.
     private bool Keeps(SimAgent member, FileSend send, Instant since) =>
         member.Machine.Files is { Garbles: false, IsAlteredByHandler: false } disk && disk.HasWhole(send.Files)
-        && disk.GarbledUntil < since && disk.SealedAt.GetValueOrDefault(send.Files.Id, Instant.Never) <= since
+        && disk.GarbledUntil < Instant.Min(member.StartedAt, since)
+        && disk.SealedAt.GetValueOrDefault(send.Files.Id, Instant.Never) <= since
         && Instant.Max(member.StartedAt, cluster.CutUntil) + _settling <= cluster.World.Now;
 
     // Uploads, jobs and the events of other handlers keep their files.
     private bool IsCrowded(Machine machine, FileSend send) => machine.FileStoreSize < Sends
         .Where(other => other == send || machine.Files.Uploaded.Contains(other.Files.Id)
             || (machine.Files.Has(other.Files.Id)
-                && (other.Name == FileSend.Job || _owed.Any(run => run.Slot == machine.Slot && run.Send == other.Number))))
+                && (other.Name == FileSend.Job
+                    || _owed.Any(run => run.Slot == machine.Slot && run.Send == other.Number))))
         .Select(static other => other.Files).Distinct().Sum(static files => files.Manifest.Size + 16384);
 
     /// <param name="Send">Null for the claim of a command.</param>

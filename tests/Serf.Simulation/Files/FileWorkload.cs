@@ -42,7 +42,8 @@ internal sealed class FileWorkload : Workload
     /// <param name="handlerCount">Its handlers for deploys.</param>
     public void Equip(Machine machine, int handlerCount)
     {
-        machine.Handlers.AddRange(Enumerable.Range(0, handlerCount).Select(static index => $"user:{FileSend.Deploy}=deploy{index}"));
+        machine.Handlers.AddRange(
+            Enumerable.Range(0, handlerCount).Select(static index => $"user:{FileSend.Deploy}=deploy{index}"));
         machine.Handlers.AddRange(HasJobs ? [$"one:{FileSend.Job}=encode"] : []);
         machine.SignedNames.AddRange(IsSigned ? [FileSend.Deploy] : []);
     }
@@ -108,11 +109,13 @@ internal sealed class FileWorkload : Workload
     {
         List<string?> errors = [];
         Send(agent, send, (_, error) => errors.Add(error));
-        Cluster.RunUntil(() => errors.Count > 0 || agent.Host.IsStopped ? null : $"{send} is not confirmed", step: 0.002);
+        Cluster.RunUntil(
+            () => errors.Count > 0 || agent.Host.IsStopped ? null : $"{send} is not confirmed", step: 0.002);
         return errors.Count > 0 ? errors[0] : "the agent has ended";
     }
 
-    public override string? Unfinished() => Cluster.Unsettled() ?? Cluster.Agents.Select(Unfinished).OfType<string>().FirstOrDefault();
+    public override string? Unfinished() =>
+        Cluster.Unsettled() ?? Cluster.Agents.Select(Unfinished).OfType<string>().FirstOrDefault();
 
     // The agent saves the progress from time to time, also during a fetch.
     public override void OnFilesClaimed(SimAgent agent, FileClaim claim, string handler) =>
@@ -146,13 +149,16 @@ internal sealed class FileWorkload : Workload
             return $"{agent} has a waiting job";
         }
 
-        return Checker.Sends.Exists(send => agent.Host.Serf.Files.IsClaimed(send.Files.Id)) ? $"{agent} keeps a claim" : null;
+        return Checker.Sends.Exists(send => agent.Host.Serf.Files.IsClaimed(send.Files.Id))
+            ? $"{agent} keeps a claim"
+            : null;
     }
 
     private ByteString WireNameOf(FileSend send, long wallTime)
     {
         ByteString name = ByteString.FromText(send.Name);
-        EventTarget signed = send.IsForged ? send.Target.With(new EventFiles(new(SimSigner.Key), send.IsFetchOnly)) : send.Target;
+        EventTarget signed =
+            send.IsForged ? send.Target.With(new EventFiles(new(SimSigner.Key), send.IsFetchOnly)) : send.Target;
         SignedContent content = new(SignedKind.Event, name, signed.Bytes, send.Payload);
         return send.Target.AddTo(
             IsSigned ? SimSigner.Sign(content, wallTime, TimeSpan.FromDays(1), SimSigner.Key).AddTo(name) : name);

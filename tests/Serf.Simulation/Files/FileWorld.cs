@@ -9,7 +9,9 @@ using static Serf.Simulation.Agents.Scenarios;
 
 namespace Serf.Simulation.Files;
 
-/// <summary>Sends files through a cluster. The last digit of the seed chooses the scenario. Times are in seconds.</summary>
+/// <summary>
+/// Sends files through a cluster. The last digit of the seed chooses the scenario. Times are in seconds.
+/// </summary>
 internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights, bool logs = false)
 {
     private const int Piece = FileManifest.PieceSize;
@@ -43,7 +45,8 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
     }
 
     public void AwaitSuccess(FileSend send, IEnumerable<Machine> machines, double seconds = 60) => Cluster.RunUntil(
-        () => machines.Where(machine => machine.HandlersOf(send.Name).Count > 0 && !FileWorkload.HasSucceeded(machine, send))
+        () => machines.Where(
+            machine => machine.HandlersOf(send.Name).Count > 0 && !FileWorkload.HasSucceeded(machine, send))
             .Select(late => $"{late} has not run {send}").FirstOrDefault(),
         seconds);
 
@@ -80,7 +83,9 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
         AwaitSuccess(send, Machines);
         (long sent, long size) = (sender.Host.Serf.Files.Server.SentSize, send.Files.Manifest.Size);
         Require(sent < 2 * size ? null : $"the sender has uploaded {(double)sent / size:F2} copies");
-        Require(Machines.Find(machine => machine.Files.WrittenSize > size) is { } eager ? $"{eager} has fetched a piece twice" : null);
+        Require(Machines.Find(machine => machine.Files.WrittenSize > size) is { } eager
+            ? $"{eager} has fetched a piece twice"
+            : null);
     }
 
     // The stores have room for three deploys. The node that has missed them may be killed while it catches up.
@@ -169,10 +174,13 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
         SimAgent sender = Machines[1].Agent!;
         sender.Machine.Files.Garbles = true;
         Files.Send(sender, Files.Plan(new SentFiles(_random, 20 * Piece), nodes: [3]), static (_, _) => { });
-        Cluster.RunUntil(() => Files.Checker.OwedBy(Machines[3]) is null ? "the event does not arrive" : null, step: 0.001);
+        Cluster.RunUntil(
+            () => Files.Checker.OwedBy(Machines[3]) is null ? "the event does not arrive" : null, step: 0.001);
         sender.Send(ByteString.FromText("ping"), [], coalesce: false, static (_, error) => Require(error));
         Cluster.RunUntil(
-            () => Machines[3].Runs.Exists(static run => run.Handler == "ping") ? null : "a fetch delays another handler",
+            () => Machines[3].Runs.Exists(static run => run.Handler == "ping")
+                ? null
+                : "a fetch delays another handler",
             seconds: 10);
     }
 
@@ -182,7 +190,8 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
         long storeSize = _random.Below(2) == 0 ? 1 << 30 : 8 * Piece;
         Create(count + 4, drawsFaults: true, hasJobs: _random.Below(3) == 0);
         Machines.ForEach(Files.Equip);
-        Machines.ForEach(machine => (machine.FileStoreSize, machine.ProcessCountMax) = (storeSize, 1 + _random.Below(3)));
+        Machines.ForEach(
+            machine => (machine.FileStoreSize, machine.ProcessCountMax) = (storeSize, 1 + _random.Below(3)));
         Start(count);
         Cluster.World.Chaos.Resume();
         Files.Begin();

@@ -4,7 +4,6 @@ using System.IO.Hashing;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Files;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Wire.Messages;

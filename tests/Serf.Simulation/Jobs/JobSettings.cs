@@ -7,7 +7,9 @@ using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Jobs;
 
-/// <summary>The settings of one machine in a world of the work queue. Each change of its handlers is reloaded.</summary>
+/// <summary>
+/// The settings of one machine in a world of the work queue. Each change of its handlers is reloaded.
+/// </summary>
 internal sealed class JobSettings
 {
     private static readonly ProgramRelease[] _earlier = [Releases.V1_1, Releases.V1_12, Releases.V1_18];

@@ -9,7 +9,9 @@ using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Jobs;
 
-/// <summary>Logs the messages of the work queue, and checks that there are none at rest. It reads no encryption.</summary>
+/// <summary>
+/// Logs the messages of the work queue, and checks that there are none at rest. It reads no encryption.
+/// </summary>
 internal sealed class JobTraffic(SimWorld world, JobRecorder record) : AgentObserver, IPacketSink
 {
     // The last marks are confirmed within this time. For as long again nothing may be sent.
@@ -47,7 +49,8 @@ internal sealed class JobTraffic(SimWorld world, JobRecorder record) : AgentObse
                 LeaseResponse answer =>
                     $"answers {answer.Token:x}: {string.Join(", ", answer.Jobs.Select(one => one.State))}",
                 JobUpdates news => "tells " + string.Join(", ", news.Updates.Select(
-                    one => $"{record.Find(one.Id)} {one.Completion?.OutcomeText} {one.State?.Turn} {one.State?.Phase}")),
+                    one =>
+                        $"{record.Find(one.Id)} {one.Completion?.OutcomeText} {one.State?.Turn} {one.State?.Phase}")),
                 _ => $"sends {message.Type}",
             });
             bool isHello = message is JobHello or StreamedMessage { Inner: JobHello };

@@ -9,7 +9,9 @@ using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Jobs;
 
-/// <summary>Clients send jobs to <c>one:</c> handlers. It tells the recorder and the checker what becomes of them.</summary>
+/// <summary>
+/// Clients send jobs to <c>one:</c> handlers. It tells the recorder and the checker what becomes of them.
+/// </summary>
 internal sealed class JobWorkload : Workload
 {
     private static readonly TimeSpan _longRun = TimeSpan.FromSeconds(12);
@@ -60,7 +62,8 @@ internal sealed class JobWorkload : Workload
     }
 
     public override void SendAny(SimAgent agent) =>
-        Record.Send(agent.Host, coalesce: Random.Below(2) == 0, accepted: (job, id) => Accepted?.Invoke(agent, job, id));
+        Record.Send(
+            agent.Host, coalesce: Random.Below(2) == 0, accepted: (job, id) => Accepted?.Invoke(agent, job, id));
 
     /// <inheritdoc cref="JobRecorder.Send" path="/param"/>
     public SimJob Send(SimAgent agent, SimJob? twin = null)
@@ -73,7 +76,8 @@ internal sealed class JobWorkload : Workload
     // Release 1.12 has no job table that members would repair.
     public override string? Unfinished() => Cluster.Agents
         .Where(static agent => !agent.Machine.IsBefore118 && agent.Host.Serf.JobTables != default)
-        .Select(static agent => $"{agent} keeps {agent.Host.Serf.JobTables}").FirstOrDefault() ?? Checker.Unrun(counts: false);
+        .Select(static agent => $"{agent} keeps {agent.Host.Serf.JobTables}").FirstOrDefault()
+            ?? Checker.Unrun(counts: false);
 
     public override string? Examine() => Checker.Unrun(counts: true);
 
@@ -84,7 +88,8 @@ internal sealed class JobWorkload : Workload
     }
 
     public override void OnReloaded(SimAgent agent) => Record.NoteHandlers(
-        agent.Host, agent.Machine.Handlers.Exists(static text => text.StartsWith($"one:{SimJob.Name}", StringComparison.Ordinal)));
+        agent.Host, agent.Machine.Handlers.Exists(
+            static text => text.StartsWith($"one:{SimJob.Name}", StringComparison.Ordinal)));
 
     public override void OnFrozen(SimAgent agent, Instant until) => Record.NoteFreeze(agent.Host, until);
 
@@ -92,7 +97,8 @@ internal sealed class JobWorkload : Workload
 
     public override void OnSignal(SimAgent agent) => Record.NoteSignal(agent.Host);
 
-    public override void OnJobsFinished(SimAgent agent, Instant since) => agent.Host.Require(Checker.End(agent.Host, since));
+    public override void OnJobsFinished(SimAgent agent, Instant since) =>
+        agent.Host.Require(Checker.End(agent.Host, since));
 
     // A stop without waiting abandons the running jobs, as a crash does.
     public override void OnAgentEnding(SimAgent agent, bool isPowerLost) =>

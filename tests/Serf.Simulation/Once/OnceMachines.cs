@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
@@ -144,12 +143,14 @@ internal static class OnceMachines
         public List<string?> ResetVoters()
         {
             List<string?> errors = [];
-            machine.Agent?.Enter(node => node.BeginVoterReset((error, _) => errors.Add(error), machine.Cluster.World.Now));
+            machine.Agent?.Enter(
+                node => node.BeginVoterReset((error, _) => errors.Add(error), machine.Cluster.World.Now));
             return errors;
         }
 
         public void Report(string key, OnceResult won, OnceRunState news) => machine.Agent?.Enter(
-            node => node.ReportOnceRun(OrderOf(key), won.Ticket!.Value, news, "", () => true, machine.Cluster.World.Now));
+            node =>
+                node.ReportOnceRun(OrderOf(key), won.Ticket!.Value, news, "", () => true, machine.Cluster.World.Now));
 
         /// <returns>A list that gets the result, unless the process ends or refuses the call.</returns>
         public List<OnceResult> Call(string key, int of = 0, Action<OnceResult>? ended = null, Func<bool>? waits = null)

@@ -21,7 +21,8 @@ internal sealed class OnceWorkload : Workload
 
     public OnceWorkload(SimCluster cluster)
         : base(cluster) => _checker = new OnceChecker(
-            cluster.World, () => Voters.Where(static agent => !agent.Machine.Votes.IsFull).Select(static agent => agent.Host));
+            cluster.World, () =>
+                Voters.Where(static agent => !agent.Machine.Votes.IsFull).Select(static agent => agent.Host));
 
     /// <summary>Machines may go faster than the voters can change.</summary>
     public bool MayNeedReset { get; init; } = true;
@@ -70,7 +71,8 @@ internal sealed class OnceWorkload : Workload
 
         List<List<OnceResult>> calls = agents.ConvertAll(agent => Call(agent, "last"));
         calls.AddRange(Enumerable.Range(0, Math.Min(_keyCount, 8)).Select(number => Call(agents[^1], $"key{number}")));
-        Cluster.RunUntil(() => calls.Exists(static call => call.Count == 0) ? "a call does not end" : null, 16, step: 0.5);
+        Cluster.RunUntil(
+            () => calls.Exists(static call => call.Count == 0) ? "a call does not end" : null, 16, step: 0.5);
         if (calls.Find(static call => call is not [{ Outcome: OnceOutcome.Won or OnceOutcome.Taken }]) is { } failed)
         {
             return $"a call in a calm cluster has ended with [{string.Join(", ", failed)}]";
@@ -123,7 +125,8 @@ internal sealed class OnceWorkload : Workload
         VoterSet? set = agent.Votes!.Set;
         if (outcome == OnceOutcome.Taken)
         {
-            bool isChanged = set is not null && _firstVoters.TryGetValue(key, out VoterSet? first) && !first.Voters.Any(set.Has);
+            bool isChanged =
+                set is not null && _firstVoters.TryGetValue(key, out VoterSet? first) && !first.Voters.Any(set.Has);
             Report.See(isChanged ? JobCoveragePoint.OnceTakenAfterAllVotersChanged : JobCoveragePoint.OnceTaken);
         }
         else if (outcome == OnceOutcome.Won)

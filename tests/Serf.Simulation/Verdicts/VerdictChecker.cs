@@ -26,12 +26,17 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     // The commands that a client was told a machine has not started.
     private readonly HashSet<(Machine Machine, EventId Id)> _refusals = [];
 
-    public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging) => _events[userEvent.Id] = userEvent;
+    public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging) =>
+        _events[userEvent.Id] = userEvent;
 
     public override void OnRunStarted(SimRun run) => run.Agent.Host.Require(
-        _refusals.Contains((run.Machine, run.Event.Id)) ? $"it starts {run.Event.Id}, which it has reported as refused" : null);
+        _refusals.Contains((run.Machine, run.Event.Id))
+            ? $"it starts {run.Event.Id}, which it has reported as refused"
+            : null);
 
-    /// <summary>The machines that are selected, have work to do, and are members for all that a client can know.</summary>
+    /// <summary>
+    /// The machines that are selected, have work to do, and are members for all that a client can know.
+    /// </summary>
     public List<Machine> CountedFor(SimAgent agent, ISentEvent sent) => cluster.Machines.FindAll(machine =>
         sent.IsFor(machine) && (sent.Name == CommandName || machine.HandlersOf(sent.Name).Count > 0)
         && agent.Host.StatusOf(SimHost.NameOf(machine.Slot)) switch
@@ -45,7 +50,8 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     public string? ExamineReport(Wait wait, string node, EventReport report)
     {
         Machine machine = cluster.Machines.First(one => one.Name == node);
-        if (report.ReplacedBy is { } newer && (newer.Time < wait.Id.Time || _events[newer].Name.ToString() != wait.Sent.Name))
+        if (report.ReplacedBy is { } newer
+            && (newer.Time < wait.Id.Time || _events[newer].Name.ToString() != wait.Sent.Name))
         {
             return $"{node} reports that {newer} has replaced it";
         }
@@ -54,7 +60,8 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         cluster.See("report of a replaced event", report.ReplacedBy is not null);
         if (report.Results.FirstOrDefault(result => !IsTrue(result, runs)) is { } untrue)
         {
-            return $"{node} reports '{untrue.Failure}' for attempt {untrue.Attempt} of {untrue.Command}, and no run has ended so";
+            return $"{node} reports '{untrue.Failure}' for attempt {untrue.Attempt} of {untrue.Command}, "
+                + "and no run has ended so";
         }
 
         if (report.IsSuccess && !HasSucceeded(wait, machine, report))
@@ -84,7 +91,8 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         Machine? failed = wait.Counted.Find(machine => !HasOwnSuccess(machine));
         bool hasSuccess = cluster.Machines.Exists(HasOwnSuccess);
         bool isSuccess = wait.Outcome.Verdict == OutcomeVerdict.Success;
-        cluster.See($"verdict {(isSuccess ? "success" : "failure")}{(wait.IsCalm ? " in calm" : "")}: {wait.Sent.Name}");
+        cluster.See(
+            $"verdict {(isSuccess ? "success" : "failure")}{(wait.IsCalm ? " in calm" : "")}: {wait.Sent.Name}");
         if (isSuccess)
         {
             string? complaint = failed is null ? null : $"it succeeds, and {failed} has not";
@@ -102,12 +110,15 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
             return $"it ends with {wait.Outcome.Verdict} without any fault, and all nodes have succeeded";
         }
 
-        return wait.Counted.Find(machine => reports.GetValueOrDefault(machine.Name) is not { State: RunState.Ended }) is { } open
+        return wait.Counted.Find(
+            machine => reports.GetValueOrDefault(machine.Name) is not { State: RunState.Ended }) is { } open
             ? $"it ends without any fault, and without a result of {open}"
             : null;
     }
 
-    /// <summary>Results outlive their agent, so a later client must learn of each success that had time to be stored.</summary>
+    /// <summary>
+    /// Results outlive their agent, so a later client must learn of each success that had time to be stored.
+    /// </summary>
     /// <returns>Null, or a success that a wait in a calm cluster has not been told.</returns>
     public string? ExamineHistory(Wait wait)
     {
@@ -129,7 +140,8 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
 
     private static bool IsStored(SimRun run, Wait wait) =>
         run.SeenAt != Instant.Never && run.Event.Id == wait.Id && run.Machine.DiskFullUntil < run.StartedAt
-        && run.SeenAt + _syncTime < Instant.Min(run.Agent.EndedAt, wait.BegunAt) && !run.Agent.WasFrozenSince(run.SeenAt);
+        && run.SeenAt + _syncTime < Instant.Min(run.Agent.EndedAt, wait.BegunAt)
+            && !run.Agent.WasFrozenSince(run.SeenAt);
 
     // The other kinds of failure say nothing about a process.
     private static bool IsTrue(HandlerResult result, List<SimRun> runs) =>
@@ -143,7 +155,8 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         if (report?.ReplacedBy is { } id)
         {
             UserEvent newer = _events[id];
-            return machine.Runs.FindAll(run => run.Event.Name == newer.Name && run.Event.Payload.SequenceEqual(newer.Payload));
+            return machine.Runs.FindAll(
+                run => run.Event.Name == newer.Name && run.Event.Payload.SequenceEqual(newer.Payload));
         }
 
         return machine.Runs.FindAll(run => run.IsCommand ? run.Event.Id == wait.Id : run.IsOf(wait.Sent));
@@ -153,6 +166,7 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     {
         List<SimRun> successes = RunsOf(wait, machine, report).FindAll(static run => run.HasSucceeded);
         return successes.Count > 0 && (wait.Sent.Name == CommandName
-            || machine.HandlersOf(wait.Sent.Name).TrueForAll(handler => successes.Exists(run => run.Handler == handler)));
+            || machine.HandlersOf(wait.Sent.Name)
+                .TrueForAll(handler => successes.Exists(run => run.Handler == handler)));
     }
 }

@@ -9,7 +9,9 @@ using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Verdicts;
 
-/// <summary>A client with <c>-wait</c> or <c>-retry</c>. The production rule turns its reports into a verdict.</summary>
+/// <summary>
+/// A client with <c>-wait</c> or <c>-retry</c>. The production rule turns its reports into a verdict.
+/// </summary>
 internal sealed class Wait(SimAgent agent, ISentEvent sent, EventId id, VerdictChecker checker) : IResultSink
 {
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
@@ -40,11 +42,13 @@ internal sealed class Wait(SimAgent agent, ISentEvent sent, EventId id, VerdictC
     public override string ToString() => $"the wait for {sent} ({id})";
 
     public void Begin(RetryRequest retry) => agent.Enter(
-        node => IsEnded = node.BeginRunWatch(id, follows: true, retry, outputSizeMax: 0, Limit, this, agent.Now) is not null);
+        node => IsEnded =
+            node.BeginRunWatch(id, follows: true, retry, outputSizeMax: 0, Limit, this, agent.Now) is not null);
 
     void IResultSink.Reported(ByteString node, EventReport report)
     {
-        agent.Note($"{this} has of {node}: {report.State} {string.Join(", ", report.Results.Select(static one => $"[{one.Failure}]"))}");
+        string failures = string.Join(", ", report.Results.Select(static one => $"[{one.Failure}]"));
+        agent.Note($"{this} has of {node}: {report.State} {failures}");
         Outcome.Add(node.ToString(), report);
         Require(checker.ExamineReport(this, node.ToString(), report));
     }

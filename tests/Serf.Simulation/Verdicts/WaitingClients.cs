@@ -30,7 +30,8 @@ internal sealed class WaitingClients
     {
         if (agent.IsAvailable && agent.Host.Serf.Swim.AliveCount > 1)
         {
-            Begin(new Wait(agent, sent, id, _checker) { Counted = _checker.CountedFor(agent, sent), IsCalm = IsCalm, Then = Retry });
+            Begin(new Wait(agent, sent, id, _checker) { Counted = _checker.CountedFor(agent, sent), IsCalm = IsCalm,
+                Then = Retry });
         }
     }
 
