@@ -11,12 +11,13 @@ internal sealed class SignatureDisk(SimAgent agent) : ISignatureFile
 
     public long SavedCount { get; private set; }
 
-    // In half of the cases the disk thread is too busy to save a signature by itself.
+    // In half of the cases the disk thread is too busy to save a signature by itself. It syncs the events first.
     public long Add(ReadOnlySpan<byte> bytes, bool replaces)
     {
         SimCluster cluster = agent.Machine.Cluster;
         _content = replaces ? [.. bytes] : [.. _content, .. bytes];
-        cluster.After(cluster.Random.Below(2) * cluster.Random.Between(0, 5), () => agent.Host.Enter(() => Save()));
+        double seconds = cluster.Random.Below(2) * cluster.Random.Between(0, 5);
+        cluster.After(seconds, () => agent.Store?.RunSynced(() => Save()));
         return ++_addedCount;
     }
 
