@@ -110,8 +110,16 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
             return $"it ends with {wait.Outcome.Verdict} without any fault, and all nodes have succeeded";
         }
 
-        return wait.Counted.Find(
-            machine => reports.GetValueOrDefault(machine.Name) is not { State: RunState.Ended }) is { } open
+        // A handler may still be behind, for example in the pause after an interrupted run. The time limit ends that.
+        bool isTimedOut = wait.BegunAt + Wait.Limit <= cluster.World.Now;
+        bool IsOpen(Machine machine) => reports.GetValueOrDefault(machine.Name)?.State switch
+        {
+            RunState.Ended => false,
+            RunState.Waiting => !isTimedOut,
+            _ => true,
+        };
+
+        return wait.Counted.Find(IsOpen) is { } open
             ? $"it ends without any fault, and without a result of {open}"
             : null;
     }
