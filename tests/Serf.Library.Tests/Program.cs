@@ -2,17 +2,31 @@ using System;
 using System.Threading;
 using Serf.Library.Tests.Embedded;
 using Serf.Native;
+using Xunit.Runner.InProc.SystemConsole;
 
 namespace Serf.Library.Tests;
 
-/// <summary>An application whose thread pool is blocked, which a test starts as a process. The argument is a member.</summary>
 internal static class Program
 {
-    private static void Main(string[] words)
+    public const string BlockedMode = "blocked-pool";
+
+    private static int Main(string[] words)
+    {
+        if (words is [BlockedMode, string member])
+        {
+            RunBlocked(member);
+            return 0;
+        }
+
+        return ConsoleRunner.Run(words).GetAwaiter().GetResult();
+    }
+
+    /// <summary>An application whose thread pool is blocked, which a test starts as a process.</summary>
+    private static void RunBlocked(string seed)
     {
         SerfNodeOptions options = NodeFixture.Options("blocked");
         ISerfCluster node = SerfCluster.StartAsync(options).GetAwaiter().GetResult();
-        node.JoinAsync(words).AsTask().Wait();
+        node.JoinAsync([seed]).AsTask().Wait();
 
         int count = Environment.ProcessorCount;
         bool isLimited = ThreadPool.SetMinThreads(count, 1) && ThreadPool.SetMaxThreads(count, 1);

@@ -119,9 +119,10 @@ public sealed class HttpControlTests : BlackboxTest
         Eventually.True("there is room again", TimeSpan.FromSeconds(20), () => port.Get("/v1/history").Status == 200);
     }
 
-    [ToolFact("nginx")]
+    [Fact]
     public void The_page_and_all_streams_pass_a_plain_proxy()
     {
+        Require.Tool("nginx");
         // Handlers that do not end, so that each line must come before the end of its answer.
         Agent agent = StartWithPort("a", [$"-event-handler=user,query=while test -d {Folder}; do sleep 0.1; done"]);
         string proxy = NextAddress();

@@ -91,9 +91,10 @@ public sealed class HttpOutputTests : FileCluster
         AssertEnds(0, "command +true, from ci, signed by anna", ci.Cli("history"));
     }
 
-    [ToolFact("script")]
+    [Fact]
     public void Top_shows_a_command_beside_a_queue_named_run()
     {
+        Require.Tool("script");
         Agent ci = Pair();
         Eventually.True("the queue is created", Patience, () => ci.Cli("queue", "-create", "run").ExitCode == 0);
         ci.Run("run", Sign(), "true");
@@ -119,9 +120,10 @@ public sealed class HttpOutputTests : FileCluster
         Assert.All(others, other => Assert.Equal(["hello", "hello", "ok", "ok"], Printed(other).Order()));
     }
 
-    [BrowserFact]
+    [Fact]
     public void The_page_shows_a_command_with_its_output_as_text_and_offers_no_retry()
     {
+        Require.Browser();
         Agent ci = Pair();
         string id = Begin(ci, $@"printf '<img src=x>\033[1m\342\200\256%s\n' $SERF_SELF_NAME; {Until("go")}; echo end; exit 3");
         Browser browser = Open(ci, "");
@@ -157,9 +159,10 @@ public sealed class HttpOutputTests : FileCluster
         Assert.Empty(browser.Surprises);
     }
 
-    [BrowserFact]
+    [Fact]
     public void The_page_keeps_little_of_much_output_and_holds_it_for_a_reader()
     {
+        Require.Browser();
         const string Text = "document.querySelector('#screens pre')";
         Agent ci = Pair();
         string id = Begin(
@@ -184,9 +187,10 @@ public sealed class HttpOutputTests : FileCluster
         Assert.Empty(browser.Surprises);
     }
 
-    [BrowserFact]
+    [Fact]
     public void The_page_shows_results_when_it_gets_no_output_and_output_again_later()
     {
+        Require.Browser();
         Agent ci = Pair();
         string id = Begin(ci, $"echo hello; {Until("go")}");
         List<StreamReader> others = [.. Enumerable.Range(0, 24).Select(_ => Ask(ci, $"GET /v1/events/{id}?wait=5m&output=true"))];

@@ -11,9 +11,10 @@ public sealed class LivePageTests : BlackboxTest
 {
     private const int HttpPort = 17374;
 
-    [BrowserFact]
+    [Fact]
     public void The_page_shows_who_comes_and_fails_and_what_became_of_an_event()
     {
+        Require.Browser();
         Agent first = StartServing("first", "-event-handler=user:deploy=echo no room on /srv; exit 3");
         Browser browser = Open(first);
         browser.AwaitText("#verdict", "The only member is alive");
@@ -42,9 +43,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Empty(browser.Surprises);
     }
 
-    [BrowserFact]
+    [Fact]
     public void With_the_read_only_token_the_page_offers_no_action()
     {
+        Require.Browser();
         string token = "-rpc-auth-file=" + Write("token", "secret");
         Agent agent = StartServing("first", token, "-rpc-read-auth-file=" + Write("reader", "look"), "-event-handler=user=false");
         agent.Cli("event", token, "-wait", "-coalesce=false", "deploy");
@@ -65,9 +67,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Equal("", browser.Text("#access"));
     }
 
-    [BrowserFact]
+    [Fact]
     public void The_page_says_why_the_node_has_not_joined()
     {
+        Require.Browser();
         string late = NextAddress();
         Browser browser = Open(StartServing("first", $"-retry-join={late}:{Agent.GossipPort}", "-retry-interval=1s"));
         browser.AwaitText("#verdict", "first has not joined its cluster");
@@ -77,9 +80,10 @@ public sealed class LivePageTests : BlackboxTest
         browser.AwaitText("#verdict", "All 2 members alive");
     }
 
-    [BrowserFact]
+    [Fact]
     public void The_page_asks_for_the_token_until_it_is_right()
     {
+        Require.Browser();
         string token = Write("token", "open sesame\n");
         Browser browser = Open(StartServing("first", $"-rpc-auth-file={token}"));
         browser.AwaitText("#login", "Token");
@@ -101,9 +105,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.DoesNotContain("sesame", (string)browser.Evaluate("location.href")!, StringComparison.Ordinal);
     }
 
-    [BrowserFact]
+    [Fact]
     public void Texts_of_the_cluster_stay_texts()
     {
+        Require.Browser();
         const string Image = "<img src=x onerror=alert(1)>";
         const string Script = "</script><script>alert(2)</script>";
         Agent first = StartServing("first", $"-event-handler=user=echo '{Image}'; exit 1");
@@ -136,9 +141,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
     }
 
-    [BrowserFact]
+    [Fact]
     public void The_page_survives_a_restart_of_its_agent()
     {
+        Require.Browser();
         Agent first = StartServing("first");
         Agent second = Start("second", $"-join={first.Gossip}");
         Browser browser = Open(first, width: 390);
@@ -154,9 +160,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Empty(browser.Surprises);
     }
 
-    [BrowserFact]
+    [Fact]
     public void An_event_is_sent_after_a_question_and_run_again_where_it_failed()
     {
+        Require.Browser();
         string runs = PathOf("runs");
         string room = PathOf("room");
         string handler = $"echo $SERF_SELF_NAME $(cat) >> {runs}; test -e {room} || {{ echo disk full; exit 3; }}";
@@ -186,9 +193,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Empty(browser.Surprises);
     }
 
-    [BrowserFact]
+    [Fact]
     public void Equal_answers_to_a_query_are_put_together_and_a_refusal_is_shown()
     {
+        Require.Browser();
         Browser browser = Open(StartThree("-event-handler=query:role=echo I am $SERF_TAG_ROLE"));
         browser.AwaitText("#verdict", "All 3 members alive");
 
@@ -202,9 +210,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Empty(browser.Surprises);
     }
 
-    [BrowserFact]
+    [Fact]
     public void A_failed_handler_stays_in_the_headline_until_its_node_has_done_better()
     {
+        Require.Browser();
         Agent first = StartThree("-event-handler=user=test $(cat) != $SERF_SELF_NAME");
         first.Run("event", "-coalesce=false", "-wait", "-expect=0", "deploy", "db1");
         first.Run("event", "-coalesce=false", "-wait", "-node=web2", "deploy", "good");
@@ -224,9 +233,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Equal(string.Empty, browser.Text("#handlers"));
     }
 
-    [BrowserFact]
+    [Fact]
     public void A_job_counts_only_the_node_that_has_taken_it()
     {
+        Require.Browser();
         string[] Flags(string name) =>
             [$"-event-store={PathOf(name)}", "-event-handler=one:job=test $(cat) = good"];
         Agent first = StartServing("first", Flags("first"));
@@ -246,9 +256,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Equal(string.Empty, browser.Text("#handlers"));
     }
 
-    [BrowserFact]
+    [Fact]
     public void Failed_jobs_are_shown_retried_and_cancelled_on_a_node_that_is_no_worker()
     {
+        Require.Browser();
         const string Image = "<img src=x onerror=alert(1)>";
         Agent first = StartServing("first", $"-event-store={PathOf("first")}");
         Agent worker = StartServing(
@@ -287,9 +298,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
     }
 
-    [BrowserFact]
+    [Fact]
     public void Jobs_do_not_hide_a_failed_deploy_even_after_a_restart()
     {
+        Require.Browser();
         string store = $"-event-store={PathOf("first")}";
         Agent first = StartServing("first", store);
         Agent second = Start(
@@ -315,9 +327,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Empty(browser.Surprises);
     }
 
-    [BrowserFact]
+    [Fact]
     public void The_page_shows_no_success_where_the_agent_sees_none()
     {
+        Require.Browser();
         Agent first = StartServing("first", "-event-handler=user,query=true");
         Agent second = Start("second", $"-join={first.Gossip}", "-event-handler=user=true");
         Browser browser = Open(first);
@@ -338,9 +351,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Empty(browser.Surprises);
     }
 
-    [BrowserFact]
+    [Fact]
     public void The_address_brings_back_search_status_group_and_event()
     {
+        Require.Browser();
         Agent first = StartThree("-event-handler=user=true", "-tag=zone=north pole");
         first.Run("event", "-coalesce=false", "deploy", "v3");
         Browser browser = Open(first);
@@ -365,9 +379,10 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Empty(browser.Surprises);
     }
 
-    [BrowserFact]
+    [Fact]
     public void The_keyboard_leads_to_a_failed_node_and_makes_it_leave()
     {
+        Require.Browser();
         Agent first = StartServing("first");
         Agent second = Start("second", $"-join={first.Gossip}", "-tag=disk=ssd", "-event-handler=user=echo saved");
         Browser browser = Open(first);

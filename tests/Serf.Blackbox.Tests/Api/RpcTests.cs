@@ -155,9 +155,10 @@ public sealed class RpcTests : BlackboxTest
             "[DEBUG] agent: Requesting user event send: seen. Coalesced: true. Payload: \"\"", StringComparison.Ordinal));
     }
 
-    [PeerFact]
+    [Fact]
     public void A_listener_answers_a_query_once()
     {
+        Require.Peer();
         Agent agent = Start("n1");
         Agent peer = StartPeer("asker", $"-join={agent.Gossip}");
         peer.AwaitStatuses("asker=alive n1=alive");

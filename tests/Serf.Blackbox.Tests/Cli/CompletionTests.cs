@@ -74,9 +74,10 @@ public sealed class CompletionTests : BlackboxTest
             result.Output);
     }
 
-    [ToolFact("zsh")]
+    [Fact]
     public void Zsh_completes_commands_flags_values_and_files()
     {
+        Require.Tool("zsh");
         string script = Write("script", $$"""
             zmodload zsh/zpty
             zpty shell TERM=dumb zsh -f -i
@@ -92,9 +93,10 @@ public sealed class CompletionTests : BlackboxTest
         Assert.Equal("members|-format=json|members|--format=json|", File.ReadAllText(PathOf("given")));
     }
 
-    [ToolFact("fish")]
+    [Fact]
     public void Fish_completes_commands_flags_values_and_files()
     {
+        Require.Tool("fish");
         CliResult result = CliResult.Of(
             "fish", "--no-config", "-c",
             $"'{Binaries.Ours}' completion fish | source; complete -C 'serf members -f'; complete -C 'serf members --f'; "

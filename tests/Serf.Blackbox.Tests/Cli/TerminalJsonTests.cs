@@ -7,9 +7,10 @@ namespace Serf.Blackbox.Cli;
 /// <summary>The control characters that HashiCorp Serf leaves in JSON.</summary>
 public sealed class TerminalJsonTests : BlackboxTest
 {
-    [ToolFact("script")]
+    [Fact]
     public void They_are_escaped_in_a_terminal_and_kept_in_a_pipe()
     {
+        Require.Tool("script");
         Agent agent = Keep(new Agent(Binaries.Ours, "n1", NextAddress(), ["-tag=a=\u007f\u009b2J"])).Started();
 
         string command = $"'{Binaries.Ours}' members -format=json -rpc-addr={agent.Rpc}";

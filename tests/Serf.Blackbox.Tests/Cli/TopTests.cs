@@ -11,9 +11,10 @@ public sealed class TopTests : BlackboxTest
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
 
-    [ToolFact("script")]
+    [Fact]
     public void It_shows_results_and_gives_the_terminal_back_after_a_signal()
     {
+        Require.Tool("script");
         Agent agent = Start("alpha", "-event-handler=user=exit 3");
         agent.Run("event", "-coalesce=false", "deploy");
         string session = Write("session", $"""

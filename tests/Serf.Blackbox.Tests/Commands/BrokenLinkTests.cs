@@ -8,11 +8,12 @@ namespace Serf.Blackbox.Commands;
 /// <summary>The sender web1 and web3 reach each other only through web2.</summary>
 public sealed class BrokenLinkTests : CommandCluster
 {
-    [IsolatedTheory("ip", "nft")]
+    [Theory]
     [InlineData(1, 3)]
     [InlineData(3, 1)]
     public void Results_and_all_output_arrive(int from, int to)
     {
+        Require.Isolation("ip", "nft");
         Servers servers = Start();
         Drop(servers, from, to);
 
@@ -22,9 +23,10 @@ public sealed class BrokenLinkTests : CommandCluster
         Assert.Matches("web3: ok .*: 2000\n", servers.On(1, "serf event -wait=30s -coalesce=false deploy"));
     }
 
-    [IsolatedFact("ip", "nft")]
+    [Fact]
     public void Ctrl_C_stops_the_command_after_the_link_has_broken()
     {
+        Require.Isolation("ip", "nft");
         Servers servers = Start();
         servers.On(1, $"serf run -sign={PathOf("anna")} '{Sleep}' > out 2>&1 & echo $! > pid");
         AwaitRecorded("children", 3, Patience);
@@ -37,9 +39,10 @@ public sealed class BrokenLinkTests : CommandCluster
         Assert.Matches("stopped by anna", servers.On(3, "serf history"));
     }
 
-    [IsolatedFact("ip", "nft")]
+    [Fact]
     public void The_history_has_the_end_of_a_long_output_and_says_that_it_is_cut()
     {
+        Require.Isolation("ip", "nft");
         Servers servers = Start();
         string id = Regex.Match(servers.On(1, "serf event -wait -coalesce=false deploy"), @"(?<=Event )\S+").Value;
         Drop(servers, from: 1, to: 3);

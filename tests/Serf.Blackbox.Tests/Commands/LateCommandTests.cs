@@ -76,9 +76,10 @@ public sealed class LateCommandTests : CommandCluster
         Assert.Equal(["web1"], Recorded("runs"));
     }
 
-    [IsolatedFact("ip", "nft")]
+    [Fact]
     public void A_node_that_was_cut_off_and_pruned_does_not_run_the_command_when_it_is_back()
     {
+        Require.Isolation("ip", "nft");
         Servers servers = Keep(new Servers(Folder, 2));
         string flags = $"-profile=local -event-store=store {AllowsAnna}";
         servers.On(1, $"serf agent -node=web1 -bind=10.0.0.1 {flags} > log 2>&1 & serf wait -alive=1");
@@ -96,9 +97,10 @@ public sealed class LateCommandTests : CommandCluster
         servers.On(1, $"serf wait -alive=2; serf run -sign={PathOf("anna")} -node=web2 true");
     }
 
-    [IsolatedFact("ip")]
+    [Fact]
     public void Nodes_that_were_cut_off_together_do_not_run_the_command_of_a_new_sender()
     {
+        Require.Isolation("ip");
         Servers servers = Keep(new Servers(Folder, 4));
         void Start(int number, int count) => servers.On(
             number,

@@ -206,9 +206,10 @@ public sealed class RunFaultTests : CommandCluster
         AssertEnds(0, "covers web1, and no node that was removed", Return("web1", null).Cli("history", $"-id={id}", "-follow"));
     }
 
-    [IsolatedFact("ip", "nft")]
+    [Fact]
     public void A_stop_reaches_a_node_that_was_cut_off_after_the_client_has_exited()
     {
+        Require.Isolation("ip", "nft");
         Servers servers = Keep(new Servers(Folder, 2));
         servers.On(1, $"serf agent -node=web1 -bind=10.0.0.1 -event-store=store {AllowsAnna} > log 2>&1 & serf wait -alive=1");
         servers.On(2, $"serf agent -node=web2 -bind=10.0.0.2 -event-store=store {AllowsAnna} -join=10.0.0.1 > log 2>&1 & serf wait -alive=2");
@@ -223,11 +224,12 @@ public sealed class RunFaultTests : CommandCluster
         AwaitText(() => servers.On(2, "serf history"), "stopped by anna");
     }
 
-    [IsolatedTheory("ip", "nft")]
+    [Theory]
     [InlineData("drop")]
     [InlineData("reject with tcp reset")]
     public void A_long_result_arrives_although_TCP_is_blocked(string verdict)
     {
+        Require.Isolation("ip", "nft");
         Servers servers = Keep(new Servers(Folder, 2));
         string handlers = string.Join(' ', Enumerable.Range(0, 3).Select(n => $"-event-handler='user=seq 2000; exit {n % 2} # {new string('x', 500)}{n}'"));
         servers.On(1, "serf agent -node=web1 -bind=10.0.0.1 > log 2>&1 & serf wait -alive=1");

@@ -130,9 +130,10 @@ public sealed class RunTests : CommandCluster
         Assert.DoesNotContain("anna", web.Run("history"), StringComparison.Ordinal);
     }
 
-    [MountFact]
+    [Fact]
     public void A_node_with_a_full_disk_refuses_the_command()
     {
+        Require.MountNamespaces();
         Agent web = Webs(1)[0];
         NodeWithSmallDisk("small", web, AllowsAnna);
 
@@ -152,9 +153,10 @@ public sealed class RunTests : CommandCluster
         Assert.Equal(count, Recorded("runs").Length);
     }
 
-    [IsolatedFact("ip")]
+    [Fact]
     public void The_README_deploys_an_application_to_three_fresh_servers()
     {
+        Require.Isolation("ip");
         Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), "README.md"));
         Servers servers = Keep(new Servers(Folder, 3));
         string token = Regex.Match(servers.On(1, page["signer"]), @"serf1:\S+").Value;

@@ -18,9 +18,10 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
 {
     private const string Key = "EBESExQVFhcYGRobHB0eHxAREhMUFRYXGBkaGxwdHh8=";
 
-    [PeerFact]
+    [Fact]
     public void A_configuration_file_is_taken_and_refused_as_by_the_original()
     {
+        Require.Peer();
         List<string> faults = [];
         foreach (string content in ConfigurationCases.Files)
         {
@@ -31,9 +32,10 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
         Assert.Empty(faults);
     }
 
-    [PeerFact]
+    [Fact]
     public void Flags_are_taken_and_refused_as_by_the_original()
     {
+        Require.Peer();
         List<string> faults = [];
         foreach (string flags in ConfigurationCases.Flags)
         {
@@ -48,9 +50,10 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
         Assert.Empty(faults);
     }
 
-    [PeerFact]
+    [Fact]
     public void Tags_files_are_taken_and_refused_as_by_the_original()
     {
+        Require.Peer();
         List<string> faults = [];
         Write("config.json", $"{{\"tags_file\":\"{PathOf("t.json")}\",\"tags\":{{\"a\":\"b\"}}}}");
         foreach (string content in ConfigurationCases.TagsFiles)
@@ -69,9 +72,10 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
         Assert.Empty(faults);
     }
 
-    [PeerFact]
+    [Fact]
     public void Directories_and_the_order_of_sources_are_those_of_the_original()
     {
+        Require.Peer();
         List<string> faults = [];
         foreach ((string Name, string Content)[] files in ConfigurationCases.Folders)
         {
@@ -106,9 +110,10 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
         Assert.Empty(faults);
     }
 
-    [PeerFact]
+    [Fact]
     public void Settings_from_several_sources_combine_as_in_the_original()
     {
+        Require.Peer();
         Write("1.json", """
             {
               "tags": { "a": "1", "b": "1", "empty": "" }, "role": "old", "event_handlers": ["user:x=true"],
@@ -142,7 +147,7 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
         Assert.Contains("from-two", ours.Process.Output, StringComparison.Ordinal);
     }
 
-    [PeerTheory]
+    [Theory]
     [InlineData("-advertise=127.88.0.2")]
     [InlineData("-advertise=127.88.0.2:9")]
     [InlineData("-advertise=localhost")]
@@ -155,6 +160,7 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
     [InlineData("-node=a b\tc", "-log-level=err")]
     public void Accepted_settings_have_the_same_effect_as_in_the_original(params string[] flags)
     {
+        Require.Peer();
         string[] own = flags.Contains("-iface=lo") ? [.. flags, "-bind=127.0.0.1:0"] : flags;
         Agent ours = StartOf(Binaries.Ours, "x", own);
         Agent theirs = StartOf(Binaries.Peer, "x", own);
@@ -164,9 +170,10 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
         Assert.Equal(Facts(theirs, ours.Address), Facts(ours, ours.Address));
     }
 
-    [PeerFact]
+    [Fact]
     public void Flags_after_a_plain_argument_are_ignored_as_by_the_original_with_a_warning()
     {
+        Require.Peer();
         Agent ours = StartOf(Binaries.Ours, "x", "-profile=wan", "extra", "-profile=moon", "-bogus");
         Agent theirs = StartOf(Binaries.Peer, "x", "-profile=wan", "extra", "-profile=moon", "-bogus");
 
@@ -183,9 +190,10 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
     }
 
     // Before tags there was only the role, and no other tag is sent.
-    [PeerFact]
+    [Fact]
     public void With_an_old_protocol_handlers_see_the_tags_that_travel_as_from_the_original()
     {
+        Require.Peer();
         string[] binaries = [Binaries.Ours, Binaries.Peer];
         string[] seen = [.. binaries.Select((binary, number) =>
         {

@@ -16,36 +16,43 @@ public sealed partial class ForeignClientTests : BlackboxTest
     private const string Token = "secret";
     private const string Key = "T9jncgl9mbLus+baTTa7q7nPSUrXwDi2dhbtqir37s0=";
 
-    [ToolFact("python3")]
+    private static readonly string _clients = Path.Combine(AppContext.BaseDirectory, "Clients");
+    private static readonly Lazy<string?> _nodeObstacle = new(InstallPackages);
+
+    [Fact]
     public void A_Python_client_can_use_every_command()
     {
+        Require.Tool("python3");
         Agent agent = StartServed();
 
         AssertPrints("drive.txt", "python3", "drive.py", agent.Address, $"{Agent.RpcPort}", Token);
         Assert.Equal(0, agent.Process.WaitForExit());
     }
 
-    [ToolFact("python3")]
+    [Fact]
     public void A_Python_client_can_use_every_command_over_a_socket_file()
     {
+        Require.Tool("python3");
         Agent agent = StartServed($"-rpc-addr=unix://{PathOf("serf.sock")}");
 
         AssertPrints("drive.txt", "python3", "drive.py", PathOf("serf.sock"), "0", Token);
         Assert.Equal(0, agent.Process.WaitForExit());
     }
 
-    [NodeFact]
+    [Fact]
     public void The_npm_package_node_serf_works()
     {
+        Assert.SkipWhen(_nodeObstacle.Value is not null, _nodeObstacle.Value ?? "");
         Agent agent = StartServed();
 
         AssertPrints("node-serf.txt", "node", "node-serf.js", agent.Address, $"{Agent.RpcPort}", Token);
         Assert.Equal(0, agent.Process.WaitForExit());
     }
 
-    [NodeFact]
+    [Fact]
     public void The_npm_package_serf_rpc_works()
     {
+        Assert.SkipWhen(_nodeObstacle.Value is not null, _nodeObstacle.Value ?? "");
         Agent agent = StartServed();
 
         AssertPrints("serf-rpc.txt", "node", "serf-rpc.js", agent.Address, $"{Agent.RpcPort}", Token);
@@ -66,27 +73,17 @@ public sealed partial class ForeignClientTests : BlackboxTest
     {
         SerfProcess client = Keep(new SerfProcess(
             interpreter,
-            [Path.Combine(NodeFactAttribute.Folder, script), .. arguments],
+            [Path.Combine(_clients, script), .. arguments],
             new Dictionary<string, string> { ["PYTHONDONTWRITEBYTECODE"] = "1" }));
 
         int exitCode = client.WaitForExit(TimeSpan.FromSeconds(90));
 
         Assert.True(exitCode == 0, client.Describe());
         Assert.Equal(
-            File.ReadAllText(Path.Combine(NodeFactAttribute.Folder, expected)), Warning().Replace(client.Output, ""));
+            File.ReadAllText(Path.Combine(_clients, expected)), Warning().Replace(client.Output, ""));
     }
-}
 
-/// <summary>Skips a test without Node.js, or where npm cannot install the packages of Clients/package.json.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class NodeFactAttribute : FactAttribute
-{
-    private static readonly Lazy<string?> _obstacle = new(InstallPackages);
-
-    public NodeFactAttribute() => Skip = _obstacle.Value;
-
-    public static string Folder { get; } = Path.Combine(AppContext.BaseDirectory, "Clients");
-
+    /// <returns>Null, or why the packages of Clients/package.json cannot be installed.</returns>
     private static string? InstallPackages()
     {
         if (!Missing.Runs("node", "--version") || !Missing.Runs("npm", "--version"))
@@ -95,17 +92,11 @@ public sealed class NodeFactAttribute : FactAttribute
         }
 
         // An interrupted installation leaves directories too, but not this file.
-        string packages = Path.Combine(Folder, "node_modules");
+        string packages = Path.Combine(_clients, "node_modules");
         string mark = Path.Combine(packages, ".whole");
         if (File.Exists(mark))
         {
             return null;
-        }
-
-        // Attributes are read in every run of this project, also in one whose namespace reaches no registry.
-        if (Environment.GetEnvironmentVariable("SERF_COMPARE_ISOLATED") == "1")
-        {
-            return "npm has no network here.";
         }
 
         if (Directory.Exists(packages))
@@ -115,7 +106,7 @@ public sealed class NodeFactAttribute : FactAttribute
 
         if (!Missing.Runs(
             "npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--no-package-lock", "--fetch-retries=1",
-            "--prefix", Folder))
+            "--prefix", _clients))
         {
             return "npm could not install the packages of Clients/package.json.";
         }

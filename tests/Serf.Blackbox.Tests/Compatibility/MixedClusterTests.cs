@@ -13,9 +13,10 @@ namespace Serf.Blackbox.Compatibility;
 /// </summary>
 public sealed class MixedClusterTests : MixedTest
 {
-    [PeerFact]
+    [Fact]
     public void The_peer_is_the_original()
     {
+        Require.Peer();
         Agent peer = StartPeer("peer");
 
         JsonNode info = JsonNode.Parse(peer.Run("info", "-format=json"))!;
@@ -23,9 +24,10 @@ public sealed class MixedClusterTests : MixedTest
         Assert.StartsWith("go", info["runtime"]!["version"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
-    [PeerFact]
+    [Fact]
     public void All_agree_on_the_members_by_either_command_line()
     {
+        Require.Peer();
         Agent[] agents = Cluster("m");
 
         string[] lists = agents
@@ -36,9 +38,10 @@ public sealed class MixedClusterTests : MixedTest
         Assert.Equal(4, JsonNode.Parse(lists[0])!.AsArray().Count);
     }
 
-    [PeerFact]
+    [Fact]
     public void An_event_from_any_node_runs_every_handler_once()
     {
+        Require.Peer();
         Agent[] agents = Cluster("e");
         for (int sent = 0; sent < agents.Length; sent++)
         {
@@ -57,9 +60,10 @@ public sealed class MixedClusterTests : MixedTest
         Assert.All(agents, agent => Assert.Equal(first, Recorded(agent.Name)));
     }
 
-    [PeerFact]
+    [Fact]
     public void Fifty_quick_events_that_must_not_be_merged_all_run()
     {
+        Require.Peer();
         const int EventCount = 50;
         Agent[] mixed = Cluster("mixed");
         Agent[] originals = Cluster("pure", ourCount: 0);
@@ -83,9 +87,10 @@ public sealed class MixedClusterTests : MixedTest
             atMixed >= atOriginals, $"{atMixed} runs on the originals here, {atOriginals} among themselves");
     }
 
-    [PeerFact]
+    [Fact]
     public void A_burst_that_may_be_merged_arrives_with_its_last_payload()
     {
+        Require.Peer();
         Agent[] agents = Cluster("c");
         for (int number = 0; number < 20; number++)
         {
@@ -103,9 +108,10 @@ public sealed class MixedClusterTests : MixedTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void A_leave_of_ours_shows_as_left_everywhere()
     {
+        Require.Peer();
         Agent[] agents = Cluster("l");
 
         agents[1].Run("leave");
@@ -117,9 +123,10 @@ public sealed class MixedClusterTests : MixedTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void A_leave_of_an_original_shows_as_left_on_ours()
     {
+        Require.Peer();
         Agent[] agents = Cluster("o");
 
         agents[3].Run("leave");
@@ -130,9 +137,10 @@ public sealed class MixedClusterTests : MixedTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void A_death_is_noticed_as_fast_as_among_originals_and_a_return_is_welcome()
     {
+        Require.Peer();
         Agent[] mixed = Cluster("d");
         Agent[] originals = Cluster("p", ourCount: 0);
         Stopwatch watch = Stopwatch.StartNew();
@@ -167,9 +175,10 @@ public sealed class MixedClusterTests : MixedTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void A_death_of_an_original_is_noticed_by_ours()
     {
+        Require.Peer();
         Agent[] agents = Cluster("x");
         agents[2].Process.Send(Signal.Kill);
 
@@ -179,9 +188,10 @@ public sealed class MixedClusterTests : MixedTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void An_event_sent_to_originals_while_ours_is_away_arrives_with_replay_only()
     {
+        Require.Peer();
         Agent first = StartPeer("p0");
         Agent second = StartPeer("p1", $"-join={first.Gossip}");
         first.Run("event", "-coalesce=false", "missed", "payload");
@@ -205,9 +215,10 @@ public sealed class MixedClusterTests : MixedTest
         Assert.DoesNotContain("user|missed|1|payload", Recorded("without"));
     }
 
-    [PeerFact]
+    [Fact]
     public void A_query_from_an_original_is_answered_by_all()
     {
+        Require.Peer();
         Agent[] agents = Cluster("q");
         foreach (Agent asker in agents[2..])
         {
@@ -226,9 +237,10 @@ public sealed class MixedClusterTests : MixedTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void Tags_and_filters_cross_the_border()
     {
+        Require.Peer();
         Agent[] agents = Cluster("t");
         agents[0].Run("tags", "-set", "side=ours");
         agents[2].Run("tags", "-set", "side=theirs");

@@ -9,9 +9,10 @@ namespace Serf.Blackbox.Compatibility;
 /// <summary>Our additions to user events in clusters with the original.</summary>
 public sealed class MixedEventTests : MixedTest
 {
-    [PeerFact]
+    [Fact]
     public void An_event_longer_than_a_packet_reaches_everybody_and_stays_in_no_queue()
     {
+        Require.Peer();
         string config = Write("long.json", """{"user_event_size_limit": 9216}""");
         Agent[] agents = Cluster("long", flags: number => number < 2 ? [$"-config-file={config}"] : []);
         string payload = new('x', 8000);
@@ -27,9 +28,10 @@ public sealed class MixedEventTests : MixedTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void An_event_from_before_the_join_reaches_a_cluster_that_is_far_ahead()
     {
+        Require.Peer();
         Agent peer = StartPeer("peer", $"-event-handler=user:early={Recorder("peer")}");
         using (RpcConnection connection = peer.Connect())
         {

@@ -28,9 +28,10 @@ public abstract class MixedLife(bool isEncrypted, bool isCompressed) : MixedTest
         .. isCompressed ? [] : new[] { "-disable-compression" },
     ];
 
-    [PeerFact]
+    [Fact]
     public void Both_kinds_join_agree_on_all_and_hear_of_events()
     {
+        Require.Peer();
         Agent[] agents = Cluster("j", flags: _ => Flags);
 
         // A payload that compression makes shorter.
@@ -56,9 +57,10 @@ public abstract class MixedLife(bool isEncrypted, bool isCompressed) : MixedTest
         Assert.All(agents, agent => Assert.Empty(agent.Errors));
     }
 
-    [PeerFact]
+    [Fact]
     public void A_pause_is_suspected_and_refuted_and_taken_for_a_failure_no_more_often_than_among_originals()
     {
+        Require.Peer();
         // If the test noticed the suspicion late, it may have ended in one cluster and not in the other.
         int attempt = 0;
         Eventually.InTime(() => _longestGap > TimeSpan.FromSeconds(1), () => PauseBoth(++attempt));
@@ -79,9 +81,10 @@ public abstract class MixedLife(bool isEncrypted, bool isCompressed) : MixedTest
         Assert.All(mixed, agent => agent.AwaitStatuses(alive, Patience));
     }
 
-    [PeerFact]
+    [Fact]
     public void A_death_of_either_kind_is_noticed_by_all_and_a_return_is_welcome()
     {
+        Require.Peer();
         Agent[] agents = Cluster("k", flags: _ => Flags);
         string alive = string.Join(' ', agents.Select(agent => $"{agent.Name}=alive"));
         foreach (int victim in new[] { OurVictim, TheirVictim })

@@ -15,13 +15,14 @@ public sealed class MixedMembershipTests : MixedTest
 
     // The owner of the name and the second node run either program. The second one ends, and the owner learns that it
     // is right.
-    [PeerTheory]
+    [Theory]
     [InlineData(0, true)]
     [InlineData(0, false)]
     [InlineData(1, true)]
     [InlineData(1, false)]
     public void A_node_that_takes_a_known_name_ends_and_all_others_stay(int taken, bool isOurs)
     {
+        Require.Peer();
         Agent[] agents = Three("c");
         Agent second = Keep(new Agent(
             isOurs ? Binaries.Ours : Binaries.Peer,
@@ -51,9 +52,10 @@ public sealed class MixedMembershipTests : MixedTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void Our_agent_stays_in_a_cluster_of_two_with_an_original_of_the_same_name()
     {
+        Require.Peer();
         Agent ours = Start("same");
         Agent second = Keep(new Agent(Binaries.Peer, "same", NextAddress(), [$"-join={ours.Gossip}"]));
 
@@ -62,9 +64,10 @@ public sealed class MixedMembershipTests : MixedTest
         ours.AwaitStatuses("same=alive");
     }
 
-    [PeerFact]
+    [Fact]
     public void Without_name_conflict_resolution_our_agent_stays_in_any_case()
     {
+        Require.Peer();
         Agent[] agents = Three("d");
         string config = Write("quiet.json", "{\"disable_name_resolution\": true}");
         Agent second = Keep(new Agent(
@@ -75,9 +78,10 @@ public sealed class MixedMembershipTests : MixedTest
         Assert.False(second.Process.HasExited);
     }
 
-    [PeerFact]
+    [Fact]
     public void Either_kind_removes_the_dead_of_the_other_with_and_without_prune()
     {
+        Require.Peer();
         Agent[] agents = Cluster("f");
         (Agent ours, Agent peer) = (agents[0], agents[2]);
 
@@ -106,9 +110,10 @@ public sealed class MixedMembershipTests : MixedTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void A_leave_of_either_kind_is_a_leave_and_no_failure_on_ours()
     {
+        Require.Peer();
         Agent[] agents = Cluster("l");
         agents[3].Run("leave");
         agents[1].Run("leave");
@@ -120,9 +125,10 @@ public sealed class MixedMembershipTests : MixedTest
         Assert.DoesNotContain("EventMemberFailed", agents[0].Process.Output, StringComparison.Ordinal);
     }
 
-    [PeerFact]
+    [Fact]
     public void Tags_set_and_deleted_on_either_side_are_seen_on_the_other()
     {
+        Require.Peer();
         Agent[] agents = Cluster("t");
         agents[0].Run("tags", "-set", "a=1", "-set", "b=2");
         agents[2].Run("tags", "-set", "a=3", "-set", "b=4");

@@ -18,9 +18,10 @@ public sealed class MixedQueryTests : BlackboxTest
 
     private static readonly string[] _binaries = [Binaries.Ours, Binaries.Peer];
 
-    [PeerFact]
+    [Fact]
     public void Every_agent_asks_all_by_either_command_line_and_each_answers_once()
     {
+        Require.Peer();
         Agent[] agents = Cluster("q");
         foreach (Agent asker in agents)
         {
@@ -36,9 +37,10 @@ public sealed class MixedQueryTests : BlackboxTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void Filters_choose_the_same_nodes_whoever_asks()
     {
+        Require.Peer();
         Agent[] agents = Cluster("f");
         foreach (Agent asker in agents)
         {
@@ -50,9 +52,10 @@ public sealed class MixedQueryTests : BlackboxTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void No_acks_come_where_none_are_asked_for_and_filters_hold_with_relays_too()
     {
+        Require.Peer();
         Agent[] agents = Cluster("n");
         foreach (Agent asker in agents)
         {
@@ -69,9 +72,10 @@ public sealed class MixedQueryTests : BlackboxTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void An_agent_of_ours_ends_a_query_with_the_last_answer()
     {
+        Require.Peer();
         Agent[] agents = Cluster("e");
         foreach (string binary in _binaries)
         {
@@ -96,9 +100,10 @@ public sealed class MixedQueryTests : BlackboxTest
     }
 
     /// <summary>The original forgets unhandled events when it ends.</summary>
-    [PeerFact]
+    [Fact]
     public void The_originals_command_hears_all_that_an_agent_of_ours_sends()
     {
+        Require.Peer();
         Agent agent = Keep(new Agent(
             Binaries.Ours, "h0", NextAddress(), ["-event-handler=query:whoami=echo me"])).Started();
         for (int number = 0; number < 40; number++)
@@ -111,9 +116,10 @@ public sealed class MixedQueryTests : BlackboxTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void Every_member_is_reached_by_either_command_line()
     {
+        Require.Peer();
         Agent[] agents = Cluster("r");
         foreach (Agent agent in agents)
         {
@@ -131,9 +137,10 @@ public sealed class MixedQueryTests : BlackboxTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void The_round_trip_between_any_two_is_told_by_either_command_line()
     {
+        Require.Peer();
         Agent[] agents = Cluster("d");
         foreach (Agent agent in agents)
         {
@@ -153,9 +160,10 @@ public sealed class MixedQueryTests : BlackboxTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void A_rotation_of_the_key_while_events_flow_loses_none()
     {
+        Require.Peer();
         string first = Key();
         string second = Key();
         Agent[] agents = Cluster("k", number => $"-keyring-file={Keyring($"k{number}", first)}");
@@ -204,9 +212,10 @@ public sealed class MixedQueryTests : BlackboxTest
         again.AwaitStatuses("k0=alive k1=alive k2=alive k3=alive", _patience);
     }
 
-    [PeerFact]
+    [Fact]
     public void A_refusal_is_told_node_by_node_by_either_command_line()
     {
+        Require.Peer();
         Agent[] agents = Cluster("x", number => $"-keyring-file={Keyring($"x{number}", Key(1))}");
         foreach (Agent agent in new[] { agents[0], agents[3] })
         {

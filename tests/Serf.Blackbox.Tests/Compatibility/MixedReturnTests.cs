@@ -11,9 +11,10 @@ public sealed class MixedReturnTests : MixedTest
     private const int OurIndex = 1;
     private const int TheirIndex = 3;
 
-    [PeerFact]
+    [Fact]
     public void A_node_that_left_can_rejoin_through_a_node_of_the_other_kind()
     {
+        Require.Peer();
         Agent[] agents = Cluster("b");
         string alive = string.Join(' ', agents.Select(agent => $"{agent.Name}=alive"));
         foreach (int index in new[] { OurIndex, TheirIndex })
@@ -46,9 +47,10 @@ public sealed class MixedReturnTests : MixedTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void A_node_that_restarts_unnoticed_has_its_new_tags_and_never_failed()
     {
+        Require.Peer();
         Agent[] agents = Cluster("r");
         string alive = string.Join(' ', agents.Select(agent => $"{agent.Name}=alive"));
         foreach (int index in new[] { OurIndex, TheirIndex })
@@ -75,9 +77,10 @@ public sealed class MixedReturnTests : MixedTest
             "EventMemberFailed", agent.Process.Output, StringComparison.Ordinal));
     }
 
-    [PeerFact]
+    [Fact]
     public void An_original_and_one_of_ours_that_restart_together_soon_see_each_other()
     {
+        Require.Peer();
         // The regular exchange of states comes after half a minute. The agents must find each other earlier.
         TimeSpan soon = TimeSpan.FromSeconds(12);
         Agent[] agents = Cluster("t");

@@ -172,18 +172,20 @@ public sealed class RpcDifferentialTests : BlackboxTest
     private const string Member = "{Addr:*,DelegateCur:5,DelegateMax:5,DelegateMin:2,Name:n1,Port:17946,ProtocolCur:2,"
         + "ProtocolMax:5,ProtocolMin:1,Status:alive,Tags:{role:web}}";
 
-    [PeerFact]
+    [Fact]
     public void The_same_bytes_are_answered_alike()
     {
+        Require.Peer();
         Agent ours = Start("n1", "-tag", "role=web");
         Agent peer = StartPeer("n1", "-tag", "role=web");
 
         AssertAlike(_cases, ours, peer);
     }
 
-    [PeerFact]
+    [Fact]
     public void Both_agents_answer_the_same_bytes_alike_with_a_token()
     {
+        Require.Peer();
         string config = Write("config.json", """{ "rpc_auth": "secret" }""");
         Agent ours = Start("n1", $"-config-file={config}");
         Agent peer = StartPeer("n1", $"-config-file={config}");

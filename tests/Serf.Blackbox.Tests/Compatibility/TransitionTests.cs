@@ -19,9 +19,10 @@ public sealed class TransitionTests : BlackboxTest
     private string _profile = "local";
 
     // An original with a key refuses packets without encryption. It is stopped while the others begin to encrypt.
-    [PeerFact]
+    [Fact]
     public void A_running_cluster_is_encrypted_and_no_failure_is_seen_with_an_original_in_it()
     {
+        Require.Peer();
         // With the profile "local" the original takes a leave for a failure if its two messages arrive together.
         _profile = "lan";
         string[] key = [$"-encrypt={Keys.First}"];

@@ -7,7 +7,6 @@ using System.Threading;
 using System.Threading.Tasks;
 using Serf.Blackbox.Harness;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Serf.Blackbox.Compatibility;
 
@@ -26,9 +25,10 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BlackboxTest
     private readonly Runbook _runbook = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "migrating.md"));
     private readonly List<Node> _nodes = [];
 
-    [PeerFact]
+    [Fact]
     public void A_cluster_is_replaced_node_by_node_and_put_back_without_losing_an_event_or_seeing_a_failure()
     {
+        Require.Peer();
         Assert.Equal(_forth.Union(_back).Order(), _runbook.Names.Order());
         foreach (string name in new[] { "n1", "n2", "n3" })
         {

@@ -18,11 +18,19 @@ public sealed partial class HandlerPageTests : BlackboxTest
     [Fact]
     public void Handlers_in_sh_do_what_the_page_says() => HandlersWork("sh", string.Empty);
 
-    [ToolFact("python3")]
-    public void Handlers_in_Python_do_what_the_page_says() => HandlersWork("py", " no role");
+    [Fact]
+    public void Handlers_in_Python_do_what_the_page_says()
+    {
+        Require.Tool("python3");
+        HandlersWork("py", " no role");
+    }
 
-    [ToolFact("ruby")]
-    public void Handlers_in_Ruby_do_what_the_page_says() => HandlersWork("rb", " no role");
+    [Fact]
+    public void Handlers_in_Ruby_do_what_the_page_says()
+    {
+        Require.Tool("ruby");
+        HandlersWork("rb", " no role");
+    }
 
     [Fact]
     public void The_page_lists_all_variables_of_a_handler()

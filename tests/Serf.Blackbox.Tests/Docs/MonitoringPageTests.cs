@@ -71,9 +71,10 @@ public sealed class MonitoringPageTests : BlackboxTest
 
     private readonly string _rules = new Runbook(_page)[RulesFile];
 
-    [ToolFact("promtool")]
+    [Fact]
     public void Each_alert_fires_for_its_problem_and_for_nothing_else()
     {
+        Require.Tool("promtool");
         Assert.Equal(_alerts.Select(alert => alert.Name).Distinct(), Matches(_rules, @"(?<=alert: )\w+"));
         string expectations = string.Concat(_alerts.GroupBy(alert => alert.Name).Select(rule => $$"""
               - { eval_time: 5m, alertname: {{rule.Key}}, exp_alerts: [] }

@@ -14,25 +14,30 @@ public sealed partial class PageTests : BlackboxTest
 {
     private static readonly string[] _flagsOfAll = ["help", "rpc-addr", "rpc-auth", "rpc-auth-file"];
 
-    [IsolatedTheory]
+    [Theory]
     [InlineData("docs/tutorial.md", 18)]
     [InlineData("docs/protocol/commands.md", 12)]
     [InlineData("docs/security.md", 3)]
-    public void The_examples_of_a_page_print_what_it_says(string page, int stepCountMin) =>
+    public void The_examples_of_a_page_print_what_it_says(string page, int stepCountMin)
+    {
+        Require.Isolation();
         Follow(page, stepCountMin);
+    }
 
-    [IsolatedTheory("curl", "python3")]
+    [Theory]
     [InlineData("docs/http.md", 8)]
     public void The_examples_with_curl_and_Python_print_what_the_page_says(string page, int stepCountMin)
     {
+        Require.Isolation("curl", "python3");
         Examples.CopyTo(Folder);
         Follow(page, stepCountMin);
     }
 
-    [IsolatedTheory]
+    [Theory]
     [InlineData("README.md")]
     public void The_demo_prints_what_the_page_shows_first(string page)
     {
+        Require.Isolation();
         string root = Binaries.RepositoryRoot();
         string[] shown =
         [
@@ -81,9 +86,10 @@ public sealed partial class PageTests : BlackboxTest
         });
     }
 
-    [PeerFact]
+    [Fact]
     public void The_page_on_migrating_lists_the_settings_that_the_original_refuses()
     {
+        Require.Peer();
         string page = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "migrating.md"));
         string wayBack = page[page.IndexOf("## Roll back", StringComparison.Ordinal)..];
         JsonObject settings = JsonNode.Parse(CliResult.Of(Binaries.Ours, "agent", "-check", "-bind=127.0.0.1").Output)!.AsObject();

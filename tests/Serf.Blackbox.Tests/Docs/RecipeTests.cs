@@ -27,9 +27,10 @@ public sealed partial class RecipeTests : BlackboxTest
         Run($"PATH=$PATH:{Folder}/usr/local/bin; export no_proxy='*'");
     }
 
-    [IsolatedFact("haproxy", "curl", "pgrep", "python3")]
+    [Fact]
     public void HAProxy_follows_the_members()
     {
+        Require.Isolation("haproxy", "curl", "pgrep", "python3");
         StartBalancer();
         StartWebServer(2);
         StartWebServer(3);
@@ -55,9 +56,10 @@ public sealed partial class RecipeTests : BlackboxTest
         Assert.NotEqual(before, _shell.Run(ProcessId));
     }
 
-    [IsolatedFact("haproxy", "curl", "pgrep", "python3")]
+    [Fact]
     public void A_rolling_deploy_loses_no_request_and_stops_at_a_failure()
     {
+        Require.Isolation("haproxy", "curl", "pgrep", "python3");
         const string Handler = "/etc/serf/handlers/deploy";
 
         // This test polls for the drain and shortens the recipe's `sleep`. `make balancer` tests the `sleep` itself.
@@ -94,9 +96,10 @@ public sealed partial class RecipeTests : BlackboxTest
         Assert.Equal(["200"], Recorded("codes").Distinct());
     }
 
-    [IsolatedFact("gzip")]
+    [Fact]
     public void The_work_queue_compresses_every_file()
     {
+        Require.Isolation("gzip");
         const int JobCount = 12;
         string handler = Install("/etc/serf/handlers/compress");
         string configuration = Install("/etc/serf/queue.json");
@@ -115,9 +118,10 @@ public sealed partial class RecipeTests : BlackboxTest
         Assert.Equal("invalid file name\nstatus 1\n", _shell.Run($"echo ../1.log | {handler}"));
     }
 
-    [IsolatedFact]
+    [Fact]
     public void The_cron_job_runs_on_one_node_while_another_is_down()
     {
+        Require.Isolation();
         Install("/usr/local/bin/backup", "#!/bin/sh\necho done >> backups\n");
         string line = Relocated(_page["/etc/cron.d/backup"]).TrimEnd().Split('\n')[^1];
         string command = string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[6..]);
@@ -139,9 +143,10 @@ public sealed partial class RecipeTests : BlackboxTest
         Assert.Equal(runCount == 1 ? ["0", "3"] : ["0", "0"], SortedLines(output));
     }
 
-    [IsolatedFact("dnsmasq", "dig", "jq")]
+    [Fact]
     public void Dnsmasq_resolves_the_nodes_and_their_roles()
     {
+        Require.Isolation("dnsmasq", "dig", "jq");
         Install("/usr/local/bin/write-hosts");
         StartAgent(1, "dns");
         StartUnit("serf-dns.service");
@@ -159,9 +164,10 @@ public sealed partial class RecipeTests : BlackboxTest
         Await("dig @127.0.0.1 web2.node.serf.internal | grep -o NXDOMAIN", "NXDOMAIN");
     }
 
-    [IsolatedFact("prometheus", "curl", "jq")]
+    [Fact]
     public void Prometheus_scrapes_the_members_and_keeps_a_failed_one()
     {
+        Require.Isolation("prometheus", "curl", "jq");
         const string Job = "/etc/prometheus/prometheus.yml";
         const string Targets = """
             curl -s 127.0.0.1:9090/api/v1/targets |
@@ -185,9 +191,10 @@ public sealed partial class RecipeTests : BlackboxTest
         Await(Targets, "monitor null down", "web web down");
     }
 
-    [IsolatedFact("systemd-analyze")]
+    [Fact]
     public void Systemd_accepts_the_unit_files()
     {
+        Require.Isolation("systemd-analyze");
         string[] units = [.. _page.Names.Where(name => name.StartsWith(Units, StringComparison.Ordinal))];
 
         Assert.NotEmpty(units);

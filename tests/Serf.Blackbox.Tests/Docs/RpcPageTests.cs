@@ -11,9 +11,10 @@ public sealed class RpcPageTests : BlackboxTest
 {
     private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "protocol", "rpc.md"));
 
-    [ToolFact("python3")]
+    [Fact]
     public void The_client_lists_members_asks_follows_and_answers()
     {
+        Require.Tool("python3");
         Examples.CopyTo(Folder);
         string token = Write("token", "secret");
         Agent agent = Start(
@@ -39,9 +40,10 @@ public sealed class RpcPageTests : BlackboxTest
         follower.WaitForOutput("member-join db1\n");
     }
 
-    [ToolFact("python3")]
+    [Fact]
     public void The_client_uses_a_Unix_socket_and_a_token_file()
     {
+        Require.Tool("python3");
         Examples.CopyTo(Folder);
         string token = Write("token", "secret\n");
         string address = $"unix://{PathOf("rpc")}";

@@ -45,9 +45,10 @@ public sealed partial class SetupPageTests : BlackboxTest
 
     public SetupPageTests() => _shell = Keep(new PageShell(Folder));
 
-    [IsolatedFact("ip", "flock", "gzip")]
+    [Fact]
     public void The_setup_the_recipes_and_changes_of_machines_work_in_sequence()
     {
+        Require.Isolation("ip", "flock", "gzip");
         WriteTools();
         int[] first = [1, 2, 3];
         Array.ForEach(first, Install);

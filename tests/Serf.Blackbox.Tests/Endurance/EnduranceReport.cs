@@ -5,7 +5,6 @@ using System.Linq;
 using System.Threading;
 using Serf.Blackbox.Harness;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Serf.Blackbox.Endurance;
 
@@ -27,9 +26,10 @@ public sealed class EnduranceReport(ITestOutputHelper output) : IDisposable
     private EnduranceNetwork? _network;
     private StreamWriter? _progress;
 
-    [ByHandFact("endure")]
+    [Fact]
     public void Every_handler_runs_once_for_each_event_whatever_happens()
     {
+        Require.Target("endure");
         Assert.True(
             Environment.GetEnvironmentVariable("SERF_COMPARE_ISOLATED") == "1",
             "This test needs namespaces of its own: make endure");

@@ -6,6 +6,7 @@ using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Blackbox.Harness;
+using Xunit;
 using Xunit.Sdk;
 
 namespace Serf.Blackbox.Endurance;
@@ -32,9 +33,10 @@ public sealed class PartitionReport : BlackboxTest
     private static readonly TimeSpan _limit = Seconds("SERF_LIMIT", 396);
     private static readonly int _roundCount = (int)Seconds("SERF_ROUNDS", 3).TotalSeconds;
 
-    [ByHandFact("partition")]
+    [Fact]
     public async Task The_times_to_wholeness_side_by_side()
     {
+        Require.Target("partition");
         string ours = Binaries.Ours;
         string peer = Binaries.Peer;
         (string Kind, string[] Binaries)[] clusters =

@@ -100,9 +100,10 @@ public sealed class EventStoreTests : MixedTest
         Await("n0", mayRepeat);
     }
 
-    [MountFact]
+    [Fact]
     public void Events_that_a_full_disk_refused_arrive_when_there_is_room()
     {
+        Require.MountNamespaces();
         string folder = Directory.CreateDirectory(PathOf("disk")).FullName;
         Agent other = Life("n0", null);
         string script = $"mount -t tmpfs -o size=64k none {folder} && exec \"$@\"";
@@ -207,9 +208,10 @@ public sealed class EventStoreTests : MixedTest
         Assert.Single(Recorded("starts"));
     }
 
-    [PeerFact]
+    [Fact]
     public void Beside_originals_a_node_gets_what_they_still_have()
     {
+        Require.Peer();
         Agent other = StartPeer("peer", "-profile=local");
         Agent agent = Life("n0", other);
         other.AwaitStatuses("n0=alive peer=alive", Patience);

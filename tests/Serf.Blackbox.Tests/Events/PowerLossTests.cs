@@ -8,9 +8,10 @@ namespace Serf.Blackbox.Events;
 /// <summary>When a command returns, the file that it has saved and the name of the file are on the disk.</summary>
 public sealed class PowerLossTests : BlackboxTest
 {
-    [ToolFact("strace")]
+    [Fact]
     public void A_replaced_file_is_synced_and_then_the_folder_that_names_it()
     {
+        Require.Tool("strace");
         string keys = Write("keys", $"[\"{Keys.First}\"]");
         string trace = PathOf("trace");
         Agent agent = Keep(new Agent(

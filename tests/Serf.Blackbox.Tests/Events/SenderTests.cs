@@ -33,9 +33,10 @@ public sealed class SenderTests : MixedTest
         Assert.Contains("\"sender\":\"web1\"", port.Follow("/v1/events?recent=1").Await("deploy"), StringComparison.Ordinal);
     }
 
-    [PeerFact]
+    [Fact]
     public void HashiCorp_Serf_takes_our_events_and_its_own_have_no_sender()
     {
+        Require.Peer();
         Agent hub = Keep(new Agent(
             Binaries.Ours, "hub", NextAddress(), [Handler], new Dictionary<string, string> { ["SERF_SENDER"] = "stale" })).Started();
         Agent original = StartPeer("original", $"-join={hub.Gossip}", $"-event-handler=user={Recorder("theirs")}");

@@ -33,9 +33,10 @@ public sealed class FileCleanUpTests : CommandCluster
         Eventually.True("nothing is left", Patience, () => Directory.GetFileSystemEntries(PathOf("web3.store/files")).Length == 0);
     }
 
-    [MountFact]
+    [Fact]
     public void Old_archives_leave_room_for_what_a_deploy_unpacks()
     {
+        Require.MountNamespaces();
         string unpack = $"head -c 1500000 /dev/zero > {PathOf("web.disk/app")} && rm {PathOf("web.disk/app")}";
         Agent ci = Node("ci", null, AllowsAnna);
         NodeWithSmallDisk("web", ci, AllowsAnna, $"-event-handler=user:deploy={unpack}");
@@ -47,9 +48,10 @@ public sealed class FileCleanUpTests : CommandCluster
         }
     }
 
-    [MountFact]
+    [Fact]
     public void The_copy_of_a_command_counts_also_on_the_node_that_has_the_upload()
     {
+        Require.MountNamespaces();
         Agent ci = Node("ci", null, AllowsAnna);
         Agent web = NodeWithSmallDisk("web", ci, AllowsAnna);
 
@@ -60,9 +62,10 @@ public sealed class FileCleanUpTests : CommandCluster
         AssertEnds(0, "1 of 1", RunAsAnna(web, "-node=web", Archive(size: 1_500_000), "true"));
     }
 
-    [MountFact]
+    [Fact]
     public void The_clean_up_leaves_what_a_command_has_mounted()
     {
+        Require.MountNamespaces();
         // Only root can mount.
         TestUser.End();
         string data = Directory.CreateDirectory(PathOf("data")).FullName;
@@ -79,9 +82,10 @@ public sealed class FileCleanUpTests : CommandCluster
         Assert.Equal(("rows", mode), (File.ReadAllText(PathOf("data/table")), File.GetUnixFileMode(data)));
     }
 
-    [ToolFact("strace")]
+    [Fact]
     public void A_file_whose_sync_has_failed_is_uploaded_again()
     {
+        Require.Tool("strace");
         string file = Archive();
         Agent probe = Node("probe", null);
         probe.Run("event", file, "deploy");

@@ -82,9 +82,10 @@ public sealed class FileRefusalTests : FileCluster
     public void A_store_size_of_zero_is_refused_with_the_minimum() => AssertEnds(
         1, "must be at least 1kB", CliResult.Of(Binaries.Ours, "agent", "-check", Setting("\"file_store_size\": \"0\"")));
 
-    [MountFact]
+    [Fact]
     public void A_full_disk_on_either_side_is_named_and_events_go_on()
     {
+        Require.MountNamespaces();
         Agent ci = Node("ci", null);
         Agent web = NodeWithSmallDisk("web", ci, Handler());
 
@@ -167,9 +168,10 @@ public sealed class FileRefusalTests : FileCluster
         Assert.Empty(Recorded("runs"));
     }
 
-    [PeerFact]
+    [Fact]
     public void HashiCorp_Serf_is_named_before_the_upload_and_runs_nothing_after_its_return()
     {
+        Require.Peer();
         Agent ci = Node("ci", null);
         string address = NextAddress();
         Agent Life() => Joined(new Agent(Binaries.Peer, "old", address, [Handler("user")]), ci);

@@ -99,9 +99,10 @@ public sealed class FileRolloutTests : FileCluster
         Assert.Equal("last", first as string ?? System.Text.Encoding.UTF8.GetString((byte[])first!));
     }
 
-    [BrowserFact]
+    [Fact]
     public void The_dashboard_shows_a_fetch_and_does_not_call_it_a_deploy()
     {
+        Require.Browser();
         Agent ci = Node("ci", null, "-profile=wan");
         Agent web = Node("web", ci, Handler(), "-profile=wan");
         Browser browser = Keep(new Browser(PathOf("browser")));

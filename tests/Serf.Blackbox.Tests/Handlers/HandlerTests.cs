@@ -232,9 +232,10 @@ public sealed class HandlerTests : BlackboxTest
         static string Shortened(string line) => line[..(line.LastIndexOf('|') + 1)];
     }
 
-    [PeerFact]
+    [Fact]
     public void A_query_reaches_the_handler_and_only_a_successful_one_answers()
     {
+        Require.Peer();
         Agent agent = Start(
             "n1",
             "-tag",

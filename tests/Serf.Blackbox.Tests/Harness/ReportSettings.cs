@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Serf.Blackbox.Harness;
 
-/// <summary>The environment variables of the tests with <see cref="ByHandFactAttribute"/>.</summary>
+/// <summary>The environment variables of the tests that call <see cref="Require.Target"/>.</summary>
 internal static class ReportSettings
 {
     /// <summary>The file of the report.</summary>

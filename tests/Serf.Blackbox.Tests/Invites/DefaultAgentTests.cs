@@ -17,9 +17,10 @@ public sealed class DefaultAgentTests : BlackboxTest
         serf wait -rpc-addr="unix://$HOME/.serf/serf.sock" > /dev/null
         """;
 
-    [IsolatedFact("ip")]
+    [Fact]
     public void A_socket_of_the_operator_does_not_take_commands_from_the_port()
     {
+        Require.Isolation("ip");
         Servers servers = Keep(new Servers(Folder, 1));
         servers.On(1, """
             mkdir /run/serf
@@ -31,9 +32,10 @@ public sealed class DefaultAgentTests : BlackboxTest
         Assert.StartsWith("trial ", servers.On(1, "serf members"), StringComparison.Ordinal);
     }
 
-    [IsolatedFact("ip", "setpriv")]
+    [Fact]
     public void The_socket_of_init_wins_also_if_the_user_may_not_open_it()
     {
+        Require.Isolation("ip", "setpriv");
         Servers servers = Keep(new Servers(Folder, 1));
         servers.On(1, $"serf init\n{SetUp}\n{Trial}");
         Assert.StartsWith("web1 ", servers.On(1, "serf members"), StringComparison.Ordinal);
@@ -45,9 +47,10 @@ public sealed class DefaultAgentTests : BlackboxTest
         Assert.Contains("permission denied; run this command with sudo", refusal, StringComparison.Ordinal);
     }
 
-    [IsolatedFact("ip")]
+    [Fact]
     public void A_start_warns_of_an_HTTP_port_that_defeats_the_socket_and_of_variables()
     {
+        Require.Isolation("ip");
         Servers servers = Keep(new Servers(Folder, 1));
         string log = servers.On(1, $$"""
             serf init

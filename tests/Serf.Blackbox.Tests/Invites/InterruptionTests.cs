@@ -28,9 +28,10 @@ public sealed class InterruptionTests : InviteTest
         Fail(Blank("web4").Join(token), "was used by web3");
     }
 
-    [ToolFact("strace")]
+    [Fact]
     public void An_inviter_that_dies_at_any_step_of_an_admission_admits_the_node_after_its_restart()
     {
+        Require.Tool("strace");
         Machine web1 = First();
         string fresh = web1.Keyring + ".invites.new";
         (string Call, string File)[] steps = [("write", fresh), ("fsync", fresh), ("/^rename", fresh), ("fsync", web1.Folder)];
@@ -50,9 +51,10 @@ public sealed class InterruptionTests : InviteTest
         }
     }
 
-    [ToolFact("strace")]
+    [Fact]
     public void A_join_that_dies_at_any_step_is_finished_by_the_same_command()
     {
+        Require.Tool("strace");
         Machine web1 = Blank("web1");
         Succeed(web1.Init("-signer=anna:" + Convert.ToBase64String(new byte[32])));
         web1.Start();

@@ -18,9 +18,10 @@ public sealed class ServerTests : BlackboxTest
     private const string SmallDisk = "mkdir -m 700 .serf; mount -t tmpfs -o size=64m,mode=700 none .serf\n";
     private const string Fill = "! cat /dev/zero > .serf/filler 2> /dev/null\n";
 
-    [IsolatedFact("ip")]
+    [Fact]
     public void The_trial_of_the_README_takes_five_commands_besides_the_agents()
     {
+        Require.Isolation("ip");
         Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), "README.md"));
         Servers servers = Keep(new Servers(Folder, 3));
 
@@ -37,13 +38,14 @@ public sealed class ServerTests : BlackboxTest
         Assert.Contains("encrypted = true", servers.On(2, "serf info"), StringComparison.Ordinal);
     }
 
-    [IsolatedTheory("ip", "nft")]
+    [Theory]
     [InlineData(1, "tcp")]
     [InlineData(1, "udp")]
     [InlineData(2, "tcp")]
     [InlineData(2, "udp")]
     public void A_blocked_port_is_named_and_the_token_stays_valid(int server, string protocol)
     {
+        Require.Isolation("ip", "nft");
         Servers servers = Keep(new Servers(Folder, 3));
         servers.On(1, First);
 
@@ -61,9 +63,10 @@ public sealed class ServerTests : BlackboxTest
         servers.On(2, Join);
     }
 
-    [IsolatedFact("ip", "python3")]
+    [Fact]
     public void Neither_the_key_nor_the_token_is_in_a_packet_or_a_log()
     {
+        Require.Isolation("ip", "python3");
         Servers servers = Keep(new Servers(Folder, 2));
         Write("record.py", """
             import socket
@@ -92,9 +95,10 @@ public sealed class ServerTests : BlackboxTest
             secret => Assert.Equal(-1, seen.AsSpan().IndexOf(secret.AsSpan(0, 12))));
     }
 
-    [IsolatedFact("ip")]
+    [Fact]
     public void An_inviter_with_a_full_disk_admits_nobody_until_it_has_room()
     {
+        Require.Isolation("ip");
         Servers servers = Keep(new Servers(Folder, 2));
         servers.On(1, SmallDisk + First + Fill);
 
@@ -109,9 +113,10 @@ public sealed class ServerTests : BlackboxTest
         servers.On(2, Join);
     }
 
-    [IsolatedFact("ip")]
+    [Fact]
     public void A_join_on_a_full_disk_can_be_repeated_however_far_it_got()
     {
+        Require.Isolation("ip");
         Servers servers = Keep(new Servers(Folder, 2));
         servers.On(1, First);
 

@@ -130,9 +130,10 @@ public sealed class SetupFileTests : InviteTest
         first.AwaitStatuses("first=alive second=alive");
     }
 
-    [PeerFact]
+    [Fact]
     public void The_original_is_a_member_with_a_copy_of_the_keyring()
     {
+        Require.Peer();
         Machine web1 = First();
         File.Copy(web1.Keyring, PathOf("copy"));
         Agent original = StartPeer(
@@ -145,9 +146,10 @@ public sealed class SetupFileTests : InviteTest
         Assert.EndsWith("|v1", Assert.Single(AwaitRecorded("seen", 1, Patience)), StringComparison.Ordinal);
     }
 
-    [RootFact]
+    [Fact]
     public void Other_users_cannot_open_the_socket_even_in_an_open_directory()
     {
+        Require.Superuser();
         Machine web1 = First();
         CopyProgram(Binaries.Ours, PathOf("serf"));
         Succeed(CliResult.Of("chmod", "755", Folder, web1.Folder, PathOf("serf")));

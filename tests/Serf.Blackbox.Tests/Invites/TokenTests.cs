@@ -122,9 +122,10 @@ public sealed class TokenTests : InviteTest
         web2.AssertUntouched();
     }
 
-    [PeerFact]
+    [Fact]
     public void The_original_at_the_address_of_the_token_is_explained()
     {
+        Require.Peer();
         Agent original = StartPeer("original");
         string token = First().Invite($"-address={original.Gossip}");
 

@@ -175,9 +175,10 @@ public sealed class ReloadCommandTests : BlackboxTest
             "Unsupported command\n", CliResult.Of(Binaries.Ours, name, $"-rpc-addr=unix://{socket}").Output, StringComparison.Ordinal));
     }
 
-    [PeerFact]
+    [Fact]
     public void An_agent_without_the_commands_is_no_success()
     {
+        Require.Peer();
         Agent peer = StartPeer("n1");
 
         CliResult reload = peer.CliOf(Binaries.Ours, "reload");

@@ -43,15 +43,18 @@ public sealed class SnapshotTests : MixedTest
     public void A_restarted_agent_finds_its_cluster_unless_it_left_for_good(Ending ending, bool rejoins) =>
         Restart(Binaries.Ours, Binaries.Ours, ending, rejoins);
 
-    [PeerTheory]
+    [Theory]
     [MemberData(nameof(Mixed))]
     public void An_agent_goes_on_with_the_snapshot_of_the_other_implementation(
-        bool isWriterOurs, bool isReaderOurs, Ending ending, bool rejoins) =>
+        bool isWriterOurs, bool isReaderOurs, Ending ending, bool rejoins)
+    {
+        Require.Peer();
         Restart(
             isWriterOurs ? Binaries.Ours : Binaries.Peer,
             isReaderOurs ? Binaries.Ours : Binaries.Peer,
             ending,
             rejoins);
+    }
 
     [Fact]
     public void After_a_total_outage_the_failed_nodes_are_tried_too()
@@ -145,9 +148,10 @@ public sealed class SnapshotTests : MixedTest
         agent.Process.WaitForOutput("serf: Snapshot was removed, replaced or truncated, rewriting it");
     }
 
-    [MountFact]
+    [Fact]
     public void A_disk_that_was_full_keeps_all_again_once_there_is_room()
     {
+        Require.MountNamespaces();
         // Through the agent's view of the files, because it has its own file system.
         string folder = Directory.CreateDirectory(PathOf("disk")).FullName;
         string script = $"mount -t tmpfs -o size=64k none {folder} && exec \"$@\"";
@@ -179,9 +183,10 @@ public sealed class SnapshotTests : MixedTest
         AwaitText(inside + "/s.snap", "event-clock: 1000\n");
     }
 
-    [RootFact]
+    [Fact]
     public void In_a_folder_that_takes_no_second_file_the_snapshot_is_still_rewritten()
     {
+        Require.Superuser();
         // Without its end, the last line would make the node forget its peer.
         string folder = Directory.CreateDirectory(PathOf("locked")).FullName;
         string snapshot = Path.Combine(folder, "s.snap");

@@ -12,9 +12,10 @@ namespace Serf.Blackbox.Lifecycle;
 /// </summary>
 public sealed class SyslogTests : BlackboxTest
 {
-    [MountFact]
+    [Fact]
     public void Records_have_priority_time_program_and_text()
     {
+        Require.MountNamespaces();
         foreach (SocketType type in (SocketType[])[SocketType.Dgram, SocketType.Stream])
         {
             string[] records = Live(Binaries.Ours, type, "ours");
@@ -32,9 +33,11 @@ public sealed class SyslogTests : BlackboxTest
         }
     }
 
-    [MountFact(needsPeer: true)]
+    [Fact]
     public void Records_are_the_originals_but_for_the_line_feed_in_a_name()
     {
+        Require.Peer();
+        Require.MountNamespaces();
         // The last lines have no fixed order.
         string[] ours = Live(Binaries.Ours, SocketType.Dgram, "ours");
         string[] theirs = Live(Binaries.Peer, SocketType.Dgram, "theirs");
@@ -46,9 +49,10 @@ public sealed class SyslogTests : BlackboxTest
             ours.Where(record => !IsChance(record)).Order(StringComparer.Ordinal));
     }
 
-    [MountFact]
+    [Fact]
     public void Without_a_daemon_or_a_facility_the_agent_does_not_start()
     {
+        Require.MountNamespaces();
         string config = Write("c.json", """{"enable_syslog":true,"syslog_facility":"local9"}""");
         CliResult absent = CliResult.Of("unshare", [.. Inside("/nowhere").Skip(1), Binaries.Ours, "agent", "-syslog"]);
         CliResult unknown = CliResult.Of(Binaries.Ours, "agent", $"-config-file={config}");

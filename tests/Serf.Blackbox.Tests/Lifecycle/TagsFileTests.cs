@@ -81,9 +81,10 @@ public sealed class TagsFileTests : BlackboxTest
         Assert.Equal("{}", TagsOf(agent));
     }
 
-    [MountFact]
+    [Fact]
     public void A_file_mounted_alone_into_a_folder_that_is_only_read_is_written_all_the_same()
     {
+        Require.MountNamespaces();
         string folder = Directory.CreateDirectory(PathOf("locked")).FullName;
         string real = Write("real", "{}");
         string script = $"mount -t tmpfs none {folder} && : > {folder}/tags && mount --bind {real} {folder}/tags "
@@ -128,9 +129,10 @@ public sealed class TagsFileTests : BlackboxTest
         Assert.Equal((expected, 1), (result.Output, result.ExitCode));
     }
 
-    [PeerFact]
+    [Fact]
     public void The_file_of_one_is_read_and_changed_by_the_other_and_both_write_the_same()
     {
+        Require.Peer();
         string[] changes = ["-set", "role=web", "-set", "\u00e4=<a&b>\t\"", "-set", "Z=1", "-set", "e="];
         Agent[] agents = [.. Each((binary, name) => StartOf(binary, name, $"-tags-file={PathOf(name)}"))];
         foreach (Agent agent in agents)

@@ -50,9 +50,10 @@ public sealed class TelemetryTests : BlackboxTest
         ["c serf.query_duplicate_responses"] = "likewise",
     };
 
-    [PeerFact]
+    [Fact]
     public void A_cluster_shows_the_keys_that_the_original_shows()
     {
+        Require.Peer();
         using Collector ourStatsd = Server(SocketType.Dgram, out string ourAddress);
         using Collector theirStatsd = Server(SocketType.Dgram, out string theirAddress);
         Task<string> ours = Task.Run(() => Live(Binaries.Ours, "ours", ourAddress, ourStatsd));
@@ -67,9 +68,10 @@ public sealed class TelemetryTests : BlackboxTest
         Assert.All(ourStatsd.Pieces, piece => Assert.InRange(piece.Length, 1, 1400));
     }
 
-    [PeerFact]
+    [Fact]
     public void The_dump_has_the_originals_lines()
     {
+        Require.Peer();
         Agent ours = Start("ours", "-profile=local");
         Agent theirs = StartPeer("theirs", "-profile=local");
         ours.Run("join", theirs.Gossip);

@@ -28,9 +28,10 @@ public sealed class AddressFamilyTests : BlackboxTest
         AwaitMembers(first, $"first=[::1]:{first.Port}=alive second=[::1]:{second.Port}=left");
     }
 
-    [PeerFact]
+    [Fact]
     public void An_agent_and_the_original_form_a_cluster_over_IPv6()
     {
+        Require.Peer();
         Node peer = Run(Binaries.Peer, "peer", "[::1]", null);
         Node ours = Run(Binaries.Ours, "ours", "[::1]", null, $"-join=[::1]:{peer.Port}");
         ours.Process.WaitForOutput("Join completed. Synced with 1 initial agents");

@@ -13,19 +13,32 @@ public sealed class AddressTests : BlackboxTest
     private const string Cable = "cable";
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(40);
 
-    [PartitionFact]
-    public void A_node_whose_host_gets_another_address_is_known_there() => Follow(Binaries.Ours);
+    [Fact]
+    public void A_node_whose_host_gets_another_address_is_known_there()
+    {
+        Require.SplitNetwork();
+        Follow(Binaries.Ours);
+    }
 
-    [PartitionFact]
-    public void A_node_bound_to_an_interface_goes_on_at_its_next_address() =>
+    [Fact]
+    public void A_node_bound_to_an_interface_goes_on_at_its_next_address()
+    {
+        Require.SplitNetwork();
         Follow(Binaries.Ours, $"-iface={Cable}");
+    }
 
-    [PartitionFact(needsPeer: true)]
-    public void Originals_know_the_next_address_too() => Follow(Binaries.Peer);
+    [Fact]
+    public void Originals_know_the_next_address_too()
+    {
+        Require.Peer();
+        Require.SplitNetwork();
+        Follow(Binaries.Peer);
+    }
 
-    [PartitionFact]
+    [Fact]
     public void A_start_waits_for_an_address()
     {
+        Require.SplitNetwork();
         foreach (string flag in (string[])["-bind=0.0.0.0", "-bind=10.9.8.7", $"-iface={Cable}"])
         {
             using SplitNetwork network = new();
@@ -45,9 +58,10 @@ public sealed class AddressTests : BlackboxTest
     }
 
     // A tunnel will create this interface. Without a service manager its name is a mistake.
-    [PartitionFact]
+    [Fact]
     public void A_service_waits_for_its_interface()
     {
+        Require.SplitNetwork();
         using SplitNetwork network = new();
         string[] words =
         [
@@ -70,9 +84,10 @@ public sealed class AddressTests : BlackboxTest
         Assert.Contains("==> Invalid network interface: ", mistake.Output, StringComparison.Ordinal);
     }
 
-    [PartitionFact]
+    [Fact]
     public void A_signal_ends_a_start_that_waits()
     {
+        Require.SplitNetwork();
         using SplitNetwork network = new();
         network.Ip(1, $"address flush dev {Cable}");
         using SerfProcess agent = Start(network, "late");
@@ -83,9 +98,10 @@ public sealed class AddressTests : BlackboxTest
         Assert.Equal(128 + (int)Signal.Terminate, agent.WaitForExit());
     }
 
-    [PartitionFact]
+    [Fact]
     public void A_host_with_a_public_address_alone_is_known_by_it_and_warned()
     {
+        Require.SplitNetwork();
         using SplitNetwork network = new();
         network.Ip(1, $"address flush dev {Cable}");
         network.Ip(1, $"address add 203.0.113.7/24 dev {Cable}");
@@ -98,9 +114,10 @@ public sealed class AddressTests : BlackboxTest
     }
 
     // The bridge has the only private address, and the original announces that one.
-    [PartitionFact]
+    [Fact]
     public void A_host_with_containers_is_known_by_the_address_that_leads_out()
     {
+        Require.SplitNetwork();
         using SplitNetwork network = new();
         network.Ip(1, $"address flush dev {Cable}");
         network.Ip(1, $"address add 203.0.113.7/24 dev {Cable}");

@@ -55,9 +55,10 @@ public sealed class DiscoveryTests : BlackboxTest
         Assert.Equal(0, agent.WaitForExit());
     }
 
-    [PartitionFact]
+    [Fact]
     public void Agents_on_two_machines_find_each_other_and_clusters_stay_apart()
     {
+        Require.SplitNetwork();
         using MulticastNetwork network = new();
         Agent one = Keep(network.Start(Binaries.Ours, "a1", 0, 1, "-discover=a"));
         Agent two = Keep(network.Start(Binaries.Ours, "b1", 0, 2, "-discover=b", Iface));
@@ -79,9 +80,10 @@ public sealed class DiscoveryTests : BlackboxTest
         Assert.DoesNotContain("agent: joining", one.Process.Output + two.Process.Output, StringComparison.Ordinal);
     }
 
-    [PartitionFact]
+    [Fact]
     public void Each_family_serves_alone()
     {
+        Require.SplitNetwork();
         using MulticastNetwork network = new();
         Agent first = Keep(network.Start(Binaries.Ours, "n1", 0, 1, "-discover=c", Iface, "-mdns-disable-ipv4"));
         Agent second = StartToFind(() => Keep(network.Start(
@@ -97,9 +99,10 @@ public sealed class DiscoveryTests : BlackboxTest
         }
     }
 
-    [PartitionFact]
+    [Fact]
     public void Without_IPv6_agents_find_each_other_over_IPv4()
     {
+        Require.SplitNetwork();
         using MulticastNetwork network = new(hasIPv6: false);
         Agent first = Keep(network.Start(Binaries.Ours, "n1", 0, 1, "-discover=c", Iface));
         Agent second = StartToFind(() => Keep(network.Start(Binaries.Ours, "n2", 1, 1, "-discover=c")));
@@ -109,9 +112,10 @@ public sealed class DiscoveryTests : BlackboxTest
             "[ERR]", first.Process.Output + second.Process.Output, StringComparison.Ordinal);
     }
 
-    [PartitionFact]
+    [Fact]
     public void Without_a_route_to_the_IPv4_group_agents_find_each_other_over_IPv6()
     {
+        Require.SplitNetwork();
         using MulticastNetwork network = new(hasRoute: false);
         Agent first = Keep(network.Start(Binaries.Ours, "n1", 0, 1, "-discover=c", Iface));
         Agent second = StartToFind(() => Keep(network.Start(Binaries.Ours, "n2", 1, 1, "-discover=c")));
@@ -121,9 +125,10 @@ public sealed class DiscoveryTests : BlackboxTest
         Assert.DoesNotContain("[ERR]", second.Process.Output, StringComparison.Ordinal);
     }
 
-    [PartitionFact]
+    [Fact]
     public void Without_any_multicast_group_the_agent_does_not_start()
     {
+        Require.SplitNetwork();
         using MulticastNetwork network = new(hasIPv6: false, hasRoute: false);
         using Agent agent = network.Prepare(Binaries.Ours, "n1", 0, 1, "-discover=c");
 
@@ -134,9 +139,11 @@ public sealed class DiscoveryTests : BlackboxTest
             agent.Process.Output);
     }
 
-    [PartitionFact(needsPeer: true)]
+    [Fact]
     public void Ours_finds_the_original()
     {
+        Require.Peer();
+        Require.SplitNetwork();
         using MulticastNetwork network = new();
         Agent peer = Keep(network.Start(Binaries.Peer, "peer", 0, 1, "-discover=c", Iface));
         Agent ours = StartToFind(() => Keep(network.Start(
@@ -148,9 +155,11 @@ public sealed class DiscoveryTests : BlackboxTest
         Assert.Equal(1, ours.Process.Lines.Count(line => line.Text.Contains("agent: joining", StringComparison.Ordinal)));
     }
 
-    [PartitionFact(needsPeer: true)]
+    [Fact]
     public void The_original_finds_ours_and_a_node_of_a_long_name_too()
     {
+        Require.Peer();
+        Require.SplitNetwork();
         string name = new('n', 70);
         using MulticastNetwork network = new();
         Agent ours = Keep(network.Start(Binaries.Ours, name, 0, 1, "-discover=c", Iface));

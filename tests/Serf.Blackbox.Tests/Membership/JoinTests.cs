@@ -24,9 +24,10 @@ public sealed class JoinTests : BlackboxTest
         agent.AwaitStatuses("n1=alive other=alive");
     }
 
-    [PeerFact]
+    [Fact]
     public void The_command_takes_such_a_text_for_an_agent_of_the_original_too()
     {
+        Require.Peer();
         Agent peer = StartPeer("peer");
         Agent other = Start("other");
 

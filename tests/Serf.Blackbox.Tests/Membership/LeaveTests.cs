@@ -206,12 +206,13 @@ public sealed class LeaveTests : BlackboxTest
         Assert.StartsWith("SIGQUIT: quit\n", agent.Process.Error, StringComparison.Ordinal);
     }
 
-    [PeerTheory]
+    [Theory]
     [InlineData(Signal.Hangup, 129)]
     [InlineData(Signal.Interrupt, 130)]
     [InlineData(Signal.Terminate, 143)]
     public void Before_the_agent_is_up_a_signal_ends_it_by_itself_as_it_does_the_original(Signal signal, int status)
     {
+        Require.Peer();
         foreach (string binary in new[] { Binaries.Ours, Binaries.Peer })
         {
             // Accepts connections and never answers.
@@ -263,9 +264,10 @@ public sealed class LeaveTests : BlackboxTest
         Assert.False(other.Process.HasExited);
     }
 
-    [PeerFact]
+    [Fact]
     public void Signals_that_do_nothing_to_the_original_do_nothing_here()
     {
+        Require.Peer();
         Agent[] agents = [Start("ours"), StartPeer("theirs")];
         foreach (Agent agent in agents)
         {

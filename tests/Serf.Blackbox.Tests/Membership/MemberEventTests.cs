@@ -15,11 +15,12 @@ public sealed class MemberEventTests : BlackboxTest
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    [PeerTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void A_restart_with_a_new_role_is_a_leave_and_a_join_with_that_role(bool isOurs)
     {
+        Require.Peer();
         Agent hub = Hub();
         Agent web = Begin(isOurs, "web", NextAddress(), hub, "-tag", "role=web");
         AwaitTold(hub, "role=web");
@@ -34,11 +35,12 @@ public sealed class MemberEventTests : BlackboxTest
             Lines("all").Where(line => line[1] == "web").Select(line => $"{line[0]} {line[4]}"));
     }
 
-    [PeerTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void A_member_that_dies_and_returns_elsewhere_fails_at_the_old_address_and_joins_at_the_new_one(bool isOurs)
     {
+        Require.Peer();
         Agent hub = Hub();
         Agent other = Begin(isOurs: true, "other", NextAddress(), hub);
         Agent web = Begin(isOurs, "web", NextAddress(), hub);
@@ -59,9 +61,10 @@ public sealed class MemberEventTests : BlackboxTest
             Lines("all").Where(line => line[1] == "web").Select(line => $"{line[0]} {line[2]}"));
     }
 
-    [PeerFact]
+    [Fact]
     public void Tags_that_are_set_at_once_come_with_the_join()
     {
+        Require.Peer();
         Agent hub = Hub();
         foreach (bool isOurs in new[] { true, false })
         {
@@ -81,9 +84,10 @@ public sealed class MemberEventTests : BlackboxTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void Member_events_of_a_restless_cluster_add_up_to_the_list_of_members()
     {
+        Require.Peer();
         Agent hub = Hub();
         using RpcConnection stream = hub.Connect();
         ulong events = stream.Send("stream", new() { ["Type"] = "*" });

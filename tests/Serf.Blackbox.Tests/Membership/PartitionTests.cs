@@ -72,18 +72,21 @@ public abstract class Partition : BlackboxTest
 
 public sealed class PartitionTests : Partition
 {
-    [PartitionFact]
+    [Fact]
     public void Six_of_ours_are_whole_again_soon_after_the_cut_heals()
     {
+        Require.SplitNetwork();
         CutAndHeal([.. Enumerable.Repeat(Binaries.Ours, 6)]);
     }
 }
 
 public sealed class MixedPartitionTests : Partition
 {
-    [PartitionFact(needsPeer: true)]
+    [Fact]
     public void Three_of_ours_and_three_originals_are_whole_again_soon_after_the_cut_heals()
     {
+        Require.Peer();
+        Require.SplitNetwork();
         string ours = Binaries.Ours;
         string peer = Binaries.Peer;
         CutAndHeal([ours, ours, peer, ours, peer, peer]);

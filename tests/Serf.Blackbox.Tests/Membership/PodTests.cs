@@ -15,9 +15,10 @@ public sealed class PodTests : BlackboxTest
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
 
-    [RootFact]
+    [Fact]
     public void Nodes_form_one_cluster_if_their_name_is_absent_at_first_and_then_lists_halves()
     {
+        Require.Superuser();
         string[] addresses = [NextAddress(), NextAddress(), NextAddress(), NextAddress()];
         string[][] listed = [[], []];
         TestNameServer[] servers = [.. Enumerable.Range(0, 2).Select(half => Keep(new TestNameServer(question =>

@@ -29,9 +29,10 @@ public sealed class NetworkReport : IDisposable
 
     private static string Folder => Path.ChangeExtension(ReportSettings.Report, null);
 
-    [ByHandFact("network")]
+    [Fact]
     public void No_agent_exits_no_reachable_member_fails_and_no_event_is_lost()
     {
+        Require.Target("network");
         Assert.True(
             Environment.GetEnvironmentVariable("SERF_COMPARE_ISOLATED") == "1",
             "This test needs namespaces of its own: make network");

@@ -10,9 +10,11 @@ namespace Serf.Blackbox.Network;
 [Collection("measurements")]
 public sealed class NetworkTests
 {
-    [FirewallFact]
+    [Fact]
     public void Eight_hosts_meet_each_network_fault_once_without_a_finding()
     {
+        Require.Peer();
+        Require.Firewall();
         string root = Binaries.RepositoryRoot();
         string report = Path.Combine(root, "artifacts", "network-short.md");
         Dictionary<string, string> environment = new()

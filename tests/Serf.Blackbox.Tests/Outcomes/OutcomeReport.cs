@@ -24,9 +24,10 @@ public sealed class OutcomeReport
 
     private static string Logs => Path.ChangeExtension(ReportSettings.Report, null);
 
-    [ByHandFact("outcomes")]
+    [Fact]
     public async Task Exit_code_0_means_that_the_handlers_succeeded()
     {
+        Require.Target("outcomes");
         Assert.True(
             Environment.GetEnvironmentVariable("SERF_COMPARE_ISOLATED") == "1",
             "This test needs namespaces of its own: make outcomes");

@@ -10,9 +10,10 @@ namespace Serf.Blackbox.Outcomes;
 [Collection("measurements")]
 public sealed class OutcomeTests
 {
-    [IsolatedFact("nsenter")]
+    [Fact]
     public void No_command_reports_a_success_that_the_handlers_did_not_have()
     {
+        Require.Isolation("nsenter");
         string root = Binaries.RepositoryRoot();
         string report = Path.Combine(root, "artifacts", "outcomes-short.md");
         Dictionary<string, string> environment = new()

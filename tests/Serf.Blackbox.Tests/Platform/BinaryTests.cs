@@ -34,9 +34,10 @@ public sealed class BinaryTests : BlackboxTest
         Assert.InRange(new FileInfo(Binaries.Ours).Length, 1, SizeMax);
     }
 
-    [PeerFact]
+    [Fact]
     public void The_program_starts_faster_than_the_original()
     {
+        Require.Peer();
         const int RoundCount = 201;
         List<double> ours = [];
         List<double> peers = [];
@@ -51,9 +52,10 @@ public sealed class BinaryTests : BlackboxTest
         Assert.True(ratio <= RatioMax, $"{ours.Min():0.00} ms against {peers.Min():0.00} ms: {ratio:0.00}");
     }
 
-    [PeerFact]
+    [Fact]
     public void An_idle_agent_takes_less_memory_than_the_original()
     {
+        Require.Peer();
         const int RoundCount = 5;
         Agent[] agents = Enumerable.Range(0, RoundCount)
             .SelectMany(round => new[] { Start($"ours{round}"), StartPeer($"peer{round}") })

@@ -11,9 +11,10 @@ namespace Serf.Blackbox.Platform;
 /// <summary>The program in a root that contains only the program and a shell.</summary>
 public sealed class ChrootTests : BlackboxTest
 {
-    [RootFact]
+    [Fact]
     public void The_program_needs_no_file_of_the_system()
     {
+        Require.Superuser();
         string root = PathOf("root");
         CopyInto(root, Binaries.Ours, "serf");
         CopyShellInto(root);
@@ -52,9 +53,10 @@ public sealed class ChrootTests : BlackboxTest
         friend.AwaitStatuses("alone=left friend=alive");
     }
 
-    [RootFact]
+    [Fact]
     public void Names_are_found_by_the_name_server_over_TCP_in_the_file_of_hosts_and_without_either()
     {
+        Require.Superuser();
         string root = PathOf("root");
         Agent friend = Start("friend");
         using TestNameServer server = new(question => TestReply.Of(question.Name == "friend.cluster.example."
@@ -92,9 +94,10 @@ public sealed class ChrootTests : BlackboxTest
         Assert.Equal(0, agent.WaitForExit());
     }
 
-    [RootFact]
+    [Fact]
     public void A_name_with_few_dots_is_one_of_the_search_list_and_not_a_stranger_outside()
     {
+        Require.Superuser();
         string root = PathOf("root");
         Agent friend = Start("friend");
         Agent stranger = Start("stranger");

@@ -29,8 +29,12 @@ public sealed partial class PackagingTests : BlackboxTest
     [Fact]
     public void The_example_configuration_starts_an_agent() => StartsWithExample(Binaries.Ours);
 
-    [PeerFact]
-    public void The_example_configuration_starts_an_original() => StartsWithExample(Binaries.Peer);
+    [Fact]
+    public void The_example_configuration_starts_an_original()
+    {
+        Require.Peer();
+        StartsWithExample(Binaries.Peer);
+    }
 
     [Theory]
     [InlineData("dist/serf.service")]
@@ -38,9 +42,10 @@ public sealed partial class PackagingTests : BlackboxTest
     public void A_handler_that_runs_out_of_memory_does_not_stop_the_service(string unit) =>
         Assert.Contains("OOMPolicy=continue", File.ReadAllLines(Path.Combine(_repository, unit)));
 
-    [ToolFact("systemd-analyze")]
+    [Fact]
     public void The_unit_is_valid_and_leaves_the_service_little()
     {
+        Require.Tool("systemd-analyze");
         // systemd-analyze requires the program at the path in the unit, and this root contains nothing else.
         string root = PathOf("root");
         foreach (string path in new[] { "usr/bin/serf", "bin/kill" })
@@ -62,9 +67,10 @@ public sealed partial class PackagingTests : BlackboxTest
         Assert.True(security.ExitCode == 0, security.Output);
     }
 
-    [ToolFact("dpkg-deb")]
+    [Fact]
     public void The_Debian_package_holds_what_it_must_and_takes_the_place_of_the_original()
     {
+        Require.Tool("dpkg-deb");
         string made = Made();
         Build("deb.sh", made, "1.2.3");
         Build("deb.sh", made, "1.2.4");
@@ -88,9 +94,11 @@ public sealed partial class PackagingTests : BlackboxTest
         AssertLinksLeadSomewhere(Path.Combine(root, "usr/share/doc/serf-native"));
     }
 
-    [MountFact(tool: "deb-systemd-helper")]
+    [Fact]
     public void Purging_one_of_the_two_Debian_packages_leaves_the_service_of_the_other_enabled()
     {
+        Require.Tool("deb-systemd-helper");
+        Require.MountNamespaces();
         // The purge of the original's package makes the same call as `theirs`.
         string script = Write("packages", $$"""
             set -e
@@ -169,9 +177,10 @@ public sealed partial class PackagingTests : BlackboxTest
             $@"(?m)^(.*, )?{Regex.Escape(name.Split(".linux-")[0])}(,.*)?\n-+$", licenses));
     }
 
-    [ProcessNamespaceFact]
+    [Fact]
     public void The_image_holds_the_program_alone_and_runs_it_as_the_first_process_without_rights()
     {
+        Require.ProcessNamespaces();
         ContainerImage image = new(
             Path.Combine(_repository, "dist/Dockerfile"),
             "program",

@@ -36,9 +36,10 @@ public sealed class PrerequisitesTests : BlackboxTest
         Assert.Equal(string.Empty, Changes);
     }
 
-    [ToolFact("script")]
+    [Fact]
     public void In_a_terminal_the_machine_changes_only_after_yes()
     {
+        Require.Tool("script");
         const string Command = " | script -qec 'sh \"$SCRIPT\" dist' /dev/null";
 
         CliResult refused = Run("echo" + Command);

@@ -14,9 +14,10 @@ public sealed class ProcessOneTests : BlackboxTest
 {
     private static readonly string[] _space = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"];
 
-    [ProcessNamespaceFact]
+    [Fact]
     public void Orphans_are_taken_away_and_handlers_keep_their_status()
     {
+        Require.ProcessNamespaces();
         const int RunCount = 20;
         string orphan = $"(sleep 0.1; echo gone >> {PathOf("orphans")}) >/dev/null 2>&1 </dev/null &";
         Agent agent = StartFirst($"-event-handler=user={orphan} exit 3", "-log-level=debug");
@@ -38,9 +39,10 @@ public sealed class ProcessOneTests : BlackboxTest
         Assert.DoesNotContain("wait: ", agent.Process.Output, StringComparison.Ordinal);
     }
 
-    [ProcessNamespaceFact]
+    [Fact]
     public void Handlers_are_ended_at_their_limit_there_too()
     {
+        Require.ProcessNamespaces();
         Agent agent = StartFirst(
             "-handler-timeout=300ms", $"-event-handler=user=(trap '' TERM; sleep 1000) & sleep 1000");
 
@@ -50,12 +52,13 @@ public sealed class ProcessOneTests : BlackboxTest
         Eventually.True("nobody is left", TimeSpan.FromSeconds(10), () => ChildrenOf(First(agent)).Length == 0);
     }
 
-    [ProcessNamespaceTheory]
+    [Theory]
     [InlineData(Signal.Interrupt, 0)]
     [InlineData(Signal.Terminate, 1)]
     [InlineData(Signal.Quit, 2)]
     public void Signals_end_it_as_they_do_elsewhere(Signal signal, int status)
     {
+        Require.ProcessNamespaces();
         Agent agent = StartFirst();
         agent.Process.WaitForOutput("Received event: member-join");
 
@@ -64,9 +67,10 @@ public sealed class ProcessOneTests : BlackboxTest
         Assert.Equal(status, agent.Process.WaitForExit());
     }
 
-    [ProcessNamespaceFact]
+    [Fact]
     public void A_hangup_reloads_and_signals_without_a_meaning_do_nothing()
     {
+        Require.ProcessNamespaces();
         Agent agent = StartFirst();
         agent.Process.WaitForOutput("Received event: member-join");
 
@@ -79,13 +83,14 @@ public sealed class ProcessOneTests : BlackboxTest
         Assert.Equal(0, agent.Process.WaitForExit());
     }
 
-    [ProcessNamespaceTheory]
+    [Theory]
     [InlineData(Signal.Hangup, 129)]
     [InlineData(Signal.Interrupt, 130)]
     [InlineData(Signal.Terminate, 143)]
     [InlineData(Signal.Quit, 2)]
     public void Before_it_is_up_they_end_it_too(Signal signal, int status)
     {
+        Require.ProcessNamespaces();
         // Accepts connections and never answers.
         using TcpListener silent = new(IPAddress.Parse(NextAddress()), 0);
         silent.Start();
@@ -98,11 +103,12 @@ public sealed class ProcessOneTests : BlackboxTest
         Assert.DoesNotContain("Caught signal", agent.Process.Output, StringComparison.Ordinal);
     }
 
-    [ProcessNamespaceTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void Handlers_that_run_are_given_time_to_end_with_it(bool hasStore)
     {
+        Require.ProcessNamespaces();
         // They have two seconds after the second that the leave takes.
         Eventually.InTime(TimeSpan.FromSeconds(2.9), watch => EndWithHandlers(watch, hasStore));
     }
@@ -128,13 +134,14 @@ public sealed class ProcessOneTests : BlackboxTest
         Assert.Single(Recorded("asked"));
     }
 
-    [ProcessNamespaceTheory]
+    [Theory]
     [InlineData("echo told")]
 
     // More than a pipe holds, so the output must be read.
     [InlineData("head -c 300000 /dev/zero")]
     public void Handlers_that_print_when_they_are_told_to_end_clean_up(string print)
     {
+        Require.ProcessNamespaces();
         Agent agent = StartFirst(
             $"-event-handler=user=trap '{print} && echo >> {PathOf("cleaned")}; exit' TERM; echo >> {PathOf("begun")}; "
             + "sleep 1000 & wait");
@@ -147,11 +154,12 @@ public sealed class ProcessOneTests : BlackboxTest
         Assert.Single(Recorded("cleaned"));
     }
 
-    [ProcessNamespaceTheory]
+    [Theory]
     [InlineData("user")]
     [InlineData("one")]
     public void With_a_grace_period_it_waits_for_a_long_run_and_leaves(string kind)
     {
+        Require.ProcessNamespaces();
         Agent friend = Start("friend");
         Agent agent = StopDuringRun(kind, "10m", $"sleep 4; echo >> {PathOf("done")}", $"-join={friend.Gossip}");
 
@@ -160,11 +168,12 @@ public sealed class ProcessOneTests : BlackboxTest
         friend.AwaitStatuses("first=left friend=alive");
     }
 
-    [ProcessNamespaceTheory]
+    [Theory]
     [InlineData("user")]
     [InlineData("one")]
     public void A_run_that_never_ends_does_not_outlast_the_grace_period(string kind)
     {
+        Require.ProcessNamespaces();
         Agent friend = Start("friend");
         Agent agent = StopDuringRun(
             kind, "10s", "trap '' TERM; sleep 1000", $"-join={friend.Gossip}", "-handler-timeout=1h");
@@ -173,9 +182,10 @@ public sealed class ProcessOneTests : BlackboxTest
         friend.AwaitStatuses("first=left friend=alive");
     }
 
-    [ProcessNamespaceFact]
+    [Fact]
     public void A_blocked_main_thread_does_not_outlast_the_grace_period()
     {
+        Require.ProcessNamespaces();
         // A reload blocks on the pipe that replaces this file.
         string file = Write("grace.json", """{"grace_period": "2s"}""");
         Agent agent = StartFirst($"-config-file={file}");

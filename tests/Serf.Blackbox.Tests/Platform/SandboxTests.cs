@@ -42,9 +42,10 @@ public sealed class SandboxTests : BlackboxTest
     }
 
     // The limit does not bind root, and it counts all processes of a user. So strace refuses the threads.
-    [ToolFact("strace")]
+    [Fact]
     public void A_thread_that_cannot_start_is_an_error_and_no_crash()
     {
+        Require.Tool("strace");
         foreach (int first in (int[])[2, 3, 5])
         {
             using Process agent = Process.Start(new ProcessStartInfo(
@@ -76,22 +77,32 @@ public sealed class SandboxTests : BlackboxTest
         Assert.Contains("'limited': <>\n", agent.Run("query", "range"), StringComparison.Ordinal);
     }
 
-    [ToolFact("strace")]
-    public void Calls_that_old_kernels_lack_are_not_missed() => LivesWithout(Newer, "ENOSYS");
+    [Fact]
+    public void Calls_that_old_kernels_lack_are_not_missed()
+    {
+        Require.Tool("strace");
+        LivesWithout(Newer, "ENOSYS");
+    }
 
-    [ToolFact("strace")]
-    public void Calls_that_old_sandboxes_forbid_are_not_missed() => LivesWithout(Newer, "EPERM");
+    [Fact]
+    public void Calls_that_old_sandboxes_forbid_are_not_missed()
+    {
+        Require.Tool("strace");
+        LivesWithout(Newer, "EPERM");
+    }
 
-    [ToolFact("strace")]
+    [Fact]
     public void Calls_that_have_a_substitute_are_not_missed()
     {
+        Require.Tool("strace");
         LivesWithout(Replaceable, "ENOSYS");
         LivesWithout(Replaceable, "EPERM");
     }
 
-    [ToolFact("strace")]
+    [Fact]
     public void Figures_of_sockets_that_the_kernel_does_not_keep_end_no_agent()
     {
+        Require.Tool("strace");
         Agent agent = StartWithout("getsockopt", "ENOPROTOOPT");
 
         // More datagrams than one read takes. The agent then asks for the number of dropped ones.
@@ -108,9 +119,10 @@ public sealed class SandboxTests : BlackboxTest
         Assert.Equal(0, agent.Process.WaitForExit());
     }
 
-    [ToolFact("strace")]
+    [Fact]
     public void A_small_receive_buffer_is_told_once_with_the_way_to_a_larger_one()
     {
+        Require.Tool("strace");
         Agent friend = Start("friend");
         Agent agent = StartWithout("setsockopt", "EPERM", $"-join={friend.Gossip}");
         friend.AwaitStatuses("alone=alive friend=alive");
@@ -123,9 +135,10 @@ public sealed class SandboxTests : BlackboxTest
             @"\[WARN\] agent: .* limited to \d+ bytes: .*: sysctl -w net\.core\.rmem_max=4194304$", line.TrimEnd());
     }
 
-    [ToolFact("strace")]
+    [Fact]
     public void Signatures_work_without_the_newer_calls()
     {
+        Require.Tool("strace");
         foreach (string error in (string[])["ENOSYS", "EPERM"])
         {
             string key = PathOf("key" + error);
@@ -142,9 +155,10 @@ public sealed class SandboxTests : BlackboxTest
         }
     }
 
-    [IsolatedFact("strace")]
+    [Fact]
     public void Without_random_numbers_libsodium_does_not_abort_the_program()
     {
+        Require.Isolation("strace");
         Assert.Equal(0, CliResult.Of(Binaries.Ours, "keygen", "-sign", PathOf("key")).ExitCode);
 
         // In its own mount namespace, the program sees an empty /dev.
@@ -160,9 +174,10 @@ public sealed class SandboxTests : BlackboxTest
         Assert.Contains("no random numbers: /dev/urandom", result.Output + result.Error, StringComparison.Ordinal);
     }
 
-    [ToolFact("strace")]
+    [Fact]
     public void A_watch_without_files_in_memory_uses_the_temporary_directory()
     {
+        Require.Tool("strace");
         Agent agent = Start("alone");
         string directory = PathOf("temporary");
         using SerfProcess watch = new(

@@ -26,9 +26,10 @@ public sealed class SourceVersionTests : BlackboxTest
         find . -type f -exec touch -d "$(at 50)" {} +
         """;
 
-    [ToolFact("git")]
+    [Fact]
     public void Every_copy_of_the_source_has_the_same_release()
     {
+        Require.Tool("git");
         string[] versions = Versions("""
             git init -q
             commit 100
@@ -54,9 +55,10 @@ public sealed class SourceVersionTests : BlackboxTest
         Assert.Equal([.. Enumerable.Repeat("1.18.0.200", 6), "1.18.0.300"], versions);
     }
 
-    [ToolFact("git")]
+    [Fact]
     public void A_later_build_has_a_higher_version()
     {
+        Require.Tool("git");
         string[] versions = Versions("""
             version
             git init -q
@@ -81,9 +83,10 @@ public sealed class SourceVersionTests : BlackboxTest
             versions);
     }
 
-    [ToolFact("dpkg")]
+    [Fact]
     public void Apt_and_NuGet_upgrade_to_this_source_whatever_the_times_of_its_files()
     {
+        Require.Tool("dpkg");
         string[] versions = Versions("""
             cp "$1/Directory.Build.props" .
             for time in 1970-01-02 2026-12-26 2100-01-01; do

@@ -23,9 +23,10 @@ public sealed class ResultTests : MixedTest
 
     private readonly Dictionary<string, string> _addresses = [];
 
-    [PeerFact]
+    [Fact]
     public void A_deploy_names_every_node_with_what_became_of_it()
     {
+        Require.Peer();
         Write("deploy.sh", Deploy);
         Write("hold", "");
         Agent first = Life("first", null);

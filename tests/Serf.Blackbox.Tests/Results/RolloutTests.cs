@@ -477,9 +477,10 @@ public sealed class RolloutTests : MixedTest
         Assert.DoesNotContain("deploy", db.Run("history"), StringComparison.Ordinal);
     }
 
-    [PeerFact]
+    [Fact]
     public void An_event_for_some_nodes_is_refused_beside_an_original()
     {
+        Require.Peer();
         Agent db = Nodes()[0];
         Agent peer = StartPeer("old", $"-join={db.Gossip}");
         db.AwaitStatuses("db=alive old=alive", Patience);

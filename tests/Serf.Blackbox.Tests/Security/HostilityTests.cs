@@ -5,7 +5,6 @@ using System.Net;
 using System.Net.Sockets;
 using Serf.Blackbox.Harness;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Serf.Blackbox.Security;
 
@@ -83,9 +82,10 @@ public sealed class HostilityTests(ITestOutputHelper output) : BlackboxTest
             () => agent.Process.OpenFileCount < descriptors + 20);
     }
 
-    [PeerFact]
+    [Fact]
     public void Garbage_that_no_key_opens_costs_no_more_than_it_costs_the_original()
     {
+        Require.Peer();
         const int Count = 15_000;
         Agent ours = Start("ours", $"-encrypt={Keys.First}");
         Agent theirs = StartPeer("theirs", $"-encrypt={Keys.First}");

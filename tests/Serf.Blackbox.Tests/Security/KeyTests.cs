@@ -14,9 +14,10 @@ public sealed class KeyTests : MixedTest
     private const string KeyMissing = "remote state is encrypted and encryption is not configured";
     private const string SealMissing = "encryption is configured but remote state is not encrypted";
 
-    [PeerFact]
+    [Fact]
     public void A_wrong_key_is_refused_on_both_sides_in_the_words_of_the_original()
     {
+        Require.Peer();
         Agent ours = Launch(Binaries.Ours, "ours", $"-encrypt={Keys.First}");
         Agent theirs = Launch(Binaries.Peer, "theirs", $"-encrypt={Keys.First}");
         Agent ourOther = Launch(Binaries.Ours, "our-other", $"-encrypt={Keys.Second}");
@@ -41,9 +42,10 @@ public sealed class KeyTests : MixedTest
         Assert.All(agents, agent => Assert.Equal($"{agent.Name}=alive", agent.Statuses()));
     }
 
-    [PeerFact]
+    [Fact]
     public void A_start_join_with_a_wrong_key_ends_the_agent_with_the_reason()
     {
+        Require.Peer();
         Agent theirs = StartPeer("theirs", $"-encrypt={Keys.First}");
         string address = NextAddress();
 
@@ -58,9 +60,10 @@ public sealed class KeyTests : MixedTest
         Assert.Equal(1, result.ExitCode);
     }
 
-    [PeerFact]
+    [Fact]
     public void Half_of_a_cluster_may_seal_with_another_key_than_the_rest_if_all_have_both()
     {
+        Require.Peer();
         string[] rings =
         [
             Write("first.json", $"[\"{Keys.First}\", \"{Keys.Second}\"]"),
@@ -94,9 +97,10 @@ public sealed class KeyTests : MixedTest
         Assert.All(agents, agent => Assert.Equal(first, agent.Members(agent.Binary)));
     }
 
-    [PeerFact]
+    [Fact]
     public void Keys_from_configuration_files_are_those_of_the_flags()
     {
+        Require.Peer();
         string ring = Write("ring.json", $"[\"{Keys.First}\"]");
         string byKey = Write("key-config.json", $$"""{ "encrypt_key": "{{Keys.First}}" }""");
         string byRing = Write("ring-config.json", $$"""{ "keyring_file": "{{ring}}" }""");
@@ -112,9 +116,10 @@ public sealed class KeyTests : MixedTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void Errors_about_keys_have_the_words_of_the_original()
     {
+        Require.Peer();
         string sound = Write("sound.json", $"[\"{Keys.First}\"]");
         List<string[]> cases =
         [

@@ -33,9 +33,10 @@ public sealed class SigningKeyTests : BlackboxTest
     public void The_version_of_libsodium_is_shown() =>
         Assert.Matches(@"\n  libsodium \d+\.\d+\.\d+\n", CliResult.Of(Binaries.Ours, "version", "-v").Output);
 
-    [ToolFact("script")]
+    [Fact]
     public void The_terminal_is_asked_twice_without_echo_and_gets_its_echo_back()
     {
+        Require.Tool("script");
         string shown = Type(@"sesame\n", @"sesame\n");
 
         Assert.DoesNotContain("sesame", shown, StringComparison.Ordinal);
@@ -49,9 +50,10 @@ public sealed class SigningKeyTests : BlackboxTest
         Assert.False(File.Exists(PathOf("key")));
     }
 
-    [ToolFact("ssh-agent")]
+    [Fact]
     public void A_key_of_the_ssh_agent_is_selected_by_its_public_file()
     {
+        Require.Tool("ssh-agent");
         Write("session", """
             ssh-keygen -q -N '' -t ecdsa -f other && ssh-add -q other
             for name in anna bob; do ssh-keygen -q -N '' -t ed25519 -C $name -f $name; done

@@ -256,9 +256,10 @@ public sealed class SigningTests : MixedTest
             Regex.Matches(result.Output + result.Error, "\"(.*)\" accepts unsigned events").Select(match => match.Groups[1].Value));
     }
 
-    [PeerFact]
+    [Fact]
     public void An_original_passes_a_signed_event_on_in_a_state_exchange()
     {
+        Require.Peer();
         Agent peer = StartPeer("old");
         peer.RunOf(Binaries.Ours, "event", "-coalesce=false", Sign("anna"), "deploy", "v1");
 

@@ -58,9 +58,10 @@ public sealed class UnsavedKeyTests : BlackboxTest
         Assert.Equal($"{{\"{Assert.Single(Stored("first.d"))}\":2}}", Listed(second));
     }
 
-    [ToolFact("strace")]
+    [Fact]
     public void An_agent_that_is_stopped_saves_a_key_change_on_a_slow_disk()
     {
+        Require.Tool("strace");
         // Longer than the agent waits for its other files at a stop.
         string slow = WriteProgram("slow", $"""
             #!/bin/sh

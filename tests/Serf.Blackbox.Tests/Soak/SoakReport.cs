@@ -6,7 +6,6 @@ using System.Linq;
 using System.Threading;
 using Serf.Blackbox.Harness;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Serf.Blackbox.Soak;
 
@@ -34,9 +33,10 @@ public sealed class SoakReport(ITestOutputHelper output) : BlackboxTest
     private static readonly TimeSpan _length = TimeSpan.FromMinutes(ReportSettings.Number("SERF_MINUTES", 30));
     private static readonly int _seed = (int)ReportSettings.Number("SERF_SEED", 1);
 
-    [ByHandFact("soak")]
+    [Fact]
     public void Nothing_grows_and_every_event_is_accounted_for()
     {
+        Require.Target("soak");
         string logs = Directory.CreateDirectory(Path.ChangeExtension(ReportSettings.Report, null)).FullName;
         SoakNode[] nodes = Cluster(logs);
         SoakNode[] steady = [.. nodes.Where(node => node.Kind == SoakKind.Steady)];

@@ -237,9 +237,10 @@ public sealed class QueueCommandTests : QueueTest
         }
     }
 
-    [PeerFact]
+    [Fact]
     public void An_agent_of_HashiCorp_Serf_has_no_queues_but_a_top()
     {
+        Require.Peer();
         Agent agent = Keep(new Agent(Binaries.Peer, "old", NextAddress(), [])).Started();
 
         CliResult result = agent.CliOf(Binaries.Ours, "queue");

@@ -195,9 +195,10 @@ public sealed class QueueTests : QueueTest
         Assert.Contains("limit of 507 bytes", result.Output + result.Error, StringComparison.Ordinal);
     }
 
-    [PeerFact]
+    [Fact]
     public void Items_of_an_original_run_once_and_it_gets_no_message_of_the_queue()
     {
+        Require.Peer();
         Agent[] agents = Helpers(2);
         Agent peer = StartPeer("p", $"-join={agents[0].Gossip}", $"-event-handler=user={Recorder("peer")}");
         AwaitWhole([.. agents, peer]);

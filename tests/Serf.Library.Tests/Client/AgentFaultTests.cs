@@ -98,19 +98,20 @@ public sealed class NativeAgentFaultTests() : AgentFaultTests(AgentProcess.Ours)
     }
 }
 
-[NeedsPeer]
 public sealed class PeerAgentFaultTests() : AgentFaultTests(AgentProcess.Peer);
 
 /// <summary>A client whose agent dies, hangs or refuses it.</summary>
-public abstract class AgentFaultTests(string program) : IAsyncLifetime
+public abstract class AgentFaultTests(string program) : IAsyncDisposable
 {
     internal AgentFixture Fixture { get; } = new(program);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return Fixture.DisposeAsync();
+    }
 
-    public Task DisposeAsync() => Fixture.DisposeAsync().AsTask();
-
-    [ContractFact]
+    [Fact]
     public async Task After_a_restart_of_the_agent_subscriptions_get_a_gap_and_all_goes_on()
     {
         (AgentProcess agent, ISerfCluster client) = await ConnectAsync();
@@ -144,7 +145,7 @@ public abstract class AgentFaultTests(string program) : IAsyncLifetime
         Assert.Equal("answer", (await Fixture.RunAsync(client.QueryAsync("q", options: patient).SingleAsync())).Text);
     }
 
-    [ContractFact]
+    [Fact]
     public async Task A_frozen_agent_is_noticed_and_calls_can_be_canceled_meanwhile()
     {
         (AgentProcess agent, ISerfCluster client) = await ConnectAsync(TimeSpan.FromSeconds(3));
@@ -166,7 +167,7 @@ public abstract class AgentFaultTests(string program) : IAsyncLifetime
         await Fixture.UntilAsync(() => client.State == ClusterState.Joined, "the new connection");
     }
 
-    [ContractFact]
+    [Fact]
     public async Task Disposal_ends_calls_that_a_frozen_agent_does_not_answer()
     {
         (AgentProcess agent, ISerfCluster client) = await ConnectAsync(TimeSpan.FromHours(1));
@@ -185,7 +186,7 @@ public abstract class AgentFaultTests(string program) : IAsyncLifetime
         }
     }
 
-    [ContractFact]
+    [Fact]
     public async Task A_wrong_or_missing_token_is_refused()
     {
         AgentProcess agent = Fixture.NewAgent("a");

@@ -9,7 +9,6 @@ namespace Serf.Library.Tests.Client;
 
 public sealed class NativeAgentContractTests() : ClusterContract(new AgentFixture(AgentProcess.Ours));
 
-[NeedsPeer]
 public sealed class PeerAgentContractTests() : ClusterContract(new AgentFixture(AgentProcess.Peer));
 
 /// <summary>Each member is an agent with a client.</summary>

@@ -25,6 +25,9 @@ internal sealed class AgentProcess : IDisposable
 
     public AgentProcess(string program, string name)
     {
+        Assert.SkipWhen(
+            program == Peer && !File.Exists(Peer) && Environment.GetEnvironmentVariable("SERF_PEER_REQUIRED") != "1",
+            "HashiCorp Serf is not installed (SERF_PEER names another place).");
         (_program, Name) = (program, name);
         _ip = Claim();
         RpcAddress = $"{_ip}:{RpcPort}";
@@ -35,12 +38,6 @@ internal sealed class AgentProcess : IDisposable
         Path.Combine(AppContext.BaseDirectory, "../../Serf", new DirectoryInfo(AppContext.BaseDirectory).Name, "serf"));
 
     public static string Peer { get; } = Environment.GetEnvironmentVariable("SERF_PEER") ?? "/usr/bin/serf";
-
-    /// <summary>Why tests with HashiCorp Serf are skipped; null if they run.</summary>
-    public static string? PeerMissing =>
-        File.Exists(Peer) || Environment.GetEnvironmentVariable("SERF_PEER_REQUIRED") == "1"
-            ? null
-            : "HashiCorp Serf is not installed (SERF_PEER names another place).";
 
     public string Name { get; }
 

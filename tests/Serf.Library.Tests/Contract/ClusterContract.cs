@@ -11,18 +11,20 @@ using Xunit;
 namespace Serf.Library.Tests.Contract;
 
 /// <summary>What every <see cref="ISerfCluster"/> does. Each implementation derives a class with its fixture.</summary>
-public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
+public abstract class ClusterContract(ClusterFixture fixture) : IAsyncDisposable
 {
     private static readonly TimeSpan _long = TimeSpan.FromSeconds(30);
 
     // Virtual time runs fast while a query is open.
     private static readonly TimeSpan _endless = TimeSpan.FromHours(24);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return fixture.DisposeAsync();
+    }
 
-    public Task DisposeAsync() => fixture.DisposeAsync().AsTask();
-
-    [ContractFact]
+    [Fact]
     public async Task Members_are_listed_and_watched_as_they_join_and_change_their_tags()
     {
         ISerfCluster a = await fixture.AddAsync("a", Role("web"), votes: false);
@@ -47,7 +49,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         }
     }
 
-    [ContractFact]
+    [Fact]
     public async Task A_killed_member_is_missing_in_a_query_and_fails_and_can_be_forced_to_leave()
     {
         (ISerfCluster a, _) = await PairAsync();
@@ -68,7 +70,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         await fixture.UntilAsync(() => a.Members.Count == 1, "the removal");
     }
 
-    [ContractFact]
+    [Fact]
     public async Task A_join_counts_the_addresses_that_answer_and_fails_if_none_does()
     {
         (ISerfCluster a, ISerfCluster b) = await PairAsync();
@@ -79,7 +81,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         await AssertFailsAsync(ClusterError.JoinFailed, () => fixture.RunAsync(a.JoinAsync([closed])));
     }
 
-    [ContractFact]
+    [Fact]
     public async Task Events_reach_the_subscriptions_of_their_name_on_all_members_without_coalescing()
     {
         (ISerfCluster a, ISerfCluster b) = await PairAsync();
@@ -95,7 +97,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         Assert.Equal(Has(Capabilities.EventSender) ? "a" : null, received[0].Sender);
     }
 
-    [ContractFact]
+    [Fact]
     public async Task An_event_for_selected_members_reaches_no_other()
     {
         (ISerfCluster a, ISerfCluster b) = await PairAsync();
@@ -116,7 +118,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         Assert.Equal("e all", Describe((await ReadAsync(atA, 1))[0]));
     }
 
-    [ContractFact]
+    [Fact]
     public async Task A_query_has_one_reply_for_each_selected_member()
     {
         (ISerfCluster a, ISerfCluster b) = await PairAsync();
@@ -128,7 +130,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         Assert.Equal("", await AskAsync(b, "echo", new() { Timeout = _long, Tags = { ["role"] = "none" } }));
     }
 
-    [ContractFact]
+    [Fact]
     public async Task A_member_without_an_answer_is_a_reply_with_the_reason()
     {
         ISerfCluster a = await fixture.AddAsync("a", Role("web"), votes: false);
@@ -154,7 +156,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
             CollectAsync(a, name, new() { Timeout = TimeSpan.FromSeconds(seconds) });
     }
 
-    [ContractFact]
+    [Fact]
     public async Task Bad_input_is_an_argument_exception_and_the_member_goes_on()
     {
         ISerfCluster a = await fixture.AddAsync("a", Role("web"), votes: false);
@@ -172,7 +174,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         Assert.Equal("a Alive role=web", Describe(a.Members));
     }
 
-    [ContractFact]
+    [Fact]
     public async Task A_key_is_claimed_once()
     {
         ISerfCluster a = await fixture.AddAsync("a", Role("web"), votes: true);
@@ -189,7 +191,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         await fixture.RunAsync(a.PublishAsync("e", "still works"));
     }
 
-    [ContractFact]
+    [Fact]
     public async Task Cancellation_ends_a_wait_and_nothing_else()
     {
         ISerfCluster a = await fixture.AddAsync("a", Role("web"), votes: false);
@@ -207,7 +209,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         Assert.Equal("e after", Describe((await ReadAsync(events, 1))[0]));
     }
 
-    [ContractFact]
+    [Fact]
     public async Task Disposal_ends_open_calls_and_refuses_new_ones()
     {
         (ISerfCluster a, ISerfCluster b) = await PairAsync();

@@ -40,7 +40,7 @@ public sealed class GuestTests
     {
         await using NodeFixture nodes = new();
         ISerfCluster a = await AddAsync(nodes, "a");
-        using Process child = SampleProcess.Start("Serf.Library.Tests", NodeFixture.AddressOf(a));
+        using Process child = SampleProcess.Start("Serf.Library.Tests", Program.BlockedMode, NodeFixture.AddressOf(a));
         try
         {
             Assert.Equal("blocked", await nodes.RunAsync(child.StandardOutput.ReadLineAsync()));

@@ -12,10 +12,9 @@ using Xunit;
 
 namespace Serf.Library.Tests.Embedded;
 
-[NeedsPeer]
 public sealed class PeerClusterTests
 {
-    [ContractFact]
+    [Fact]
     public async Task An_embedded_node_and_both_agents_exchange_encrypted_events_and_queries()
     {
         await using AgentFixture ours = new(AgentProcess.Ours), peers = new(AgentProcess.Peer);

@@ -68,7 +68,7 @@ public sealed class TranscriptTests : IDisposable
             foreach (MethodInfo method in type.GetMethods().Where(method => method.Name.StartsWith("A_recorded_", StringComparison.Ordinal)))
             {
                 repeated.AddRange(method.GetCustomAttributes<InlineDataAttribute>().Select(
-                    data => (string)data.GetData(method).Single()[0]));
+                    data => (string)data.Data[0]!));
             }
         }
 

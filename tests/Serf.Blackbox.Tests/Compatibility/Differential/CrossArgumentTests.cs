@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading;
 using Serf.Blackbox.Harness;
+using Xunit;
 
 namespace Serf.Blackbox.Compatibility.Differential;
 
@@ -57,9 +58,10 @@ public sealed class CrossArgumentTests : CrossTest
         ["-rpc-addr=[::1]:1"], ["-rpc-addr=127.0.0.1:x y"],
     ];
 
-    [PeerFact]
+    [Fact]
     public void Both_command_lines_answer_wrong_and_right_arguments_alike()
     {
+        Require.Peer();
         Corner[] corners = Corners()[..2];
         CrossCase[] script =
         [
@@ -108,9 +110,10 @@ public sealed class CrossArgumentTests : CrossTest
         ]));
     }
 
-    [PeerFact]
+    [Fact]
     public void Both_command_lines_make_keys_of_one_form()
     {
+        Require.Peer();
         foreach (string[] arguments in new string[][] { ["keygen"], ["keygen", "-nope", "more"] })
         {
             foreach (Corner corner in Corners()[..2])

@@ -1,4 +1,5 @@
 using Serf.Blackbox.Harness;
+using Xunit;
 
 namespace Serf.Blackbox.Compatibility.Differential;
 
@@ -193,9 +194,10 @@ public sealed class CrossClusterTests : CrossTest
             "arguments too many are named"),
     ]);
 
-    [PeerFact]
+    [Fact]
     public void Each_command_is_answered_alike_in_all_four_corners()
     {
+        Require.Peer();
         Corner[] corners = Corners();
         StartEverywhere(corners, "alpha", _ =>
         [

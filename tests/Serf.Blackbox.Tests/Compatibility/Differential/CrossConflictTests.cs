@@ -2,15 +2,17 @@ using System;
 using System.Linq;
 using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
+using Xunit;
 
 namespace Serf.Blackbox.Compatibility.Differential;
 
 /// <summary>A node starts with a name that is taken. Compares the output of all nodes and the exit code.</summary>
 public sealed class CrossConflictTests : CrossTest
 {
-    [PeerFact]
+    [Fact]
     public void A_name_that_is_taken_ends_the_newcomer_alike()
     {
+        Require.Peer();
         Corner[] corners = [Corners()[0], Corners()[3]];
         foreach (string name in new[] { "alpha", "beta", "gamma" })
         {

@@ -19,9 +19,10 @@ public sealed class CrossConsoleTests : CrossTest
         @" *\d{4}/\d\d/\d\d [\d:]{8} \[(INFO|WARN|ERR)\] (agent: (Received event: member-leave|Serf shutdown detected.*)"
         + @"|memberlist: Failed to send ack: .* use of closed network connection.*)(\n|\z)");
 
-    [PeerFact]
+    [Fact]
     public void Both_agents_print_the_same_from_start_to_end()
     {
+        Require.Peer();
         Corner[] corners = [Corners()[0], Corners()[3]];
         StartEverywhere(corners, "other");
         CrossCase[] script =
@@ -70,9 +71,10 @@ public sealed class CrossConsoleTests : CrossTest
         RunMatrix(corners, script, new DifferenceTable(AllowedDifference.QueryLines));
     }
 
-    [PeerFact]
+    [Fact]
     public void Both_agents_print_the_same_about_signals_and_reloads()
     {
+        Require.Peer();
         Corner[] corners = [Corners()[0], Corners()[3]];
         StartEverywhere(corners, "other");
         CrossCase[] script =

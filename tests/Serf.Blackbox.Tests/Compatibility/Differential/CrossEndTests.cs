@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using System.Linq;
 using Serf.Blackbox.Harness;
+using Xunit;
 
 namespace Serf.Blackbox.Compatibility.Differential;
 
@@ -21,9 +22,10 @@ public sealed class CrossEndTests : CrossTest
         "-event-handler=query:q=sleep 5",
     ];
 
-    [PeerFact]
+    [Fact]
     public void Interruptions_and_ends_are_told_alike_in_all_four_corners()
     {
+        Require.Peer();
         Corner[] corners = Corners();
         StartEverywhere(corners, "alpha", Flags);
         StartEverywhere(corners, "beta", _ => ["-profile=local"]);

@@ -13,9 +13,10 @@ public sealed class CrossFileTests : CrossTest
 {
     private const UnixFileMode Group = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
 
-    [PeerFact]
+    [Fact]
     public void Both_agents_write_the_same_files_with_the_same_modes()
     {
+        Require.Peer();
         Corner[] corners = [Corners()[0], Corners()[3]];
         StartEverywhere(corners, "alpha", corner => Flags(corner, "new"));
         StartEverywhere(corners, "beta", corner =>
@@ -56,11 +57,12 @@ public sealed class CrossFileTests : CrossTest
         RunMatrix(corners, script, new DifferenceTable([]));
     }
 
-    [PeerTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void Either_agent_goes_on_with_the_files_of_the_other(bool oursFirst)
     {
+        Require.Peer();
         Corner corner = Corners()[oursFirst ? 3 : 0];
         StartEverywhere([corner], "alpha", corner => Flags(corner, "shared"));
         StartEverywhere([corner], "beta",

@@ -3,6 +3,7 @@ using System.IO;
 using System.Linq;
 using System.Text;
 using Serf.Blackbox.Harness;
+using Xunit;
 
 namespace Serf.Blackbox.Compatibility.Differential;
 
@@ -64,9 +65,10 @@ public sealed class CrossHandlerTests : CrossTest
     // The original also accepts a newline in a name; ours refuses such nodes.
     private const string Odd = "odd\tnä \\t'me";
 
-    [PeerFact]
+    [Fact]
     public void A_handler_is_run_alike_by_both_agents()
     {
+        Require.Peer();
         Corner[] corners = [Corners()[0], Corners()[3]];
         string script = Write("handler.sh", Script);
         StartEverywhere(corners, "self", corner =>

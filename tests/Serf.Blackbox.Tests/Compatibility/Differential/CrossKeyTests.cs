@@ -1,4 +1,5 @@
 using Serf.Blackbox.Harness;
+using Xunit;
 
 namespace Serf.Blackbox.Compatibility.Differential;
 
@@ -33,9 +34,10 @@ public sealed class CrossKeyTests : CrossTest
         CrossCase.AnyOrder("keys", "-list"),
     ];
 
-    [PeerFact]
+    [Fact]
     public void Keys_are_changed_alike_in_all_four_corners()
     {
+        Require.Peer();
         Corner[] corners = Corners();
         foreach (string name in new[] { "alpha", "beta" })
         {

@@ -4,6 +4,7 @@ using System.Linq;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
+using Xunit;
 
 namespace Serf.Blackbox.Compatibility.Differential;
 
@@ -60,9 +61,10 @@ public sealed class CrossLogTests : CrossTest
             "words of 0.10.2-dev"),
     ];
 
-    [PeerFact]
+    [Fact]
     public void Both_agents_log_the_same_lines()
     {
+        Require.Peer();
         Corner[] corners = [Corners()[0], Corners()[3]];
         StartEverywhere(corners, "alpha", _ =>
         [
@@ -89,9 +91,10 @@ public sealed class CrossLogTests : CrossTest
         RunMatrix(corners, script, new DifferenceTable([AllowedDifference.QueryLines, lostTags, .. _plain]));
     }
 
-    [PeerFact]
+    [Fact]
     public void Both_agents_log_the_same_lines_about_keys()
     {
+        Require.Peer();
         Corner[] corners = [Corners()[0], Corners()[3]];
         foreach (string name in new[] { "alpha", "beta" })
         {

@@ -1,4 +1,5 @@
 using Serf.Blackbox.Harness;
+using Xunit;
 
 namespace Serf.Blackbox.Compatibility.Differential;
 
@@ -35,9 +36,10 @@ public sealed class CrossOldProtocolTests : CrossTest
         CrossCase.Of("leave"),
     ];
 
-    [PeerFact]
+    [Fact]
     public void An_agent_of_protocol_3_is_used_alike_in_all_four_corners()
     {
+        Require.Peer();
         Corner[] corners = Corners();
         StartEverywhere(corners, "alpha", _ =>
             ["-profile=local", "-protocol=3", "-tag=role=old", "-event-handler=true",

@@ -6,6 +6,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
+using Xunit;
 
 namespace Serf.Blackbox.Compatibility.Differential;
 
@@ -75,9 +76,10 @@ public sealed class CrossStartupTests : CrossTest
 
     private static readonly string[] _tags = ["{\"a\"", "[]", "{\"a\": 1}", "{\"a\": null} x", "7", "", "\"x\""];
 
-    [PeerFact]
+    [Fact]
     public void Both_agents_print_the_same_errors_at_their_start()
     {
+        Require.Peer();
         Corner[] corners = [Corners()[0], Corners()[3]];
         string[] addresses = AddressesOfOneLength(2);
         Dictionary<Corner, string> own = corners.Zip(addresses).ToDictionary(pair => pair.First,

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using Serf.Blackbox.Harness;
+using Xunit;
 
 namespace Serf.Blackbox.Compatibility.Differential;
 
@@ -18,9 +19,10 @@ public sealed class CrossTokenTests : CrossTest
         ["tags", "-set", "a=b"], ["leave"],
     ];
 
-    [PeerFact]
+    [Fact]
     public void A_token_is_asked_for_alike_in_all_four_corners()
     {
+        Require.Peer();
         Corner[] corners = Corners();
         StartEverywhere(corners, "alpha", corner =>
         {

@@ -16,6 +16,8 @@ namespace Serf.Tests.Cli.Signing;
 /// <summary>Signing keys: their files, their other sources, and <c>keygen -sign</c>.</summary>
 public sealed class SigningKeyTests : IDisposable
 {
+    private const string SshAgent = "/usr/bin/ssh-agent";
+
     // Two files of format version 1. Every later release must open them: never change them.
     // The plain one has the key of test 1 in RFC 8032, section 7.1.
     private const string PlainFile = "serf-signing-key 1 plain nWGxne/9WmC6hEr0kuwsxERJxWl7MmkZcDusAxyuf2DXWpgBgrEKt9VL/tPJZAc6DuFy89qmIyWvAhpo9wdRGg==\n";
@@ -232,13 +234,14 @@ public sealed class SigningKeyTests : IDisposable
         Assert.Equal(made.Result, Keygen("-public=~/key").Result);
     }
 
-    [SshAgentFact]
+    [Fact]
     public void The_agent_of_OpenSSH_makes_plain_signatures()
     {
+        Assert.SkipUnless(File.Exists(SshAgent), "ssh-agent is not installed.");
         // This agent is the test's own. It lives until its command has read the end of the input.
         string socket = _environment["SSH_AUTH_SOCK"] = Path.Combine(_folder, "agent");
         const string Script = "ssh-keygen -q -N '' -t ed25519 -f key && ssh-add -q key && echo ready && cat";
-        using Process agent = Process.Start(new ProcessStartInfo(SshAgentFactAttribute.Program, ["-a", socket, "sh", "-c", Script])
+        using Process agent = Process.Start(new ProcessStartInfo(SshAgent, ["-a", socket, "sh", "-c", Script])
         {
             WorkingDirectory = _folder,
             RedirectStandardInput = true,
@@ -286,12 +289,4 @@ public sealed class SigningKeyTests : IDisposable
 
     private string Refusal(string source) =>
         Assert.Throws<CommandException>(() => Open(source)).Message.Split("': ", 2)[1];
-
-    [AttributeUsage(AttributeTargets.Method)]
-    private sealed class SshAgentFactAttribute : FactAttribute
-    {
-        public const string Program = "/usr/bin/ssh-agent";
-
-        public SshAgentFactAttribute() => Skip = File.Exists(Program) ? null : "ssh-agent is not installed.";
-    }
 }

@@ -18,29 +18,35 @@ public sealed class UnresolvedHostsTests
     // The kernel would hold 200 kB for each of them, together far more than the send buffer.
     private const uint DeadCount = 40;
 
-    [NamespaceFact]
-    public Task Packets_for_dead_hosts_leave_room_for_the_others() => InOwnNetwork(() =>
+    [Fact]
+    public Task Packets_for_dead_hosts_leave_room_for_the_others()
     {
-        Assert.True(Configure("""
-            ip link set lo up && ip link add near type veth peer name far && ip link set near up && ip link set far up &&
-            ip address add 10.0.0.1/24 dev near && ip ntable change name arp_cache dev near retrans 60000
-            """));
-        using GossipSockets sockets = GossipSockets.Open(NodeAddress.FromIPv4(OwnIp, 0));
-        UdpSender sender = new(sockets.Packets);
-
-        byte[] packet = new byte[1400];
-        for (uint count = 0; count < 200 * DeadCount; count++)
+        Assert.SkipUnless(
+            Configure("unshare --net ip link add near type veth peer name far"),
+            "needs iproute2 and the right to create a network namespace");
+        return InOwnNetwork(() =>
         {
-            sender.Send(NodeAddress.FromIPv4(OwnIp + 1 + (count % DeadCount), 7946), packet);
-        }
+            Assert.True(Configure("""
+                ip link set lo up && ip link add near type veth peer name far && ip link set near up && ip link set far up &&
+                ip address add 10.0.0.1/24 dev near && ip ntable change name arp_cache dev near retrans 60000
+                """));
+            using GossipSockets sockets = GossipSockets.Open(NodeAddress.FromIPv4(OwnIp, 0));
+            UdpSender sender = new(sockets.Packets);
 
-        sender.Send(sockets.Address, [42]);
+            byte[] packet = new byte[1400];
+            for (uint count = 0; count < 200 * DeadCount; count++)
+            {
+                sender.Send(NodeAddress.FromIPv4(OwnIp + 1 + (count % DeadCount), 7946), packet);
+            }
 
-        int size = sockets.Packets.SendBufferSize;
-        Assert.InRange(Libc.CountUnsent((int)sockets.Packets.Handle), size / 4, size / 2);
-        Assert.True(sockets.Packets.Poll(TimeSpan.FromSeconds(10), SelectMode.SelectRead));
-        Assert.Equal(1, sockets.Packets.Receive(packet));
-    });
+            sender.Send(sockets.Address, [42]);
+
+            int size = sockets.Packets.SendBufferSize;
+            Assert.InRange(Libc.CountUnsent((int)sockets.Packets.Handle), size / 4, size / 2);
+            Assert.True(sockets.Packets.Poll(TimeSpan.FromSeconds(10), SelectMode.SelectRead));
+            Assert.Equal(1, sockets.Packets.Receive(packet));
+        });
+    }
 
     // A namespace belongs to a thread, and ends with it.
     private static Task InOwnNetwork(Action work) => Task.Factory.StartNew(
@@ -62,11 +68,4 @@ public sealed class UnresolvedHostsTests
 
     [DllImport("libc", EntryPoint = "unshare")]
     private static extern int Unshare(int flags);
-
-    private sealed class NamespaceFactAttribute : FactAttribute
-    {
-        public NamespaceFactAttribute() => Skip = Configure("unshare --net ip link add near type veth peer name far")
-            ? null
-            : "needs iproute2 and the right to create a network namespace";
-    }
 }

@@ -2,13 +2,12 @@ using System;
 using System.ComponentModel;
 using System.IO;
 using System.Linq;
-using Xunit;
 using Xunit.Sdk;
 
 namespace Serf.Blackbox.Harness;
 
 /// <summary>
-/// Says why a test cannot run on this machine; null if it can. The attributes below skip tests for these reasons.
+/// Says why a test cannot run on this machine; null if it can. <see cref="Require"/> skips it.
 /// </summary>
 public static class Missing
 {
@@ -77,84 +76,4 @@ public static class Missing
             return false;
         }
     }
-}
-
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class PeerFactAttribute : FactAttribute
-{
-    public PeerFactAttribute() => Skip = Missing.Peer;
-}
-
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class PeerTheoryAttribute : TheoryAttribute
-{
-    public PeerTheoryAttribute() => Skip = Missing.Peer;
-}
-
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class BrowserFactAttribute : FactAttribute
-{
-    public BrowserFactAttribute() => Skip = Missing.Browser;
-}
-
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class RootFactAttribute : FactAttribute
-{
-    public RootFactAttribute() => Skip = Missing.Superuser;
-}
-
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class MountFactAttribute : FactAttribute
-{
-    public MountFactAttribute(bool needsPeer = false, string? tool = null) =>
-        Skip = (needsPeer ? Missing.Peer : null) ?? (tool is null ? null : Missing.Tool(tool)) ?? Missing.MountNamespaces;
-}
-
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class PartitionFactAttribute : FactAttribute
-{
-    public PartitionFactAttribute(bool needsPeer = false) =>
-        Skip = (needsPeer ? Missing.Peer : null) ?? SplitNetwork.Obstacle;
-}
-
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class ProcessNamespaceFactAttribute : FactAttribute
-{
-    public ProcessNamespaceFactAttribute() => Skip = Missing.ProcessNamespaces;
-}
-
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class ProcessNamespaceTheoryAttribute : TheoryAttribute
-{
-    public ProcessNamespaceTheoryAttribute() => Skip = Missing.ProcessNamespaces;
-}
-
-/// <summary>Skips a test where a program of the system is not installed.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class ToolFactAttribute : FactAttribute
-{
-    public ToolFactAttribute(string tool) => Skip = Missing.Tool(tool);
-}
-
-/// <summary>Skips a test where namespaces are not permitted, or where one of its tools is not installed.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class IsolatedFactAttribute : FactAttribute
-{
-    public IsolatedFactAttribute(params string[] tools) => Skip = Missing.Isolation(tools);
-}
-
-/// <summary>Skips a test that compares with the original on hosts with firewalls, where that is not possible.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class FirewallFactAttribute : FactAttribute
-{
-    public FirewallFactAttribute() => Skip = Missing.Peer ?? Missing.Firewall;
-}
-
-/// <summary>Skips a test that runs for minutes and writes a report, unless `make` asks for it.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class ByHandFactAttribute : FactAttribute
-{
-    /// <param name="target">The target in the Makefile that sets SERF_REPORT to the file of the report.</param>
-    public ByHandFactAttribute(string target) =>
-        Skip = Environment.GetEnvironmentVariable("SERF_REPORT") is null ? $"Run by hand: make {target}" : null;
 }
