@@ -7,6 +7,7 @@ using Serf.Simulation.Everything;
 using Serf.Simulation.Failures;
 using Serf.Simulation.Files;
 using Serf.Simulation.Once;
+using Serf.Simulation.Reports;
 using Serf.Simulation.Scale;
 
 namespace Serf.Simulation;

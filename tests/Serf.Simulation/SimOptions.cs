@@ -5,6 +5,10 @@ using Serf.Cluster;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 using Serf.Simulation.Jobs;
+using Serf.Simulation.Network;
+using Serf.Simulation.Queries;
+using Serf.Simulation.Scripts;
+using Serf.Simulation.Stores;
 using Serf.Swim;
 using Serf.Swim.Gossip;
 
@@ -174,7 +178,7 @@ internal sealed class SimOptions
         }
     }
 
-    /// <summary>Within this time a calm cluster has done what <see cref="FinalCheck"/> asks of it.</summary>
+    /// <summary>Within this time a calm cluster has done what <see cref="Checkers.FinalCheck"/> asks of it.</summary>
     public TimeSpan ExamBound =>
         Exchange + Serf.UserCoalescePeriod + (QueryTimeout * KeyStepCountMax) + (Serf.BroadcastTimeout * 4)
         + (Stores is null ? default : SegmentRecovery.ContactTimeout * 2);

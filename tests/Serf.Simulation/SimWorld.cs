@@ -3,7 +3,14 @@ using System.Collections.Generic;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Checkers;
+using Serf.Simulation.Events;
+using Serf.Simulation.Faults;
 using Serf.Simulation.Jobs;
+using Serf.Simulation.Network;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Queries;
+using Serf.Simulation.Reports;
+using Serf.Simulation.Scripts;
 
 namespace Serf.Simulation;
 

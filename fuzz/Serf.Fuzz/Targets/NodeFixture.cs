@@ -12,7 +12,7 @@ using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Serf.Swim;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;

@@ -12,7 +12,7 @@ using Serf.Cluster.Store.Replication;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 
 namespace Serf.Fuzz.Targets;
 

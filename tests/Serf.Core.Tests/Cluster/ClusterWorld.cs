@@ -18,7 +18,7 @@ using Serf.Core.Tests.Cluster.Store;
 using Serf.Core.Tests.Swim;
 using Serf.Core.Tests.Wire.Crypto;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Serf.Swim;
 using Serf.Wire.Codec;
 using Serf.Wire.Crypto;

@@ -346,7 +346,7 @@ public sealed class NumericVectorTests
         IEnumerable<string> named = new[]
         {
             Clocks(), Filters(), Intents(), MemberScripts(), UserScripts(), ReapVectorTests.Vectors(),
-        }.SelectMany(names => names.Cast<object[]>()).Select(row => (string)row[0]).Concat(tables);
+        }.SelectMany(names => names).Select(row => row.Data).Concat(tables);
         Assert.Equal(
             VectorFile.Load("serf-numeric.json").Select(vector => vector.GetProperty("name").GetString()!).Order(),
             named.Order());

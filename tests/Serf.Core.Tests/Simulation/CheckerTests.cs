@@ -3,6 +3,7 @@ using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Simulation.Checkers;
+using Serf.Simulation.Nodes;
 using Serf.Swim.Membership;
 using Serf.Wire.Messages;
 using Xunit;

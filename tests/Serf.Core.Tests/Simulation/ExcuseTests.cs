@@ -3,7 +3,7 @@ using System.IO;
 using System.Linq;
 using System.Reflection;
 using Serf.Core.Tests.Tidy;
-using Serf.Simulation;
+using Serf.Simulation.Reports;
 using Xunit;
 
 namespace Serf.Core.Tests.Simulation;

@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Simulation;
 using Serf.Simulation.Everything;
+using Serf.Simulation.Reports;
 using Xunit;
 
 namespace Serf.Core.Tests.Simulation;

@@ -5,7 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Core.Tests.Cluster;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Network;
 using Serf.Swim;
 using Xunit;
 

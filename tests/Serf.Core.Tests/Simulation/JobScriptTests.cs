@@ -4,8 +4,8 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Simulation;
 using Serf.Simulation.Jobs;
+using Serf.Simulation.Nodes;
 using Xunit;
 
 namespace Serf.Core.Tests.Simulation;
@@ -180,7 +180,7 @@ public sealed class JobScriptTests
     public void A_voter_leaves_while_two_others_are_dead_and_have_not_failed_yet()
     {
         JobScript script = new JobScript([JobRole.Worker, JobRole.Store, JobRole.Store, JobRole.Store, JobRole.Store]).Found(5);
-        script.RunUntil(() => script.Agent(2).Votes!.Set?.Voters.Count() == 5);
+        script.RunUntil(() => script.Agent(2).Votes!.Set?.Voters.Length == 5);
         CallKeys(script, 0);
         SimHost leaver = script.Host(2);
         script.Agent(3).Kill(isPowerLost: true);

@@ -1,6 +1,7 @@
 using System.Linq;
 using Serf.Simulation;
 using Serf.Simulation.Jobs;
+using Serf.Simulation.Reports;
 using Xunit;
 
 namespace Serf.Core.Tests.Simulation;

@@ -5,6 +5,9 @@ using Serf.Coordinates;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Simulation.Checkers;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
+using Serf.Simulation.Stores;
 using Serf.Wire.Messages;
 using Xunit;
 

@@ -7,6 +7,9 @@ using Serf.Primitives;
 using Serf.Primitives.RegularExpressions;
 using Serf.Simulation;
 using Serf.Simulation.Checkers;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Queries;
+using Serf.Simulation.Reports;
 using Serf.Wire.Messages;
 using Xunit;
 

@@ -4,7 +4,9 @@ using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Checkers;
+using Serf.Simulation.Nodes;
 using Serf.Simulation.Once;
+using Serf.Simulation.Reports;
 using Xunit;
 
 namespace Serf.Core.Tests.Simulation;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Serf.Simulation;
+using Serf.Simulation.Reports;
 using Xunit;
 
 namespace Serf.Core.Tests.Simulation;

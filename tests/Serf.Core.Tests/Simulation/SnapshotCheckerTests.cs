@@ -6,6 +6,9 @@ using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation;
 using Serf.Simulation.Checkers;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
+using Serf.Simulation.Stores;
 using Serf.Wire.Messages;
 using Xunit;
 

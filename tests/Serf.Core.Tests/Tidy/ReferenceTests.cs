@@ -11,7 +11,7 @@ namespace Serf.Core.Tests.Tidy;
 /// <summary>Every page and heading of the documents that comments, scripts and documents refer to exists.</summary>
 public sealed class ReferenceTests
 {
-    private static readonly string[] _patterns = ["*.cs", "*.sh", "*.targets", "*.md", "Makefile"];
+    private static readonly string[] _patterns = ["*.cs", "*.sh", "*.targets", "*.md", "*.mk", "Makefile"];
 
     private static readonly string[] _builtFolders = ["artifacts", "bin", "obj", "out"];
 

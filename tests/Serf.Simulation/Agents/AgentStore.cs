@@ -9,6 +9,7 @@ using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
 using Serf.Primitives;
+using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Agents;
 

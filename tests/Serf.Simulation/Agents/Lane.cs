@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Agents;
 

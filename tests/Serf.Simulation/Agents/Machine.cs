@@ -7,6 +7,8 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Handlers;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Stores;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Agents;

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Agents;
 

@@ -11,6 +11,8 @@ using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Stores;
 
 namespace Serf.Simulation.Agents;
 

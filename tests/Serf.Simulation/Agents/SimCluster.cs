@@ -3,6 +3,9 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Queries;
+using Serf.Simulation.Reports;
 using Serf.Swim;
 
 namespace Serf.Simulation.Agents;

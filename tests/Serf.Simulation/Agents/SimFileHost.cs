@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Files;
 using Serf.Primitives;
 using Serf.Simulation.Files;
+using Serf.Simulation.Stores;
 
 namespace Serf.Simulation.Agents;
 

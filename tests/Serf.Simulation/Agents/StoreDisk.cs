@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Store;
 using Serf.Primitives;
+using Serf.Simulation.Stores;
 
 namespace Serf.Simulation.Agents;
 

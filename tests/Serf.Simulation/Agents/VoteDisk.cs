@@ -1,4 +1,5 @@
 using System;
+using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Agents;
 

@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Simulation.Nodes;
 using Serf.Swim.Membership;
 using Serf.Wire.Messages;
 

@@ -1,3 +1,5 @@
+using Serf.Simulation.Reports;
+
 namespace Serf.Simulation.Checkers;
 
 /// <summary>The excuses of the worlds with members, event stores and their handlers.</summary>

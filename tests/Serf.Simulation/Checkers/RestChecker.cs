@@ -6,6 +6,8 @@ using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.PushPull;
 using Serf.Primitives;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
 using Serf.Swim;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Store;
 using Serf.Primitives;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Checkers;
 

@@ -6,6 +6,7 @@ using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
+using Serf.Simulation.Stores;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Commands;
@@ -101,7 +102,7 @@ internal sealed class CommandWorkload : Workload
         return follow;
     }
 
-    /// <exception cref="SimFailureException">A follow has had time enough.</exception>
+    /// <exception cref="Reports.SimFailureException">A follow has had time enough.</exception>
     public override string? Unfinished()
     {
         _follows.RemoveAll(static one => !one.Follow.IsOpen);

@@ -6,6 +6,7 @@ using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
+using Serf.Simulation.Nodes;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Commands;

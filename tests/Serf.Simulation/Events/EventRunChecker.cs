@@ -6,6 +6,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Events;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Nodes;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Events;

@@ -9,6 +9,7 @@ using Serf.Simulation.Faults;
 using Serf.Simulation.Files;
 using Serf.Simulation.Jobs;
 using Serf.Simulation.Once;
+using Serf.Simulation.Reports;
 using Serf.Simulation.Verdicts;
 
 namespace Serf.Simulation.Everything;

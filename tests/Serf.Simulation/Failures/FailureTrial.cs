@@ -3,6 +3,8 @@ using System.Collections.Generic;
 using System.Globalization;
 using Serf.Cluster;
 using Serf.Primitives;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
 using Serf.Swim;
 using Serf.Wire.Messages;
 

@@ -2,10 +2,11 @@ using System;
 using System.Linq;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Faults;
 
-/// <summary>Partitions, broken links and firewalls. <see cref="SimNetwork"/> loses and delays packets.</summary>
+/// <summary>Partitions, broken links and firewalls. <see cref="Network.SimNetwork"/> loses and delays packets.</summary>
 internal static class LinkFaults
 {
     public static void Begin(SimCluster cluster)

@@ -1,5 +1,6 @@
 using System.Linq;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Faults;
 

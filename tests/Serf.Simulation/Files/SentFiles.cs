@@ -6,6 +6,7 @@ using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Nodes;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Files;

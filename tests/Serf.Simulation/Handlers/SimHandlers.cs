@@ -7,6 +7,9 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Simulation.Events;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Handlers;
 

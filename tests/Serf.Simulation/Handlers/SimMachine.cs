@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Simulation.Checkers;
+using Serf.Simulation.Events;
 
 namespace Serf.Simulation.Handlers;
 

@@ -3,6 +3,8 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Jobs;
 

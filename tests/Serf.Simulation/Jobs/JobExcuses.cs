@@ -1,3 +1,5 @@
+using Serf.Simulation.Reports;
+
 namespace Serf.Simulation.Jobs;
 
 /// <summary>

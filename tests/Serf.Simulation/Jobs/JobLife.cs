@@ -1,5 +1,6 @@
 using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Jobs;
 

@@ -2,6 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Primitives;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Jobs;
 

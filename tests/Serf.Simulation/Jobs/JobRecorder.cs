@@ -6,6 +6,7 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Jobs;
 

@@ -3,6 +3,8 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
 using Serf.Swim;
 
 namespace Serf.Simulation.Jobs;

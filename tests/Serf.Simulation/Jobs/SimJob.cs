@@ -5,6 +5,7 @@ using System.Text;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Jobs;
 

@@ -3,6 +3,8 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Once;
 

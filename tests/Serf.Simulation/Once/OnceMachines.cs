@@ -5,6 +5,8 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Network;
+using Serf.Simulation.Nodes;
 using Serf.Swim;
 
 namespace Serf.Simulation.Once;

@@ -5,6 +5,7 @@ using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Jobs;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Once;
 

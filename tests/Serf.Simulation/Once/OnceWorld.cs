@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Once;
 

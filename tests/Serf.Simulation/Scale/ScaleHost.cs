@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Simulation.Reports;
 using Serf.Swim;
 using Serf.Swim.Gossip;
 using Serf.Swim.Gossip.Eager;

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Simulation.Reports;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
 using Serf.Wire.Framing;

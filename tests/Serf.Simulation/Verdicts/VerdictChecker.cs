@@ -7,6 +7,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Verdicts;
 

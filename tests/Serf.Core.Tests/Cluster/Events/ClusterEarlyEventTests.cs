@@ -6,7 +6,7 @@ using Serf.Cluster.Gossip;
 using Serf.Cluster.Queries;
 using Serf.Core.Tests.Cluster.Queries;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Events;

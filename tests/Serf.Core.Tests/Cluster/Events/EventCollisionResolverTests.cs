@@ -6,7 +6,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
 using Serf.Core.Tests.Cluster.Results;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Events;

@@ -5,7 +5,7 @@ using System.Text;
 using Serf.Cluster;
 using Serf.Core.Tests.Cluster.Snapshot;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Serf.Swim;
 using Xunit;
 

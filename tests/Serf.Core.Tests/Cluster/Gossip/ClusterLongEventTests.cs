@@ -5,7 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Gossip;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Serf.Swim;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;

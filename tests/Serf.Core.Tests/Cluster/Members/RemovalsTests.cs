@@ -4,6 +4,7 @@ using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation;
+using Serf.Simulation.Nodes;
 using Serf.Swim;
 using Serf.Swim.PushPull;
 using Serf.Wire.Codec;

@@ -1,12 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using System.Text;
 using Serf.Cluster.Once;
 using Serf.Primitives;
-using Serf.Simulation;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Once;
+using Serf.Simulation.Reports;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Once;

@@ -5,7 +5,7 @@ using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Network;
 using Serf.Swim;
 using Serf.Swim.Membership;
 using Xunit;

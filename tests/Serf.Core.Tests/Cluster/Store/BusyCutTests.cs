@@ -5,7 +5,7 @@ using System.Linq;
 using System.Text;
 using Serf.Cluster;
 using Serf.Core.Tests.Swim;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Store;

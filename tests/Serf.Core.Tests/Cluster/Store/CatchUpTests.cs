@@ -6,7 +6,7 @@ using Serf.Cluster.Store;
 using Serf.Cluster.Store.Replication;
 using Serf.Core.Tests.Swim;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Serf.Swim;
 using Serf.Wire.Messages;
 using Xunit;

@@ -7,7 +7,7 @@ using Serf.Cluster.Store;
 using Serf.Cluster.Store.Repair;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Store;

@@ -6,7 +6,7 @@ using Serf.Cluster;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Store;

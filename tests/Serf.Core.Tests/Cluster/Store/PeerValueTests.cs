@@ -5,7 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Serf.Swim;
 using Serf.Swim.PushPull;
 using Serf.Wire.Codec;

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;
 using Xunit;

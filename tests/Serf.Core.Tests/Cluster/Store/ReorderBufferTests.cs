@@ -5,7 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Store;
 using Serf.Core.Tests.Swim;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Serf.Swim;
 using Xunit;
 

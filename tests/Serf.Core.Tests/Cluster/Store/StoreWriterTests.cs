@@ -1,6 +1,6 @@
 using System;
 using Serf.Cluster.Store;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Store;

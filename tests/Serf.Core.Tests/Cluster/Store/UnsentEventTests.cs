@@ -3,7 +3,7 @@ using System.Linq;
 using System.Text;
 using Serf.Cluster;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Serf.Swim;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System;
 using System.Linq;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.WorkQueue;

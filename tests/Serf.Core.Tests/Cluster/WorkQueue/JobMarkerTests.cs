@@ -5,6 +5,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Serf.Wire.Messages;
 using Xunit;
 

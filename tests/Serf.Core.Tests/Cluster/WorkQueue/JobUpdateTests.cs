@@ -2,7 +2,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Primitives;
-using Serf.Simulation;
+using Serf.Simulation.Stores;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.WorkQueue;

@@ -1,0 +1,240 @@
+using System;
+using Serf.Primitives;
+using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
+using Serf.Swim.PushPull;
+
+namespace Serf.Simulation.Network;
+
+/// <summary>
+/// One TCP connection. Bytes arrive whole and in order or not at all: TCP hides everything but delay,
+/// silence and the end.
+/// </summary>
+internal sealed class SimStream
+{
+    private const int PieceSizeMin = 64;
+    private const int PieceSizeMax = 4096;
+
+    // Only a state exchange has a longer response than this. The ack of a ping is shorter, also encrypted.
+    private const int StateSizeMin = 100;
+
+    private readonly SimWorld _world;
+    private readonly SimHost _dialler;
+    private readonly StreamId _diallerId;
+    private SimHost? _acceptor;
+    private StreamId _acceptorId;
+    private Instant _lastToAcceptor;
+    private Instant _lastToDialler;
+    private bool _dead;
+    private bool _diallerClosed;
+    private long _responseSize;
+    private long _receivedSize;
+
+    private SimStream(SimWorld world, SimHost dialler, StreamId id)
+    {
+        _world = world;
+        _dialler = dialler;
+        _diallerId = id;
+    }
+
+    public static SimStream Dial(SimWorld world, SimHost dialler, StreamId id, NodeAddress target)
+    {
+        SimStream stream = new(world, dialler, id);
+        if (world.Network.FailsAtOnce(dialler, target))
+        {
+            world.Schedule(TimeSpan.Zero, () => dialler.Fail(id, $"dial tcp {target}: connect: network is unreachable"));
+            return stream;
+        }
+
+        world.Schedule(world.Network.Latency() + world.Network.RepetitionTime(), () => stream.Knock(target));
+        return stream;
+    }
+
+    public void Accepted(SimHost acceptor, StreamId id)
+    {
+        if (id == StreamId.None)
+        {
+            _dead = true;
+            return;
+        }
+
+        _world.Report.See(CoveragePoint.StreamConnected);
+        _acceptor = acceptor;
+        _acceptorId = id;
+        ToDialler(() => _dialler.Connected(_diallerId));
+        if (_diallerClosed)
+        {
+            ToAcceptor(() => acceptor.End(id));
+        }
+    }
+
+    public void Send(SimHost from, ReadOnlySpan<byte> bytes)
+    {
+        while (!bytes.IsEmpty && !_dead)
+        {
+            int size = Math.Min(bytes.Length, PieceSizeMin + _world.Random.Below(PieceSizeMax - PieceSizeMin));
+            byte[] piece = bytes[..size].ToArray();
+            bytes = bytes[size..];
+            if (_world.Chaos.IsOn && _world.Random.Happens(_world.Options.StreamCut))
+            {
+                _world.Report.See(CoveragePoint.StreamCut);
+                Break();
+            }
+            else if (ReferenceEquals(from, _dialler))
+            {
+                ToAcceptor(() => _acceptor!.Receive(_acceptorId, piece));
+            }
+            else
+            {
+                if (_world.Network.StreamRates.TryGetValue(from.Slot, out double rate)
+                    || _world.Network.StreamRates.TryGetValue(_dialler.Slot, out rate))
+                {
+                    _lastToDialler = Instant.Max(_lastToDialler, _world.Now) + TimeSpan.FromSeconds(size / rate);
+                }
+
+                _responseSize += size;
+                ToDialler(() =>
+                {
+                    _receivedSize += piece.Length;
+                    _dialler.Receive(_diallerId, piece);
+                });
+            }
+        }
+    }
+
+    public void Close(SimHost from)
+    {
+        if (!ReferenceEquals(from, _dialler))
+        {
+            ToDialler(() => _dialler.End(_diallerId));
+        }
+        else if (_acceptor is SimHost acceptor)
+        {
+            bool isExchange = _responseSize >= StateSizeMin && _receivedSize == _responseSize;
+            ToAcceptor(() =>
+            {
+                acceptor.End(_acceptorId);
+                if (isExchange)
+                {
+                    _world.Events.Meet(_dialler, acceptor);
+                }
+            });
+        }
+        else
+        {
+            _diallerClosed = true;
+        }
+    }
+
+    /// <summary>One end is gone without a word; its kernel says so to the other.</summary>
+    public void Reset(SimHost from)
+    {
+        const string Reason = "read: connection reset by peer";
+        if (_dead)
+        {
+            return;
+        }
+
+        _dead = true;
+        if (!ReferenceEquals(from, _dialler))
+        {
+            _world.Schedule(_world.Network.Latency(), () => _dialler.Fail(_diallerId, Reason));
+        }
+        else if (_acceptor is SimHost acceptor)
+        {
+            _world.Schedule(_world.Network.Latency(), () => acceptor.Fail(_acceptorId, Reason));
+        }
+    }
+
+    private void Knock(NodeAddress target)
+    {
+        if (_diallerClosed || _dialler.IsStopped)
+        {
+            return;
+        }
+
+        SimHost? host = _world.At(target);
+        if (host is null)
+        {
+            if (_world.Refuses(target))
+            {
+                Refuse(target);
+            }
+            else
+            {
+                _world.Report.See(CoveragePoint.StreamUnanswered);
+            }
+        }
+        else if (_world.Network.Rejects(_dialler, host, Rejected.Connections))
+        {
+            Refuse(target);
+        }
+        else if (!_world.Network.Passes(_dialler, host) || !_world.Network.Passes(host, _dialler))
+        {
+            _world.Report.See(CoveragePoint.StreamUnanswered);
+        }
+        else
+        {
+            host.Accept(this, _dialler.Address);
+        }
+    }
+
+    private void Refuse(NodeAddress target)
+    {
+        _world.Report.See(CoveragePoint.StreamRefused);
+        ToDialler(() => _dialler.Fail(_diallerId, $"dial tcp {target}: connect: connection refused", isRefused: true));
+    }
+
+    private void Break()
+    {
+        const string Reason = "read: connection reset by peer";
+        _dead = true;
+        _world.Schedule(_world.Network.Latency(), () => _dialler.Fail(_diallerId, Reason));
+        if (_acceptor is SimHost acceptor)
+        {
+            _world.Schedule(_world.Network.Latency(), () => acceptor.Fail(_acceptorId, Reason));
+        }
+    }
+
+    private void ToAcceptor(Action arrive)
+    {
+        _lastToAcceptor = NextArrival(_lastToAcceptor);
+        _world.ScheduleAt(_lastToAcceptor, () => Arrive(_dialler, _acceptor!, arrive));
+    }
+
+    private void ToDialler(Action arrive)
+    {
+        _lastToDialler = NextArrival(_lastToDialler);
+        _world.ScheduleAt(_lastToDialler, () => Arrive(_acceptor, _dialler, arrive));
+    }
+
+    private Instant NextArrival(Instant last)
+    {
+        Instant at = _world.Now + _world.Network.Latency() + _world.Network.RepetitionTime();
+        if (_world.Chaos.IsOn && _world.Random.Happens(_world.Options.StreamDelay))
+        {
+            _world.Report.See(CoveragePoint.StreamDelayed);
+            at += _world.Random.Between(SimNetwork.DelayMin, SimNetwork.DelayMax);
+        }
+
+        return at > last ? at : last;
+    }
+
+    private void Arrive(SimHost? from, SimHost to, Action arrive)
+    {
+        if (_dead)
+        {
+            return;
+        }
+
+        if (from is not null && !(_world.Network.Passes(from, to) && _world.Network.Passes(to, from)))
+        {
+            // A missing piece holds back all that follow.
+            _world.Report.See(CoveragePoint.StreamStalled);
+            _dead = true;
+            return;
+        }
+
+        arrive();
+    }
+}

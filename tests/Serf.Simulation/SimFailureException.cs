@@ -1,6 +1,0 @@
-using System;
-
-namespace Serf.Simulation;
-
-/// <summary>Something happened that must not happen.</summary>
-internal sealed class SimFailureException(string reason) : Exception(reason);
