@@ -51,7 +51,7 @@ public sealed class TelemetryTests : BlackboxTest
     };
 
     [Fact]
-    public void A_cluster_shows_the_keys_that_the_original_shows()
+    public async Task A_cluster_shows_the_keys_that_the_original_shows()
     {
         Require.Peer();
         using Collector ourStatsd = Server(SocketType.Dgram, out string ourAddress);
@@ -59,7 +59,7 @@ public sealed class TelemetryTests : BlackboxTest
         Task<string> ours = Task.Run(() => Live(Binaries.Ours, "ours", ourAddress, ourStatsd));
         Task<string> theirs = Task.Run(() => Live(Binaries.Peer, "theirs", theirAddress, theirStatsd));
 
-        Assert.Empty(Differences(Keys(ours.Result), Keys(theirs.Result)));
+        Assert.Empty(Differences(Keys(await ours), Keys(await theirs)));
 
         // Counts that must be equal.
         string[] certain =

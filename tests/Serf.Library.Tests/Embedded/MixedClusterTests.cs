@@ -5,7 +5,6 @@ using System.Text.RegularExpressions;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Library.Tests.Client;
-using Serf.Library.Tests.Contract;
 using Serf.Library.Tests.Hosting;
 using Serf.Native;
 using Xunit;

@@ -72,7 +72,7 @@ public abstract class PortContractTests
     };
 
     public static TheoryData<string> Writes =>
-        [.. ClusterChanges.Concat<object[]>(AgentCalls).Select(row => (string)row[0]), "drain", "resume"];
+        [.. ClusterChanges.Select(row => row.Data.Item1), .. AgentCalls.Select(row => row.Data.Item1), "drain", "resume"];
 
     private FakeAgent Agent => _bed.Agent;
 
