@@ -9,22 +9,6 @@ ARCH ?= $(shell uname -m)
 PREFIX ?= /usr/local
 DESTDIR ?=
 ARGS ?=
-SEEDS ?= 1..100
-JOBS ?= 2
-NODES ?= 2000
-TARGET ?=
-SECONDS ?= 60
-SEED ?= 1
-CUT ?= 120
-ROUNDS ?= 3
-REAP ?=
-MINUTES ?= 30
-FAULTS ?=
-RATE ?= 10
-COUNT ?= 500
-FILTER ?= *
-PEER ?= /usr/bin/serf
-PEERS ?= 100
 
 # Only the SDK needs ICU, and this setting removes that dependency.
 export DOTNET_SYSTEM_GLOBALIZATION_INVARIANT := 1
@@ -51,167 +35,58 @@ QUIET := --nologo -v quiet
 # Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src rd.xml build/static-link.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer image containers deb sim simall model simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist packages install-test upgrade-test eviction tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
+.PHONY: all help run demo build test test-long lint aot order blackbox image deb model check clean install uninstall \
+  dist packages install-test tool-package texts prerequisites-aot prerequisites-test prerequisites-partition \
+  prerequisites-deb prerequisites-dist FORCE
+
+##@ Every day
 
 all: out/serf texts ## build the program: out/serf
-
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
-	@echo
-	@echo '  ARCH=arm64         target architecture: x64 or arm64; defaults to that of this machine'
-	@echo '  LINKER=gcc         C compiler used for linking'
-	@echo '  PREFIX=/usr/local DESTDIR=   where `make install` puts the files'
-	@echo '  ARGS=              agent flags for `make run`'
-	@echo '  SEEDS=1..100       seeds for `make sim`, `make simall` and `make simtrace`'
-	@echo '  JOBS=2             number of simulations to run in parallel'
-	@echo '  FILTER=*           benchmarks for `make bench`, such as *Lzw*'
-	@echo '  PEER=/usr/bin/serf ROUNDS=3 FILTER=*   for `make compare`: other program, rounds, measurements such as latency*,rate'
-	@echo '  NODES=2000         cluster size for `make simscale` (other flags in ARGS) and `make crowd` (PEERS=100 for HashiCorp Serf)'
-	@echo '  CUT=120 ROUNDS=3 REAP=   for `make partition`: duration in seconds, rounds, seconds until failed members are reaped'
-	@echo '  MINUTES=30         duration of `make soak`, at least 20 for the memory check; SEED=1 selects the workload'
-	@echo '  FAULTS=kill,cut RATE=10   for `make endure`: kinds of faults, or none; events per node and second'
-	@echo '  FAULTS=link,nat SERF_BINARY=   for `make network`: kinds of faults; the program to test, if not out/serf'
-	@echo '  COUNT=500 SEED=1 SERF_BINARY=   for `make outcomes`: how many exit codes 0 to check, the seed, and the program'
-	@echo '  TARGET= SECONDS=60 SEED=1   for `make fuzz`: target, duration and seed'
-
-run: out/serf ## build if needed and start an agent; pass flags in ARGS
-	@exec out/serf agent $(ARGS)
 
 demo: out/serf ## start three local agents, send an event and show the handlers' output
 	@sh build/demo.sh out/serf
 
-build: prerequisites-test ## compile everything, including the tests
-	dotnet build Serf.Native.sln $(QUIET)
+run: out/serf ## build if needed and start an agent; ARGS= takes its flags
+	@exec out/serf agent $(ARGS)
 
-test: prerequisites-test ## run the unit tests, and each fuzz target briefly
-	@status=0; for project in Serf.Core.Tests Serf.Tests Serf.Library.Tests Serf.Fuzz.Tests; do \
-	  sh build/test.sh tests/$$project || status=1; \
-	done; exit $$status
+test: prerequisites-test ## run the unit tests, in about three minutes
+	@sh build/test-units.sh 'Category!=Long'
 
 lint: prerequisites-test ## compile everything with the analyzers on
 	dotnet build Serf.Native.sln $(QUIET) --no-incremental -p:RunAnalyzers=true
+
+clean: ## remove all build output
+	rm -rf out artifacts TestResults
+
+help: ## list the targets
+	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", groups++ ? "\n" : "", substr($$0, 5) } /^### / { print "  " substr($$0, 5) } \
+	  /^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+##@ Before a merge; .ci/run runs these and installs what they need
+
+test-long: prerequisites-test ## run the unit tests that take long: simulations, soak tests and samples
+	@sh build/test-units.sh Category=Long
+
+blackbox: prerequisites-test out/serf ## run the end-to-end tests, with HashiCorp Serf if it is installed
+	SERF_BINARY="$(CURDIR)/out/serf" sh build/test.sh tests/Serf.Blackbox.Tests
 
 aot: out/serf ## build the program and check that it is static, within the size limit, and linked in a current order
 	@sh build/check-binary.sh out/serf $(SIZE_MAX)
 	@sh build/check-order.sh build/order.txt artifacts/bin/Serf/release_linux-$(PROCESSOR)/native/serf.dbg
 
-order: prerequisites-aot prerequisites-partition ## regenerate build/order.txt, the function order for the linker; run after large changes
-	@# This build has symbols and the normal build does not, so neither may reuse the other's output.
-	rm -f artifacts/bin/Serf/release*/native/serf
-	dotnet publish src/Serf/Serf.csproj -c Release -o artifacts/order $(QUIET) $(PROGRAM) -p:StripSymbols=false
-	rm -f artifacts/bin/Serf/release*/native/serf
-	sh build/isolated.sh sh build/order.sh artifacts/order
-
-blackbox: prerequisites-test out/serf ## run the end-to-end tests, with HashiCorp Serf if it is installed
-	SERF_BINARY="$(CURDIR)/out/serf" sh build/test.sh tests/Serf.Blackbox.Tests
-
-partition: prerequisites-test prerequisites-partition out/serf ## partition six-node clusters and time their recovery: CUT=120 ROUNDS=3 REAP=30
-	@rm -f artifacts/partition.md
-	SERF_BINARY="$(CURDIR)/out/serf" SERF_REPORT="$(CURDIR)/artifacts/partition.md" SERF_CUT="$(CUT)" \
-	  SERF_ROUNDS="$(ROUNDS)" SERF_REAP="$(REAP)" dotnet test tests/Serf.Blackbox.Tests --nologo --filter PartitionReport
-	@cat artifacts/partition.md
-
-soak: prerequisites-test out/serf ## run ten agents under load and check for leaks and lost events: MINUTES=30 SEED=1
-	@rm -f artifacts/soak.md
-	status=0; SERF_BINARY="$(CURDIR)/out/serf" SERF_REPORT="$(CURDIR)/artifacts/soak.md" SERF_MINUTES="$(MINUTES)" \
-	  SERF_SEED="$(SEED)" dotnet test tests/Serf.Blackbox.Tests --nologo --filter SoakReport || status=1; \
-	  cat artifacts/soak.md; exit $$status
-
-endure: NODES := 5
-endure: prerequisites-test prerequisites-partition out/serf ## test event stores under kills, partitions, full disks and corruption: MINUTES=30 SEED=1 NODES=5
-	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
-	@SERF_BINARY="$(CURDIR)/out/serf" SERF_MINUTES="$(MINUTES)" SERF_SEED="$(SEED)" SERF_NODES="$(NODES)" SERF_RATE="$(RATE)" \
-	  SERF_FAULTS="$(FAULTS)" sh build/endure.sh EnduranceReport "$(CURDIR)/artifacts/endure.md"
-
-network: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## test eight hosts under random link, firewall and NAT faults: MINUTES=30 SEED=1
-	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
-	@sh build/prerequisites.sh firewall
-	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
-	@SERF_BINARY="$(abspath $(or $(SERF_BINARY),out/serf))" SERF_PEER='$(PEER)' SERF_MINUTES="$(MINUTES)" SERF_SEED="$(SEED)" \
-	  SERF_FAULTS="$(FAULTS)" sh build/endure.sh NetworkReport "$(CURDIR)/artifacts/network.md"
-
-outcomes: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## compare exit codes with what the handlers did, under random faults: COUNT=500 SEED=1
-	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
-	@SERF_BINARY="$(abspath $(or $(SERF_BINARY),out/serf))" SERF_COUNT="$(COUNT)" SERF_SEED="$(SEED)" \
-	  sh build/endure.sh OutcomeReport "$(CURDIR)/artifacts/outcomes.md"
-
-balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
-	sh build/isolated.sh python3 tests/balancer/scenario.py out/serf
-
-eviction: MINUTES := 10
-eviction: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## test the library's cache sample with kills and restarts: MINUTES=10 SEED=1
-	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
-	dotnet build docs/samples/Cache $(QUIET)
-	sh build/isolated.sh python3 tests/cache/scenario.py '$(or $(SERF_BINARY),out/serf)' '$(PEER)' \
-	  artifacts/bin/Cache/debug/Cache.dll '$(MINUTES)' '$(SEED)'
-
-upgrade-test: prerequisites-partition artifacts/releases/1.12.33 artifacts/releases/1.18.0 $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of earlier releases, and roll them back; needs the Git history
-	sh build/isolated.sh sh tests/upgrade/run.sh '$(or $(SERF_BINARY),out/serf)' $(filter artifacts/releases/%,$^)
-
-COMMIT_1.12.33 := 026319d8
-COMMIT_1.18.0 := bdf2613d
-artifacts/releases/%:
-	@sh build/release.sh $(COMMIT_$*) $* $@
-
-containers: out/serf ## test the image, the Compose file and the Kubernetes manifests with podman; needs root
-	sh tests/containers/run.sh out/serf
-
-sim: prerequisites-test ## simulate clusters: SEEDS=1..100 JOBS=2
-	dotnet build tests/Serf.Simulation -c Release $(QUIET)
-	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -seeds $(SEEDS) -jobs $(JOBS)
-
-simall: prerequisites-test ## simulate agents with all features, workloads and faults at once: SEEDS=1..100
-	dotnet build tests/Serf.Simulation -c Release $(QUIET)
-	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -all $(SEEDS)
-
-model: ## check the model of the voters of serf once; needs spin and gcc
+model: ## check the model of the voters of serf once with spin
+	@sh build/prerequisites.sh model
 	sh tests/models/check.sh
 
-simtrace: prerequisites-aot prerequisites-test ## check that the simulator behaves the same when compiled ahead of time as under the JIT
-	dotnet build tests/Serf.Simulation -c Release $(QUIET)
-	dotnet publish tests/Serf.Simulation -c Release -o artifacts/simulator $(QUIET) $(PROGRAM)
-	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll \
-	  -seeds $(SEEDS) -jobs 1 -trace > artifacts/trace-jit
-	artifacts/simulator/serf-sim -seeds $(SEEDS) -jobs 1 -trace > artifacts/trace-aot
-	cmp artifacts/trace-jit artifacts/trace-aot
+install-test: prerequisites-aot packages ## install the library's packages into a new project, and run it with the JIT and native AOT
+	@sh build/test-packages.sh out/packages '$(VERSION)'
 
-simscale: prerequisites-test ## simulate one large cluster: NODES=10000 ARGS='-converged -svg FILE'
-	dotnet build tests/Serf.Simulation -c Release $(QUIET)
-	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -nodes $(NODES) $(ARGS)
+build: prerequisites-test ## compile everything, including the tests
+	dotnet build Serf.Native.sln $(QUIET)
 
-simfail: NODES := 10
-simfail: SEEDS := 100
-simfail: prerequisites-test ## simulate failure detection and count false alarms: NODES=10 SEEDS=1000
-	dotnet build tests/Serf.Simulation -c Release $(QUIET)
-	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -failures $(NODES) -seeds $(SEEDS) -jobs $(JOBS) $(ARGS)
+check: build lint test test-long aot blackbox ## run build, lint, test, test-long, aot and blackbox
 
-fuzz: prerequisites-test ## fuzz TARGET, or all targets in turn, for SECONDS each
-	dotnet build fuzz/Serf.Fuzz -c Release $(QUIET)
-	dotnet artifacts/bin/Serf.Fuzz/release/Serf.Fuzz.dll artifacts/fuzz $(SECONDS) $(SEED) $(TARGET)
-
-bench: prerequisites-test ## run the microbenchmarks that match FILTER (all take a few minutes): docs/benchmarks.md
-	dotnet build bench/Serf.Bench -c Release $(QUIET)
-	dotnet artifacts/bin/Serf.Bench/release/Serf.Bench.dll --artifacts artifacts/bench --filter '$(FILTER)'
-
-compare: prerequisites-test prerequisites-partition out/serf ## compare Serf.Native with PEER=/usr/bin/serf: docs/benchmarks.md
-	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
-	dotnet build bench/Serf.Compare -c Release $(QUIET)
-	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
-	  -binary=out/serf -peer='$(PEER)' -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
-
-crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cluster of real agents: NODES=1000, compared with PEERS=100 of PEER=/usr/bin/serf
-	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
-	dotnet build bench/Serf.Compare -c Release $(QUIET)
-	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
-	  -binary=out/serf -peer='$(PEER)' -rounds=1 -nodes=$(NODES) -peers=$(PEERS) -report=artifacts/crowd.md
-
-ssh: NODES := 8,1000
-ssh: prerequisites-test prerequisites-partition out/serf ## measure `serf run` beside pssh and clush: NODES=8,1000 ROUNDS=3 FILTER=ssh,true,lines,bytes,yes
-	dotnet build bench/Serf.Compare -c Release $(QUIET)
-	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
-	  -binary=out/serf -rounds='$(ROUNDS)' -filter='$(FILTER)' -targets=$(NODES) -report=artifacts/ssh.md
-
-check: build lint test aot blackbox ## run build, lint, test, aot and blackbox
+##@ Install and package
 
 # Does not build anything: root would own the output, and the next `make` as a normal user could not overwrite it.
 install: ## install the built program with man page, completions and service: PREFIX=/usr/local DESTDIR=
@@ -227,10 +102,6 @@ deb: prerequisites-deb out/serf texts ## build the Debian package: out/serf-nati
 image: out/serf ## build the container image `serf` from out/serf and busybox-static: ENGINE=docker or podman
 	@sh build/image.sh out/serf
 
-# Used by dist.sh: the .NET tool package for one architecture.
-tool-package: out/serf
-	dotnet pack src/Serf -c Release $(PROGRAM) $(PACK)
-
 packages: prerequisites-test ## build the three NuGet packages of the .NET library into out/packages
 	rm -rf out/packages
 	for package in Cluster Hosting Testing; do \
@@ -238,18 +109,27 @@ packages: prerequisites-test ## build the three NuGet packages of the .NET libra
 	    -p:LibraryVersion=$(VERSION) || exit 1; \
 	done
 
-install-test: prerequisites-aot packages ## install the library's packages into a new project, and run it with the JIT and native AOT
-	@sh build/test-packages.sh out/packages '$(VERSION)'
-
 dist: prerequisites-dist ## build all packages for both architectures into out/dist
 	@sh build/dist.sh '$(VERSION)'
+
+order: prerequisites-aot prerequisites-partition ## regenerate build/order.txt, the function order for the linker; run after large changes
+	@# This build has symbols and the normal build does not, so neither may reuse the other's output.
+	rm -f artifacts/bin/Serf/release*/native/serf
+	dotnet publish src/Serf/Serf.csproj -c Release -o artifacts/order $(QUIET) $(PROGRAM) -p:StripSymbols=false
+	rm -f artifacts/bin/Serf/release*/native/serf
+	sh build/isolated.sh sh build/order.sh artifacts/order
+
+# Used by dist.sh: the .NET tool package for one architecture.
+tool-package: out/serf
+	dotnet pack src/Serf -c Release $(PROGRAM) $(PACK)
 
 texts: out/texts/serf.1
 out/texts/serf.1: out/serf build/texts.sh build/man.sh build/components.sh
 	@LINKER=$(LINKER) sh build/texts.sh artifacts/bin/Serf/release_linux-$(PROCESSOR) '$(VERSION)' $(PROCESSOR) out/texts
 
-clean: ## remove all build output
-	rm -rf out artifacts TestResults
+### ARCH=x64 or arm64 selects the architecture, and LINKER=gcc the C compiler that links
+
+include build/campaigns.mk
 
 # Only the compiler's exit code matters. Linker warnings about the C library are expected for a static executable.
 out/serf: $(SOURCES) artifacts/settings | prerequisites-aot

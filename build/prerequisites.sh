@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|deb|dist
+# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|model|deb|dist
 #
 #   aot        the C compiler that links the program (LINKER), and the static C library, OpenSSL and libsodium
 #   test       what the tests need besides the SDK
@@ -9,6 +9,8 @@
 #   firewall   nft and conntrack, for the tests with firewall rules and NAT
 #   shells     the shells besides bash that the program writes completion for, and Ruby and curl for the manual
 #   recipes    HAProxy, dnsmasq, Prometheus, promtool, dig, jq and curl, for the tests of docs/recipes.md
+#   tools      the other programs that single tests need, such as strace, nginx and Node.js
+#   model      spin and gcc, for the model of `serf once`
 #   deb        what builds the Debian package
 #   dist       what `aot` needs for both architectures, and `deb`
 #
@@ -137,11 +139,7 @@ check_namespaces() {
 }
 
 check_firewall() {
-    for command in nft:nftables conntrack:conntrack; do
-        if ! PATH=$PATH:/usr/sbin:/sbin command -v "${command%:*}" >/dev/null 2>&1; then
-            need "${command#*:}"
-        fi
-    done
+    need_commands nft:nftables conntrack:conntrack
 }
 
 check_shells() {
@@ -153,8 +151,13 @@ check_shells() {
 }
 
 check_recipes() {
-    for command in haproxy:haproxy dnsmasq:dnsmasq-base prometheus:prometheus promtool:promtool \
-        dig:bind9-dnsutils jq:jq curl:curl pgrep:procps; do
+    need_commands haproxy:haproxy dnsmasq:dnsmasq-base prometheus:prometheus promtool:promtool \
+        dig:bind9-dnsutils jq:jq curl:curl pgrep:procps
+}
+
+# need_commands COMMAND:PACKAGE...
+need_commands() {
+    for command; do
         if ! PATH=$PATH:/usr/sbin:/sbin command -v "${command%:*}" >/dev/null 2>&1; then
             need "${command#*:}"
         fi
@@ -229,12 +232,13 @@ install() {
         ;;
     esac
     # shellcheck disable=SC2086
-    if [ "$step" = peer ] || [ "$step" = recipes ]; then
+    if [ "$step" = peer ] || [ "$step" = recipes ] || [ "$step" = tools ]; then
         without_services apt_install $packages
         # These packages enable a service at boot. The tests only need the programs.
         for package in $packages; do
             case $package in
             serf | haproxy | prometheus) as_root systemctl disable "$package.service" >/dev/null 2>&1 || : ;;
+            nginx-light) as_root systemctl disable nginx.service >/dev/null 2>&1 || : ;;
             esac
         done
     else
@@ -294,6 +298,13 @@ check() {
     recipes)
         check_recipes
         ;;
+    tools)
+        need_commands strace:strace nginx:nginx-light node:nodejs npm:npm python3:python3 git:git script:bsdutils \
+            ssh-agent:openssh-client systemd-analyze:systemd deb-systemd-helper:init-system-helpers
+        ;;
+    model)
+        need_commands spin:spin gcc:gcc
+        ;;
     deb)
         check_packaging
         ;;
@@ -307,7 +318,7 @@ check() {
         check_linker
         ;;
     *)
-        echo "usage: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|deb|dist" >&2
+        echo "usage: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|model|deb|dist" >&2
         exit 2
         ;;
     esac

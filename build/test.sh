@@ -1,7 +1,7 @@
 #!/bin/sh
 # test.sh PROJECT [ARGUMENTS]: builds and runs a project's tests. It prints the number of passed tests at least every
-# ten seconds, and prints failures immediately and again at the end. The last line is Passed! or Failed!, with the
-# counts. If no test finishes for five minutes, the run is aborted and the hanging test is named.
+# ten seconds, failures immediately and again at the end, and each skipped test with its reason. The last line is Passed!
+# or Failed!, with the counts. If no test finishes for five minutes, the run is aborted and the hanging test is named.
 set -eu
 
 # Lets the SDK run without ICU.
@@ -37,6 +37,19 @@ trap 'rm -f "$status"' EXIT
         }
         next
     }
+    # The reason follows the name of a skipped test.
+    /^\[xUnit.net .* \[SKIP\]$/ {
+        sub(/^\[[^]]*\] +/, "")
+        sub(/ \[SKIP\]$/, "")
+        skipped = $0
+        next
+    }
+    skipped != "" && /^\[xUnit.net / {
+        sub(/^\[[^]]*\] +/, "")
+        skips = skips "SKIPPED " skipped ": " $0 "\n"
+        skipped = ""
+        next
+    }
     # These lines are counted below rather than printed.
     /^  Passed / || /^  Skipped / {
         done[$1]++
@@ -50,6 +63,8 @@ trap 'rm -f "$status"' EXIT
     /^\[xUnit.net / && !/FAIL/ || /Sequence file will not be generated/ { next }
     { print; fflush(); print | failures }
     END {
+        printf "%s", skips
+        fflush()
         close(failures)
         # An aborted run has no total. Count the unfinished test as failed.
         if ("Total" in count && count["Total"] == "Unknown") count["Total"] = count["Passed:"] + count["Skipped:"] + ++count["Failed:"]

@@ -1,0 +1,144 @@
+# Campaigns and measurements, which are run by hand. The Makefile includes this file; docs/development.md describes them.
+
+SEEDS ?= 1..100
+JOBS ?= 2
+NODES ?= 2000
+TARGET ?=
+SECONDS ?= 60
+SEED ?= 1
+CUT ?= 120
+ROUND ?= 1
+ROUNDS ?= 3
+REAP ?=
+MINUTES ?= 30
+FAULTS ?=
+RATE ?= 10
+COUNT ?= 500
+FILTER ?= *
+PEER ?= /usr/bin/serf
+PEERS ?= 100
+
+.PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
+  balancer eviction containers bench compare crowd ssh
+
+##@ Simulator and fuzzer
+
+sim: prerequisites-test ## simulate clusters: SEEDS=1..100 JOBS=2
+	dotnet build tests/Serf.Simulation -c Release $(QUIET)
+	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -seeds $(SEEDS) -jobs $(JOBS)
+
+simall: prerequisites-test ## simulate agents with all features, workloads and faults at once: SEEDS=1..100 ARGS=-log
+	dotnet build tests/Serf.Simulation -c Release $(QUIET)
+	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -all $(SEEDS) $(ARGS)
+
+simtrace: prerequisites-aot prerequisites-test ## compare the simulator under native AOT and under the JIT: SEEDS=1..100
+	dotnet build tests/Serf.Simulation -c Release $(QUIET)
+	dotnet publish tests/Serf.Simulation -c Release -o artifacts/simulator $(QUIET) $(PROGRAM)
+	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll \
+	  -seeds $(SEEDS) -jobs 1 -trace > artifacts/trace-jit
+	artifacts/simulator/serf-sim -seeds $(SEEDS) -jobs 1 -trace > artifacts/trace-aot
+	cmp artifacts/trace-jit artifacts/trace-aot
+
+simscale: prerequisites-test ## simulate one large cluster: NODES=10000 ARGS='-converged -svg FILE'
+	dotnet build tests/Serf.Simulation -c Release $(QUIET)
+	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -nodes $(NODES) $(ARGS)
+
+simfail: NODES := 10
+simfail: SEEDS := 100
+simfail: prerequisites-test ## simulate failure detection and count false alarms: NODES=10 SEEDS=1000
+	dotnet build tests/Serf.Simulation -c Release $(QUIET)
+	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -failures $(NODES) -seeds $(SEEDS) -jobs $(JOBS) $(ARGS)
+
+campaign: SIM := dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll
+campaign: prerequisites-test ## run every kind of world with the seeds of one round: ROUND=1
+	dotnet build tests/Serf.Simulation -c Release $(QUIET)
+	@status=0; first=$$((10000 + $(ROUND) % 1900 * 500)); \
+	for world in all once files commands; do $(SIM) -$$world $$first..$$((first + 499)) || status=1; done; \
+	for base in 0 1000000 3000000; do \
+	  $(SIM) -seeds $$((base + first))..$$((base + first + 499)) -jobs $(JOBS) || status=1; \
+	done; exit $$status
+
+fuzz: prerequisites-test ## fuzz one target, or all in turn: TARGET= SECONDS=60 SEED=1
+	dotnet build fuzz/Serf.Fuzz -c Release $(QUIET)
+	dotnet artifacts/bin/Serf.Fuzz/release/Serf.Fuzz.dll artifacts/fuzz $(SECONDS) $(SEED) $(TARGET)
+
+### JOBS=2 is the number of simulations that run in parallel
+
+##@ Real agents under faults; these take minutes, and most need root
+
+upgrade-test: prerequisites-partition artifacts/releases/1.12.33 artifacts/releases/1.18.0 $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of earlier releases, and roll them back; needs the Git history
+	sh build/isolated.sh sh tests/upgrade/run.sh '$(or $(SERF_BINARY),out/serf)' $(filter artifacts/releases/%,$^)
+
+COMMIT_1.12.33 := 026319d8
+COMMIT_1.18.0 := bdf2613d
+artifacts/releases/%:
+	@sh build/release.sh $(COMMIT_$*) $* $@
+
+partition: prerequisites-test prerequisites-partition out/serf ## partition six-node clusters and time their recovery: CUT=120 ROUNDS=3 REAP=30
+	@rm -f artifacts/partition.md
+	SERF_BINARY="$(CURDIR)/out/serf" SERF_REPORT="$(CURDIR)/artifacts/partition.md" SERF_CUT="$(CUT)" \
+	  SERF_ROUNDS="$(ROUNDS)" SERF_REAP="$(REAP)" dotnet test tests/Serf.Blackbox.Tests --nologo --filter PartitionReport
+	@cat artifacts/partition.md
+
+soak: prerequisites-test out/serf ## run ten agents under load and check for leaks and lost events: MINUTES=30 SEED=1
+	@rm -f artifacts/soak.md
+	status=0; SERF_BINARY="$(CURDIR)/out/serf" SERF_REPORT="$(CURDIR)/artifacts/soak.md" SERF_MINUTES="$(MINUTES)" \
+	  SERF_SEED="$(SEED)" dotnet test tests/Serf.Blackbox.Tests --nologo --filter SoakReport || status=1; \
+	  cat artifacts/soak.md; exit $$status
+
+endure: NODES := 5
+endure: prerequisites-test prerequisites-partition out/serf ## test event stores under kills, partitions, full disks and corruption: MINUTES=30 SEED=1 NODES=5
+	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
+	@SERF_BINARY="$(CURDIR)/out/serf" SERF_MINUTES="$(MINUTES)" SERF_SEED="$(SEED)" SERF_NODES="$(NODES)" SERF_RATE="$(RATE)" \
+	  SERF_FAULTS="$(FAULTS)" sh build/endure.sh EnduranceReport "$(CURDIR)/artifacts/endure.md"
+
+network: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## test eight hosts under random link, firewall and NAT faults: MINUTES=30 SEED=1
+	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
+	@sh build/prerequisites.sh firewall
+	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
+	@SERF_BINARY="$(abspath $(or $(SERF_BINARY),out/serf))" SERF_PEER='$(PEER)' SERF_MINUTES="$(MINUTES)" SERF_SEED="$(SEED)" \
+	  SERF_FAULTS="$(FAULTS)" sh build/endure.sh NetworkReport "$(CURDIR)/artifacts/network.md"
+
+outcomes: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## compare exit codes with what the handlers did, under random faults: COUNT=500 SEED=1
+	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
+	@SERF_BINARY="$(abspath $(or $(SERF_BINARY),out/serf))" SERF_COUNT="$(COUNT)" SERF_SEED="$(SEED)" \
+	  sh build/endure.sh OutcomeReport "$(CURDIR)/artifacts/outcomes.md"
+
+balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
+	sh build/isolated.sh python3 tests/balancer/scenario.py out/serf
+
+eviction: MINUTES := 10
+eviction: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## test the library's cache sample with kills and restarts: MINUTES=10 SEED=1
+	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
+	dotnet build docs/samples/Cache $(QUIET)
+	sh build/isolated.sh python3 tests/cache/scenario.py '$(or $(SERF_BINARY),out/serf)' '$(PEER)' \
+	  artifacts/bin/Cache/debug/Cache.dll '$(MINUTES)' '$(SEED)'
+
+containers: out/serf ## test the image, the Compose file and the Kubernetes manifests with podman; needs root
+	sh tests/containers/run.sh out/serf
+
+### FAULTS=kill,cut selects the faults of endure and network; SERF_BINARY= tests another program than out/serf
+
+##@ Measurements; see docs/benchmarks.md
+
+bench: prerequisites-test ## run the microbenchmarks in a few minutes: FILTER='*Lzw*'
+	dotnet build bench/Serf.Bench -c Release $(QUIET)
+	dotnet artifacts/bin/Serf.Bench/release/Serf.Bench.dll --artifacts artifacts/bench --filter '$(FILTER)'
+
+compare: prerequisites-test prerequisites-partition out/serf ## compare with another program: PEER=/usr/bin/serf ROUNDS=3 FILTER='latency*,rate'
+	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
+	dotnet build bench/Serf.Compare -c Release $(QUIET)
+	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
+	  -binary=out/serf -peer='$(PEER)' -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
+
+crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cluster of real agents: NODES=1000, compared with PEERS=100 of PEER=/usr/bin/serf
+	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
+	dotnet build bench/Serf.Compare -c Release $(QUIET)
+	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
+	  -binary=out/serf -peer='$(PEER)' -rounds=1 -nodes=$(NODES) -peers=$(PEERS) -report=artifacts/crowd.md
+
+ssh: NODES := 8,1000
+ssh: prerequisites-test prerequisites-partition out/serf ## measure `serf run` beside pssh and clush: NODES=8,1000 ROUNDS=3 FILTER=ssh,true,lines,bytes,yes
+	dotnet build bench/Serf.Compare -c Release $(QUIET)
+	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
+	  -binary=out/serf -rounds='$(ROUNDS)' -filter='$(FILTER)' -targets=$(NODES) -report=artifacts/ssh.md

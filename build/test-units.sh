@@ -1,0 +1,27 @@
+#!/bin/sh
+# test-units.sh FILTER: builds the projects of the unit tests, and runs those tests that match the filter. The last line
+# counts the passed, failed and skipped tests of all projects.
+set -eu
+
+cd "$(dirname "$0")/.."
+filter=$1
+logs=$(mktemp -d)
+trap 'rm -rf "$logs"' EXIT
+
+echo 'Building the tests'
+dotnet build tests/unit.slnf --nologo -v quiet
+
+# run PROJECT...
+run() {
+    for project; do
+        { sh build/test.sh "tests/$project" --no-build --filter "$filter" || : >"$logs/$project.failed"; } |
+            tee "$logs/$project.log"
+    done
+}
+
+# The first two projects compute, and the other two mostly wait for processes and timers.
+run Serf.Core.Tests Serf.Fuzz.Tests &
+run Serf.Library.Tests Serf.Tests
+wait
+
+cat "$logs"/*.log | awk -v broken="$(find "$logs" -name '*.failed' | wc -l)" -f build/totals.awk
