@@ -61,9 +61,12 @@ internal sealed class Removals(NodeContext node)
 
     public void Expire(Instant now)
     {
-        foreach (Removal removal in _all.FindAll(removal => IsExpired(now - removal.At)))
+        for (int index = _all.Count - 1; index >= 0; index--)
         {
-            _ = Forget(removal.Name.Span);
+            if (IsExpired(now - _all[index].At))
+            {
+                _ = Forget(_all[index].Name.Span);
+            }
         }
     }
 
