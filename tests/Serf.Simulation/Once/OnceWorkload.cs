@@ -64,8 +64,10 @@ internal sealed class OnceWorkload : Workload
             return null;
         }
 
-        // Beside a member of release 1.12, all members are the voters.
-        if (!agents.Exists(static agent => agent.Machine.IsBefore118) && EnsureMajority(agents) is { } error)
+        // Beside a member of release 1.12, no first set is made. One that exists already needs its majority.
+        List<SimAgent> agreeing = agents.FindAll(static agent => !agent.Machine.IsBefore118);
+        bool needsSet = agreeing.Count == agents.Count || agreeing.Exists(static agent => agent.Votes!.Set is not null);
+        if (needsSet && EnsureMajority(agreeing) is { } error)
         {
             return error;
         }

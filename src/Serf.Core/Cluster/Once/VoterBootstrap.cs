@@ -202,13 +202,7 @@ internal sealed class VoterBootstrap(
         }
         else if (reset.Lineage is null && silent.Count == 0)
         {
-            ByteString old = legacy.Missing().Find(name => peers.Find(name)?.Status == MemberStatus.Alive);
-            string? rejection =
-                store is { Set: { } set, HasEarlierVoters: false } && HasMajority(set, reset.BegunAt)
-                    ? $"a majority of the voters {set} answers, so there is no need"
-                : !old.IsEmpty
-                    ? $"{old} runs an earlier release: use 'serf force-leave' for the voters that are gone"
-                : null;
+            string? rejection = RejectionOf(reset);
             if (rejection is null)
             {
                 Found(others, (store.Set?.Generation ?? 0) + 1, now);
@@ -220,6 +214,25 @@ internal sealed class VoterBootstrap(
                 EndReset(rejection ?? "no member can vote");
             }
         }
+    }
+
+    private string? RejectionOf(Reset reset)
+    {
+        // Calls need the set beside members of earlier releases too, and only a reset replaces a lost one.
+        if (store.Set is { } set && !HasMajority(set, reset.BegunAt))
+        {
+            return null;
+        }
+
+        if (store is { Set: not null, HasEarlierVoters: false })
+        {
+            return $"a majority of the voters {store.Set} answers, so there is no need";
+        }
+
+        ByteString old = legacy.Missing().Find(name => peers.Find(name)?.Status == MemberStatus.Alive);
+        return old.IsEmpty
+            ? null
+            : $"{old} runs an earlier release: use 'serf force-leave' for the voters that are gone";
     }
 
     private bool HasMajority(VoterSet set, Instant since) =>
