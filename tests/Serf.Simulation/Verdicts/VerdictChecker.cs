@@ -117,6 +117,9 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         {
             RunState.Ended => false,
             RunState.Waiting => !isTimedOut,
+
+            // A release before 1.18 cannot read the result of the event that has replaced this one.
+            RunState.Merged => !wait.Agent.Machine.IsBefore118,
             _ => true,
         };
 
