@@ -104,8 +104,11 @@ internal sealed class StoreWriter : NodePart
     /// <summary>The highest Lamport time of an event in the store.</summary>
     public ulong TimeMax { get; private set; }
 
-    /// <summary>Writes are failing. The events wait until a write succeeds.</summary>
-    public bool IsRejected => _errorSince != Instant.Never;
+    /// <summary>
+    /// Writes are failing, and events wait until one succeeds. A refused event of this node does not wait, so no
+    /// retry would show that the disk works again.
+    /// </summary>
+    public bool IsRejected => _errorSince != Instant.Never && _endedCount < _keptCount;
 
     /// <summary>The number of events fetched from other stores.</summary>
     public ulong FetchedCount { get; private set; }
