@@ -218,6 +218,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
             else
             {
                 source.EndOrphan(failure: null);
+                _scheduler.Activate(queue);
             }
         }
 

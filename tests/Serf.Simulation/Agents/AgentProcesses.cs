@@ -36,7 +36,7 @@ internal sealed class AgentProcesses(SimAgent agent, HandlerScheduler scheduler)
         agent.Host.Require(
             Running.Count(static one => !one.IsCommand) > Machine.ProcessCountMax ? "too many processes run" : null);
         run.Process = Machine.Processes.Start(agent.Now + run.Duration);
-        if (invocation.Source is { } source)
+        if (script is HandlerQueue queue && queue.RecorderOf(invocation) is { } source)
         {
             scheduler.RecordProcess(source, run.Process.Process, run.Process.StartedAt);
         }

@@ -104,7 +104,15 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>An event can be taken out.</summary>
     /// <param name="takesStored">False to leave events to the store.</param>
     public bool IsReady(long now, bool takesStored) =>
-        _waiting.Count > 0 || (takesStored && Source is not null && Source.IsReady(now));
+        (_waiting.Count > 0 && !WaitsForOrphan) || (takesStored && Source is not null && Source.IsReady(now));
+
+    /// <summary>The source whose checkpoint notes the process of a run for the next agent; null for none.</summary>
+    public HandlerSource? RecorderOf(HandlerInvocation invocation) =>
+        invocation.Source ?? (invocation.IsRepeat ? Stored : null);
+
+    // Like a stored event, a retry that a user has requested does not overlap a process of an earlier agent. A
+    // removed handler cannot wait, because it is discarded when it is idle.
+    private bool WaitsForOrphan => Stored is { Orphan: not null } && Filters.Count > 0 && _waiting.Peek().IsRepeat;
 
     /// <summary>Whether the command runs or waits for its turn.</summary>
     public bool IsActive { get; set; }

@@ -187,7 +187,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         }
         else if (StartProcess(queue, ProcessRules.OfHandlers, invocation) is { } process)
         {
-            RecordProcess(invocation, process.Process);
+            RecordProcess(queue, invocation, process.Process);
         }
     }
 
@@ -220,9 +220,9 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     }
 
     // A restarted agent waits for the end of the process.
-    private void RecordProcess(HandlerInvocation invocation, int process)
+    private void RecordProcess(HandlerQueue queue, HandlerInvocation invocation, int process)
     {
-        if (invocation.Source is { } source)
+        if (queue.RecorderOf(invocation) is { } source)
         {
             Scheduler.RecordProcess(source, process, ProcessTable.StartOf(process));
         }
@@ -235,7 +235,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         if (worker.Process != 0 && worker.Process != queue.Process)
         {
             queue.Process = worker.Process;
-            RecordProcess(invocation, queue.Process);
+            RecordProcess(queue, invocation, queue.Process);
         }
 
         if (worker.TryTakeOutcome(out RunOutcome outcome))
