@@ -81,7 +81,7 @@ internal sealed partial class SerfNode
         LamportClock memberClock = new();
         GossipParts gossip = new(_node, _members);
         _broadcasts = gossip.Broadcasts;
-        _dispatcher = new EventDispatcher(_node, _members, memberClock);
+        _dispatcher = new EventDispatcher(_node, _members, memberClock, _eventState);
 
         _membership = new MembershipParts(_node, _members, memberClock, _eventState, gossip, _dispatcher);
         _events = new UserEventParts(_node, _eventState, _members, _membership.Lost, gossip, _dispatcher, store);

@@ -23,9 +23,9 @@ internal static class CommandAdmission
 
     /// <summary>Decides about a command that has just arrived. Nothing else allows one to start.</summary>
     public static Admission OnArrival(
-        SignatureGate gate, UserEvent command, CutOffDetector cutOff, long wallTime, Instant now)
+        SignatureGate gate, UserEvent command, CutOffDetector cutOff, ulong contactedAt, long wallTime, Instant now)
     {
-        Admission found = UseSignature(gate, command, wallTime);
+        Admission found = UseSignature(gate, command, wallTime, contactedAt);
         if (command.Admission?.Rejection is { } earlier)
         {
             return found with { Rejection = earlier };
@@ -41,7 +41,8 @@ internal static class CommandAdmission
     }
 
     /// <summary>A valid signature is used up even if the command is refused: nobody expects it to start then.</summary>
-    public static Admission UseSignature(SignatureGate gate, UserEvent command, long wallTime)
+    /// <param name="contactedAt">The event clock when this agent first met a member; 0 before that.</param>
+    public static Admission UseSignature(SignatureGate gate, UserEvent command, long wallTime, ulong contactedAt = 0)
     {
         Admission found = gate.IdentifyCommand(command);
         if (found.Rejection is not null)
@@ -56,7 +57,16 @@ internal static class CommandAdmission
         }
 
         gate.Used.Add(signature, command.Position, wallTime);
-        return found with { Rejection = TimeError(signature, gate.Used, wallTime), Number = gate.Used.AddedCount };
+        string? error = TimeError(signature, gate.Used, wallTime);
+
+        // The agent before this one may have refused it, and have had no room on the disk to record that.
+        bool isNewAgent = wallTime - gate.Used.OpenedAt < signature.ExpiresAt - signature.SignedAt;
+        if (error is null && isNewAgent && command.LamportTime < contactedAt)
+        {
+            error = FailureText.PerhapsSignedBeforeStart + ", because it was sent before the agent joined";
+        }
+
+        return found with { Rejection = error, Number = gate.Used.AddedCount };
     }
 
     /// <summary>The check before the files are fetched.</summary>

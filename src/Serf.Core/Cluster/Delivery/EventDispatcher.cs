@@ -13,14 +13,15 @@ namespace Serf.Cluster.Delivery;
 internal sealed class EventDispatcher : NodePart
 {
     private readonly LamportClock _memberClock;
+    private readonly UserEventState _eventState;
     private readonly MemberCoalescer? _members;
     private readonly UserCoalescer? _users;
 
     /// <param name="memberClock">The snapshot stores this clock's time along with the members.</param>
-    public EventDispatcher(NodeContext node, IMemberView members, LamportClock memberClock)
+    public EventDispatcher(NodeContext node, IMemberView members, LamportClock memberClock, UserEventState eventState)
         : base(node)
     {
-        (CutOff, _memberClock) = (new CutOffDetector(node, members), memberClock);
+        (CutOff, _memberClock, _eventState) = (new CutOffDetector(node, members), memberClock, eventState);
         SerfOptions options = node.Options;
         if (options.CoalescePeriod > TimeSpan.Zero && options.QuiescentPeriod > TimeSpan.Zero)
         {
@@ -173,7 +174,7 @@ internal sealed class EventDispatcher : NodePart
     {
         null => userEvent.Admission,
         { } gate when userEvent.Command is not null =>
-            CommandAdmission.OnArrival(gate, userEvent, CutOff, Node.Effects.WallTime, now),
+            CommandAdmission.OnArrival(gate, userEvent, CutOff, _eventState.ContactedAt, Node.Effects.WallTime, now),
         { Signers.IsEmpty: true } => userEvent.Admission,
         { } gate => gate.Admit(userEvent, Node.Effects.WallTime),
     };

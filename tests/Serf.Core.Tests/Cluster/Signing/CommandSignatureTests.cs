@@ -60,6 +60,21 @@ public sealed class CommandSignatureTests : ISignatureFile
         "it may have been signed before", CommandAdmission.UseSignature(Open(SignedAt - 45_000), Event(), SignedAt - 44_000).Rejection, StringComparison.Ordinal);
 
     [Fact]
+    public void A_new_agent_refuses_what_was_sent_before_it_joined_whatever_the_signers_clock_says()
+    {
+        ulong time = Event().LamportTime;
+        string? Rejection(long openedAt, ulong contactedAt)
+        {
+            _file = [];
+            return CommandAdmission.UseSignature(Open(openedAt), Event(), SignedAt, contactedAt).Rejection;
+        }
+
+        Assert.EndsWith("before the agent joined", Rejection(SignedAt - 500, time + 1), StringComparison.Ordinal);
+        Assert.Null(Rejection(SignedAt - 500, time));
+        Assert.Null(Rejection(Start, time + 1));
+    }
+
+    [Fact]
     public void The_signers_of_names_cannot_run_commands()
     {
         _gate.Signers = new([new("*", ["anna:" + Convert.ToBase64String(SimSigner.Key)])]);
