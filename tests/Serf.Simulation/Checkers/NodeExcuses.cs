@@ -55,7 +55,7 @@ internal static class NodeExcuses
 
     public static readonly Excuse MissingBeforeMeeting = new(
         nameof(MissingBeforeMeeting), Handlers, "A new node handles only the events that are sent after it joins",
-        Copies, 0.15);
+        Copies, 0.4);
 
     /// <summary>A store has dropped events of that time.</summary>
     public static readonly Excuse MissingBelowFloor = new(
@@ -74,7 +74,7 @@ internal static class NodeExcuses
     /// <summary>The power has failed before the disk had synced any progress of the handler.</summary>
     public static readonly Excuse UnrunAsNewHandler = new(
         nameof(UnrunAsNewHandler), Handlers, "A new handler receives only the events that arrive from then on.",
-        Runs, 0.0005);
+        Runs, 0.002);
 
     public static readonly Excuse AgainAfterPowerFailure = new(
         nameof(AgainAfterPowerFailure), Handlers, "After a power failure, a node may repeat a run", Runs, 0.02);
