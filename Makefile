@@ -64,7 +64,7 @@ help: ## list the targets
 
 ##@ Before a merge; .ci/run runs these and installs what they need
 
-test-long: prerequisites-test ## run the unit tests that take long: simulations, soak tests and samples
+test-long: prerequisites-test ## run the unit tests that take long: simulations, fuzzing, soak tests and samples
 	@sh build/test-units.sh Category=Long
 
 blackbox: prerequisites-test out/serf ## run the end-to-end tests, with HashiCorp Serf if it is installed

@@ -21,7 +21,8 @@ run() {
 
 # The first two projects compute, and the other two mostly wait for processes and timers.
 run Serf.Core.Tests Serf.Fuzz.Tests &
-run Serf.Library.Tests Serf.Tests
+run Serf.Library.Tests &
+run Serf.Tests
 wait
 
 cat "$logs"/*.log | awk -v broken="$(find "$logs" -name '*.failed' | wc -l)" -f build/totals.awk

@@ -16,6 +16,7 @@ public sealed class CanaryTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
+    [Trait("Category", "Long")]
     public void The_planted_fault_is_found_by_coverage_and_not_without()
     {
         Instrumenter.Write(_folder);

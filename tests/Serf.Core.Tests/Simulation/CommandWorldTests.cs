@@ -9,6 +9,7 @@ namespace Serf.Core.Tests.Simulation;
 public sealed class CommandWorldTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void The_first_worlds_keep_the_promises_through_all_kinds_of_trouble()
     {
         SortedDictionary<string, int> sights = [];

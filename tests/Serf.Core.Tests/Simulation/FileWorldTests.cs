@@ -10,6 +10,7 @@ namespace Serf.Core.Tests.Simulation;
 public sealed class FileWorldTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void The_first_worlds_keep_the_promises_through_all_kinds_of_trouble()
     {
         SortedDictionary<string, int> sights = [];
@@ -37,6 +38,7 @@ public sealed class FileWorldTests
     [InlineData(1, 1)]
     [InlineData(2, 1)]
     [InlineData(3, 5)]
+    [Trait("Category", "Long")]
     public void Slow_receivers_do_not_hold_up_a_fast_one(ulong seed, int slowCount)
     {
         FileWorld world = new(seed, []);

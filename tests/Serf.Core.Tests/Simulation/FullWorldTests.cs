@@ -10,6 +10,7 @@ namespace Serf.Core.Tests.Simulation;
 public sealed class FullWorldTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void The_first_worlds_keep_the_promises_of_all_workloads_under_all_faults()
     {
         SortedDictionary<string, int> sights = [];

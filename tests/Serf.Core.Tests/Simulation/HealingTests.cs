@@ -39,6 +39,7 @@ public sealed class HealingTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Long")]
     public void Parts_meet_within_the_bound_and_are_whole_again(ulong seed)
     {
         Prng random = new(seed);

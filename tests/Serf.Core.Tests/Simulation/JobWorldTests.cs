@@ -10,6 +10,7 @@ namespace Serf.Core.Tests.Simulation;
 public sealed class JobWorldTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void The_first_worlds_keep_the_promises_through_all_kinds_of_trouble()
     {
         Campaign campaign = new(JobWorldOptions.FirstSeed, JobWorldOptions.FirstSeed + 29);

@@ -52,6 +52,7 @@ public sealed class ScaleTests
     [InlineData(300, 1, 0.0)]
     [InlineData(300, 1, 0.1)]
     [InlineData(500, 8, 0.0)]
+    [Trait("Category", "Long")]
     public void A_hundred_joins_a_second_cost_few_packets_and_all_know_all_soon(int nodeCount, ulong seed, double loss)
     {
         ScaleResult result = Run(new ScaleOptions { NodeCount = nodeCount, Seed = seed, Loss = loss });

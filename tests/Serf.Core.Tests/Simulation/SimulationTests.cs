@@ -12,6 +12,7 @@ namespace Serf.Core.Tests.Simulation;
 public sealed class SimulationTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void Sixty_four_seeds_hold_and_show_every_fault_and_every_state()
     {
         List<SimResult> results = [];
@@ -36,6 +37,7 @@ public sealed class SimulationTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Worlds_with_event_stores_lose_and_repeat_nothing()
     {
         Campaign campaign = new(1_000_001, 1_000_016);

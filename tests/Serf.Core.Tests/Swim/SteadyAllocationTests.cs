@@ -108,6 +108,7 @@ public sealed class SteadyAllocationTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void The_cluster_is_steady()
     {
         foreach (string layers in _layers.Keys)

@@ -11,6 +11,7 @@ public sealed class SampleTests : IDisposable
     private readonly DirectoryInfo _database = Directory.CreateTempSubdirectory("serf-");
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_write_evicts_everywhere_and_so_does_the_death_of_a_writer()
     {
         await using TestHost seed = await TestHost.StartAsync("seed");
@@ -32,6 +33,7 @@ public sealed class SampleTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_proxy_follows_new_and_killed_backends()
     {
         await using TestHost seed = await TestHost.StartAsync("seed");

@@ -70,6 +70,7 @@ public sealed class PastEventsTests
     /// <param name="dials">The node joins the cluster. Otherwise a member contacts it first.</param>
     [Theory]
     [MemberData(nameof(Cases))]
+    [Trait("Category", "Long")]
     public void A_node_gets_what_was_sent_while_it_was_away_and_nothing_else(
         Past past, Peers peers, int count, bool dials)
     {

@@ -17,6 +17,7 @@ public sealed class ClusterEagerTests
     [InlineData(5)]
     [InlineData(30)]
     [InlineData(60)]
+    [Trait("Category", "Long")]
     public void An_event_reaches_everybody_after_as_many_steps_as_halvings(int count)
     {
         ClusterWorld world = ClusterWorld.Joined(count, 1);
@@ -33,6 +34,7 @@ public sealed class ClusterEagerTests
     [InlineData(3, 0)]
     [InlineData(30, 0)]
     [InlineData(30, 10)]
+    [Trait("Category", "Long")]
     public void A_leave_looks_like_a_leave_to_everybody(int count, int tickingCount)
     {
         for (ulong seed = 1; seed <= 5; seed++)

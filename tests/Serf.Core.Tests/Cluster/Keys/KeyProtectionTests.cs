@@ -102,6 +102,7 @@ public sealed class KeyProtectionTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_forced_leave_counts_for_a_day_even_if_its_refutation_came_first()
     {
         SerfHost a = Add("a");

@@ -15,6 +15,7 @@ public sealed class OnceTests
     private readonly SimCluster _cluster = OnceMachines.NewCluster(seed: 1);
 
     [Fact]
+    [Trait("Category", "Long")]
     public void No_key_starts_twice_in_random_worlds_and_a_majority_starts_it()
     {
         ExcuseTally excuses = new();

@@ -48,6 +48,7 @@ public sealed class ClusterHealingTests
     [Theory]
     [InlineData(3, 3)]
     [InlineData(4, 1)]
+    [Trait("Category", "Long")]
     public void Parts_that_were_cut_for_two_days_and_forgot_each_other_are_whole_again_within_the_bound(
         int size, int otherSize)
     {

@@ -178,6 +178,7 @@ public sealed class ClusterReturnTests
     [InlineData(5, 2)]
     [InlineData(10, 5)]
     [InlineData(30, 5)]
+    [Trait("Category", "Long")]
     public void Those_that_died_and_start_at_other_addresses_together_know_each_other_soon(
         int count, int movedCount)
     {

@@ -25,6 +25,7 @@ public class BusyCutTests
     [InlineData(0.1, 1000, false, 0)]
     [InlineData(3, 300, true, 0)]
     [InlineData(0.1, 2000, false, 2.5)]
+    [Trait("Category", "Long")]
     public void Nothing_is_lost_doubled_or_disordered(double seconds, int rate, bool isOneWay, double streamDelay)
     {
         _world = new ClusterWorld((ulong)((seconds * 100) + rate));

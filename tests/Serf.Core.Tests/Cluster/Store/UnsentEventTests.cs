@@ -59,6 +59,7 @@ public sealed class UnsentEventTests
     /// <param name="dials">The node joins the cluster. Otherwise a member contacts it first.</param>
     [Theory]
     [MemberData(nameof(Cases))]
+    [Trait("Category", "Long")]
     public void Events_from_before_the_first_contact_reach_all_once_and_in_order(
         int count, int past, bool hasStores, bool dials, Kill kill)
     {

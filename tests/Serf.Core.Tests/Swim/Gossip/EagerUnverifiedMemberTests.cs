@@ -71,6 +71,7 @@ public sealed class EagerUnverifiedMemberTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_burst_loses_nothing_where_nobody_has_answered_yet()
     {
         SwimWorld world = new(1) { Latency = TimeSpan.FromMilliseconds(150) };

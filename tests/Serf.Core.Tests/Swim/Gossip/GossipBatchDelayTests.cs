@@ -16,6 +16,7 @@ public sealed class GossipBatchDelayTests
     [Theory]
     [InlineData(40, 130)]
     [InlineData(300, 60)]
+    [Trait("Category", "Long")]
     public void A_hundred_joins_a_second_fill_packets_and_all_are_told(int memberCount, int firstSecondMax)
     {
         SwimHost host = EagerGossipTests.Recorder(

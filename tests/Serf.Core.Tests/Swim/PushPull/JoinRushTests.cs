@@ -11,6 +11,7 @@ public sealed class JoinRushTests
     [InlineData(30)]
     [InlineData(50)]
     [InlineData(64)]
+    [Trait("Category", "Long")]
     public void Nobody_is_left_out(int count)
     {
         for (ulong seed = 1; seed <= 10; seed++)

@@ -288,6 +288,7 @@ public sealed class HandlerRunnerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_thread_ends_even_if_it_is_just_falling_asleep()
     {
         // Each round asks a little later, so that some of them meet the moment.

@@ -18,6 +18,7 @@ public sealed class HandlerSoakTests(ITestOutputHelper output)
     private const int HandlerCount = 4;
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Ten_thousand_runs_leave_no_descriptor_no_zombie_and_little_garbage()
     {
         // Memory and processes of earlier tests may disappear meanwhile. Nothing new may appear.

@@ -10,6 +10,7 @@ namespace Serf.Tests.Agent.Handlers;
 public sealed class StoredReloadTests : StoredHandlerFixture
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void Reloads_with_edited_commands_do_not_stop_handlers_that_save_their_progress()
     {
         string[] Handlers(int version) =>

@@ -67,6 +67,7 @@ public sealed class HostileInputTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_push_pull_of_a_million_empty_nodes_stays_within_bounds()
     {
         const int Count = Limits.PushPullNodeCountMax;
@@ -82,6 +83,7 @@ public sealed class HostileInputTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_user_state_of_countless_events_is_not_told()
     {
         // One bucket with one entry more than the limit. Each entry takes one byte.

@@ -27,6 +27,7 @@ public sealed class OutputPaceTests : IReportingStore, IOutputSink
     public bool HasRoomForOutput => true;
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_line_waits_for_the_nodes_that_print_and_not_for_the_others()
     {
         for (int number = 0; number < Count; number++)
