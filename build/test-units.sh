@@ -19,10 +19,10 @@ run() {
     done
 }
 
-# The first two projects compute, and the other two mostly wait for processes and timers.
-run Serf.Core.Tests Serf.Fuzz.Tests &
+# The library's tests mostly wait for processes and timers, so they need no core of their own.
+run Serf.Core.Tests &
 run Serf.Library.Tests &
-run Serf.Tests
+run Serf.Tests Serf.Fuzz.Tests
 wait
 
 cat "$logs"/*.log | awk -v broken="$(find "$logs" -name '*.failed' | wc -l)" -f build/totals.awk
