@@ -234,6 +234,8 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
             rift = earlier.Rifts[later.Agent.Slot] ?? RiftToSender(later);
         }
 
-        return rift == JobExcuses.AgainAfterCut && (earlier.IsInMinority || later.IsInMinority) ? null : rift;
+        // A smaller side can split again, and that partition has first seconds of its own.
+        bool isLate = later.IsInMinority || (earlier.IsInMinority && !Links.HasLostSharer(earlier));
+        return rift == JobExcuses.AgainAfterCut && isLate ? null : rift;
     }
 }

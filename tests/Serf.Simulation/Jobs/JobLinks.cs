@@ -112,6 +112,16 @@ internal sealed class JobLinks(SimWorld world, JobLife?[] agents)
         return isSmaller && away.Exists(other => other.WorkerSince < since + -_helloTime) ? since : null;
     }
 
+    /// <summary>
+    /// The turn began before the first seconds of a partition were over, and that partition has cut its node off from
+    /// one with which it had shared the job.
+    /// </summary>
+    public bool HasLostSharer(JobTurn turn) => turn.Job.Arrivals.Exists(news =>
+    {
+        Instant parted = Between(turn.Agent.Slot, news.Agent.Slot).PartedSince;
+        return parted != Instant.Never && turn.Job.SentAt < parted && turn.GivenAt < parted + _firstSeconds;
+    });
+
     // Nodes between which a path leads, in any direction, get the same number.
     private int[] SidesOf(List<JobLife> running)
     {
