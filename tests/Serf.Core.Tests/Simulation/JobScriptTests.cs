@@ -156,6 +156,26 @@ public sealed class JobScriptTests
     }
 
     [Fact]
+    public void A_smaller_side_that_splits_again_waits_with_the_jobs_that_it_had_shared()
+    {
+        JobScript script = new JobScript([.. Enumerable.Repeat(JobRole.Worker, 5)]).Found(5);
+        script.Isolate(200, 3, 4);
+        script.Run(30);
+        script.Send(4);
+        script.Run(1);
+        List<SimJob> shared = SendSlow(script, 4, count: 40, seconds: 4);
+        script.Run(1);
+        script.Isolate(200, 4);
+        script.Run(12);
+        int turnCount = shared.Sum(static job => job.Turns.Count(static turn => turn.Agent.Slot == 4));
+        script.Run(35);
+
+        Assert.True(turnCount > 0);
+        Assert.Equal(turnCount, shared.Sum(static job => job.Turns.Count(static turn => turn.Agent.Slot == 4)));
+        Assert.Null(script.Finish());
+    }
+
+    [Fact]
     public void No_key_starts_twice_when_all_voters_are_lost_beside_a_store_that_cannot_vote()
     {
         JobScript script = new JobScript([JobRole.Worker, JobRole.Store, JobRole.Store, JobRole.FirstRelease, JobRole.Store, JobRole.Store])
