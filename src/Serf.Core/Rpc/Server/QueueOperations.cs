@@ -91,6 +91,13 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
 
     public void Delete(ByteString name, Action<QueueResult> onCompleted)
     {
+        // Such a node knows no worker, and its deletion would cancel the jobs of a queue in use.
+        if (NotJoined is { Length: > 0 } reason)
+        {
+            onCompleted(new(new(RefusalKind.NotJoined, reason), new(0)));
+            return;
+        }
+
         QueueSummary? queue = Jobs.Summarize(name, agent.Clock);
         int count = queue is null ? 0 : int.CreateSaturating(
             (long)queue.WaitingCount + queue.RunningCount + queue.FailedCount + queue.OverflowCount);

@@ -138,6 +138,15 @@ public abstract class PortContractTests
     }
 
     [Fact]
+    public void An_agent_that_has_not_joined_deletes_no_queue()
+    {
+        Agent.NotReadyReason = "wrong key";
+
+        AssertFails("delete mail", 503, "wrong key");
+        Assert.Empty(Agent.Calls.Concat(Agent.Audits));
+    }
+
+    [Fact]
     public void A_partial_retry_fails_but_is_audited_and_confirmed()
     {
         Queues.Refusals[Queues.Open[1].Id] = "it is not signed";
