@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -112,7 +113,8 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
             return false;
         }
 
-        if (isOwn && sender < _self)
+        // Events with the same signature are one event, and a copy would be refused as a replay.
+        if (isOwn && sender < _self && Signature.IndexIn(message.Name) < 0)
         {
             RecordCollision(id, message, now);
         }

@@ -6,6 +6,8 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
 using Serf.Core.Tests.Cluster.Results;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Commands;
 using Serf.Simulation.Stores;
 using Xunit;
 
@@ -40,6 +42,21 @@ public class EventCollisionResolverTests
             Assert.Equal(
                 Enumerable.Repeat(round * senderCount, count), world.Hosts.Select(host => host.CountOf("user tick")));
         }
+    }
+
+    [Fact]
+    public void A_signed_event_that_two_nodes_send_is_delivered_once()
+    {
+        ClusterWorld world = Joined(3, 1);
+        ByteString name = new SentCommand(1, 0, 0) { LifetimeSeconds = 60 }.SignedName(SimSigner.Key);
+        foreach (SerfHost host in world.Hosts[1..])
+        {
+            host.Serf.SendUserEvent(
+                name.Span, [1], coalesce: false, lifetime: 0, static (_, refusal) => Assert.Null(refusal), world.Now);
+        }
+
+        world.Run(5);
+        Assert.All(world.Hosts, host => Assert.Equal(1, host.CountOf("user run")));
     }
 
     [Theory]
