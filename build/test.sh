@@ -17,7 +17,8 @@ project=$1
 shift
 name=$(basename "$project")
 status=$(mktemp)
-trap 'rm -f "$status"' EXIT
+unfinished=$(mktemp)
+trap 'rm -f "$status" "$unfinished"' EXIT
 
 # shellcheck disable=SC2086
 {
@@ -26,7 +27,7 @@ trap 'rm -f "$status"' EXIT
     dotnet test "$project" --nologo --logger 'console;verbosity=normal' --results-directory artifacts/results \
         --blame-hang-timeout 5m --blame-hang-dump-type none "$@" 2>&1 || echo "$?" >"$status"
     kill "$ticker"
-} | awk $unbuffered -v name="$name" -v failures="awk -f '$(dirname "$0")/failures.awk'" '
+} | awk $unbuffered -v name="$name" -v unfinished="$unfinished" -v failures="awk -f '$(dirname "$0")/failures.awk'" '
     BEGIN { told = systime() }
     $0 == "tick" {
         if (systime() - told >= 5) {
@@ -37,6 +38,8 @@ trap 'rm -f "$status"' EXIT
         }
         next
     }
+    # This file exists only if a test has started and has no result.
+    /\/Sequence_[0-9a-f]+\.xml$/ { sub(/^ +/, ""); print >unfinished }
     # The reason follows the name of a skipped test.
     /^\[xUnit.net .* \[SKIP\]$/ {
         sub(/^\[[^]]*\] +/, "")
@@ -74,4 +77,12 @@ trap 'rm -f "$status"' EXIT
                 count["Total"], name
         }
     }'
-exit "$(cat "$status" | grep . || echo 0)"
+[ ! -s "$status" ] || exit "$(cat "$status")"
+
+# On a busy machine the test adapter can lose the last result, and still report success.
+if [ -s "$unfinished" ]; then
+    lost=$(sed -n 's/.*<Test Name="\([^"]*\)".*Completed="False".*/FullyQualifiedName=\1/p' "$(cat "$unfinished")" | paste -sd '|')
+    echo "$name: no result for $lost"
+    [ -z "${SERF_TEST_REPEATED:-}" ] && [ -n "$lost" ] || exit 1
+    SERF_TEST_REPEATED=1 sh "$0" "$project" --no-build --filter "$lost"
+fi
