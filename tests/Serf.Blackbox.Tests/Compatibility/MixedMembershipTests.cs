@@ -97,7 +97,16 @@ public sealed class MixedMembershipTests : MixedTest
         Await("f0=alive f1=left f2=alive f3=failed");
         ours.Run("force-leave", "f3");
         Await("f0=alive f1=left f2=alive f3=left");
-        peer.Run("force-leave", "-prune", "f1");
+
+        // The original may send all copies of a prune to the two dead members, and no state exchange repairs that.
+        Eventually.True(
+            "the prune arrives",
+            Patience,
+            () =>
+            {
+                peer.Run("force-leave", "-prune", "f1");
+                return !ours.Run("members").Contains("f1 ", StringComparison.Ordinal);
+            });
         Await("f0=alive f2=alive f3=left");
         ours.Run("force-leave", "-prune", "f3");
         Await("f0=alive f2=alive");
