@@ -19,10 +19,9 @@ run() {
     done
 }
 
-# The library's tests mostly wait for processes and timers, so they need no core of their own.
-run Serf.Core.Tests &
-run Serf.Library.Tests &
-run Serf.Tests Serf.Fuzz.Tests
+# The library's tests mostly wait. Those of the program watch threads, so they do not run beside those of the core.
+run Serf.Library.Tests Serf.Fuzz.Tests &
+run Serf.Tests Serf.Core.Tests
 wait
 
 cat "$logs"/*.log | awk -v broken="$(find "$logs" -name '*.failed' | wc -l)" -f build/totals.awk
