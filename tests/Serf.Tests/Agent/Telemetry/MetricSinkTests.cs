@@ -82,6 +82,9 @@ public sealed class MetricSinkTests
         FakeTransport transport = new();
         transport.Gate.Reset();
         using MetricSink sink = new(transport, _told.Enqueue, countMax: 10);
+
+        // From here on, the sink's thread takes nothing from the queue.
+        Assert.True(SpinWait.SpinUntil(() => transport.IsOpening, _soon));
         for (int number = 0; number < 1000; number++)
         {
             sink.Offer(_key, number, MetricKind.Counter);
@@ -210,6 +213,7 @@ public sealed class MetricSinkTests
         private volatile string? _failure;
         private volatile string? _openFailure;
         private volatile int _openCount;
+        private volatile bool _isOpening;
         private volatile bool _isClosed;
 
         /// <summary>Shut, nothing is opened.</summary>
@@ -229,6 +233,8 @@ public sealed class MetricSinkTests
 
         public int OpenCount => _openCount;
 
+        public bool IsOpening => _isOpening;
+
         public bool IsClosed => _isClosed;
 
         public ConcurrentQueue<string> Packets => _packets;
@@ -237,6 +243,7 @@ public sealed class MetricSinkTests
 
         public string? Open()
         {
+            _isOpening = true;
             Gate.Wait();
             _openCount++;
             return _openFailure;
