@@ -206,7 +206,7 @@ internal sealed class EventTarget
         // A member that has left counts only if it is named. It runs the event when it comes back.
         List<MemberInfo> known = new List<MemberInfo>(members).FindAll(member =>
             member.Status is MemberStatus.Alive or MemberStatus.Leaving or MemberStatus.Failed
-            || (member.Status == MemberStatus.Left && Names(member.Name)));
+            || member.IsExpected || (member.Status == MemberStatus.Left && Names(member.Name)));
         foreach (ByteString node in _nodes)
         {
             if (!known.Exists(member => member.Name == node))

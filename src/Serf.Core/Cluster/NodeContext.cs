@@ -84,6 +84,9 @@ internal sealed class NodeContext
     public long WallTime => Math.Max(Effects.WallTime, 0);
 
     /// <summary>The node is neither leaving nor shut down.</summary>
+    /// <summary>The node is leaving for good, or has done so.</summary>
+    public bool IsRetiring { get; set; }
+
     public bool IsAlive => State == LifecycleState.Alive;
 
     public bool HasLaterWork => _later.Count > 0;

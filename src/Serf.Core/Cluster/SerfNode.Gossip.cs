@@ -119,7 +119,7 @@ internal sealed partial class SerfNode : ISwimObserver
             && _node.IsPlausible(view.QueryTime, view.QueryTime, now))
         {
             _queries.Clock.WitnessClock(view.QueryTime);
-            _membership.Intents.Merge(view, now);
+            _membership.State.Merge(view, now);
             if (!view.Store.IsEmpty)
             {
                 _workQueue.OnStoreSeen(now);

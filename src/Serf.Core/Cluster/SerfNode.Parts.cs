@@ -14,7 +14,7 @@ internal sealed partial class SerfNode : IPartObserver
     void IPartObserver.OnMemberEvent(SerfEventKind kind, ClusterMember member, Instant now)
     {
         _once.OnMemberChanged(kind, member, now);
-        _membership.Persisted.Record(member.Name.Span);
+        _membership.Persisted.Record();
         _results.Selection.OnMemberEvent(kind, member);
         _workQueue.OnMemberEvent(kind, member);
     }

@@ -84,7 +84,7 @@ internal sealed partial class SerfNode
         _dispatcher = new EventDispatcher(_node, _members, memberClock, _eventState);
 
         _membership = new MembershipParts(_node, _members, memberClock, _eventState, gossip, _dispatcher);
-        _events = new UserEventParts(_node, _eventState, _members, _membership.Lost, gossip, _dispatcher, store);
+        _events = new UserEventParts(_node, _eventState, _members, Absent.Lost, gossip, _dispatcher, store);
         _queries = new QueryParts(_node, _members, gossip, _dispatcher, Shutdown);
         _pushPull = new PushPullParts(_node, _eventState, _members, _membership, _events, _queries.Clock);
         _keys = new KeyOperations(_node, _members, _queries.Sender);
@@ -96,7 +96,7 @@ internal sealed partial class SerfNode
         _router = new ResultRouter(_node, _members, new MemberSender(_node, gossip.Peers));
         _outputs = new OutputExchange(_node, _members, gossip.Peers, _router);
         _results = new(_node, _members, _membership, _eventState, gossip.Peers, _router, _workQueue, Files, _outputs);
-        _once = new OnceCoordinator(_node, _members, _membership.EarlyIntents, gossip.Peers);
+        _once = new OnceCoordinator(_node, _members, Absent, gossip.Peers);
         _coordinates = options.DisableCoordinates ? null : new CoordinateTracker(_node, _members);
 
         _parts =
@@ -207,7 +207,7 @@ internal sealed partial class SerfNode
             };
         }
 
-        if (LocalTags.Error(options.Tags, version) is { } error)
+        if (LocalTags.Error(options.Tags, options) is { } error)
         {
             throw new SerfException(error) { Setting = "tags" };
         }
@@ -287,8 +287,9 @@ internal sealed partial class SerfNode
         IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallCompleted onCompleted, Instant now) =>
         _operations.Joins.Begin(targets, ignoreOld, onCompleted, now);
 
-    public void BeginLeave(CallCompleted onCompleted, Instant now) =>
-        _operations.Leave.Begin((error, count, at) => _once.HandOver(end => onCompleted(error, count, end), at), now);
+    /// <param name="retires">The node will not return. Otherwise its lifetime decides whether it is expected.</param>
+    public void BeginLeave(CallCompleted onCompleted, Instant now, bool retires = false) => _operations.Leave.Begin(
+        retires, (error, count, at) => _once.HandOver(end => onCompleted(error, count, end), at), now);
 
     /// <summary>
     /// Changes a failed member to left. With <paramref name="prune"/>, also removes it from the list.
@@ -436,7 +437,8 @@ internal sealed partial class SerfNode
     /// <param name="now">Without it, members that failed before the start are not counted.</param>
     public IReadOnlyList<KeyValuePair<string, string>> Stats(Instant now = default)
     {
-        int failedBefore = FailedBefore(now).Count;
+        List<MemberInfo> before = FailedBefore(now);
+        int failedBefore = before.FindAll(static member => member.Status == MemberStatus.Failed).Count;
         List<KeyValuePair<string, string>> stats =
         [
             .. EncryptionState.Stats(Swim.Options.Encryption),
@@ -445,9 +447,9 @@ internal sealed partial class SerfNode
             new("failed", Text((ulong)(_members.Failed.Count + failedBefore))),
             new("health_score", Text((ulong)Swim.HealthScore)),
             new("intent_queue", Text((ulong)_broadcasts.IntentCount)),
-            new("left", Text((ulong)_members.Left.Count)),
+            new("left", Text((ulong)(_members.Left.Count + before.Count - failedBefore))),
             new("member_time", Text(_membership.Intents.Time)),
-            new("members", Text((ulong)(_members.Count + failedBefore))),
+            new("members", Text((ulong)(_members.Count + before.Count))),
             new("query_queue", Text((ulong)_broadcasts.QueryCount)),
             new("query_time", Text(_queries.Clock.Time)),
         ];
@@ -484,7 +486,7 @@ internal sealed partial class SerfNode
     /// <summary>
     /// Members that failed and were reaped, and that the node still looks for; the longest lost first.
     /// </summary>
-    internal IReadOnlyList<ClusterMember> LostPeers() => _membership.Lost.All;
+    internal IReadOnlyList<ClusterMember> LostPeers() => Absent.Lost.All;
 
     internal void BeginRejoin(IReadOnlyList<KnownPeer> peers, Instant now) => _reconnect.Rejoiner.Begin(peers, now);
 

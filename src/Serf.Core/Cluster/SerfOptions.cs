@@ -48,6 +48,15 @@ internal sealed record SerfOptions
     /// <summary>A member that fails and is back within this time is counted as flapping.</summary>
     public TimeSpan FlapTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
+    /// <summary>How long a reaped member is still looked for.</summary>
+    public TimeSpan LostPeerTimeout { get; init; } = TimeSpan.FromDays(30);
+
+    /// <summary>What this node's absence means to the others.</summary>
+    public NodeLifetime Lifetime { get; init; }
+
+    /// <summary>After a leave that is no retirement, the next run joins the same peers.</summary>
+    public bool RejoinsAfterLeave { get; init; }
+
     public TimeSpan RecentIntentTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     public TimeSpan QueueCheckInterval { get; init; } = TimeSpan.FromSeconds(30);

@@ -43,6 +43,13 @@ internal sealed class Machine
     /// <summary>Its release knows neither files, commands nor live output.</summary>
     public bool IsBefore118 => !Release.IsAtLeast118;
 
+    /// <summary>Earlier releases have no such setting.</summary>
+    public NodeLifetime Lifetime
+    {
+        get => Release.IsAtLeast119 ? field : NodeLifetime.Unspecified;
+        set;
+    } = NodeLifetime.Lasting;
+
     public Tags Tags { get; set; } = Tags.Empty;
 
     /// <summary>The setting <c>event_handlers</c>.</summary>
@@ -106,6 +113,9 @@ internal sealed class Machine
 
     public int LifeCount { get; private set; }
 
+    /// <summary>It was a member when the cluster had formed.</summary>
+    public bool IsFounder { get; set; }
+
     /// <summary>It is gone for good, with its disks, or about to go.</summary>
     public bool IsRetired { get; set; }
 
@@ -113,6 +123,9 @@ internal sealed class Machine
     /// Its agent has begun to leave at some time, or an operator has removed it from the member list.
     /// </summary>
     public bool HasLeft { get; set; }
+
+    /// <summary>It has begun to retire, or an operator has removed it. Until then a lasting one is expected.</summary>
+    public bool IsDismissed { get; set; }
 
     public override string ToString() => Name;
 

@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
@@ -129,11 +130,14 @@ internal sealed class SimAgent : IHandlerLinkHost
 
     /// <summary>Waits for the jobs and then ends, as after a signal.</summary>
     /// <param name="ended">Runs when the process is gone, unless it is killed first.</param>
-    public void Terminate(bool leaves, Action ended)
+    /// <param name="retires">As <c>serf leave</c> does. A retired machine always does.</param>
+    public void Terminate(bool leaves, Action ended, bool retires = false)
     {
-        Note(leaves ? "is about to leave" : "is about to stop");
+        retires = leaves && (retires || Machine.IsRetired);
+        Note(retires ? "is about to retire" : leaves ? "is about to leave" : "is about to stop");
         IsEnding = true;
         Machine.HasLeft |= leaves;
+        Machine.IsDismissed |= retires || (leaves && Machine.Lifetime != NodeLifetime.Lasting);
         Cluster.Tell(observer => observer.OnSignal(this));
         Instant since = Now;
         TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
@@ -145,7 +149,7 @@ internal sealed class SimAgent : IHandlerLinkHost
             Cluster.Tell(observer => observer.OnJobsFinished(this, since));
             if (leaves)
             {
-                Host.Leave(End);
+                Host.Leave(End, retires);
             }
             else
             {
@@ -198,8 +202,14 @@ internal sealed class SimAgent : IHandlerLinkHost
         }
     }
 
-    public SerfOptions Adjust(SerfOptions options) =>
-        options with { Release = Machine.Release, ExpectsPeers = _expectsPeers, ReconnectTimeout = Machine.ReapTime };
+    public SerfOptions Adjust(SerfOptions options) => options with
+    {
+        Release = Machine.Release,
+        ExpectsPeers = _expectsPeers,
+        ReconnectTimeout = Machine.ReapTime,
+        Lifetime = Machine.Lifetime,
+        RejoinsAfterLeave = Machine.Release.IsAtLeast119,
+    };
 
     /// <returns>Null for a node without an event store.</returns>
     public (EventStore Store, IStoreRunner Runner)? OpenStore(SimHost host)

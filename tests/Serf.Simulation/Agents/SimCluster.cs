@@ -121,6 +121,7 @@ internal sealed class SimCluster(SimWorld world)
         KeepJoining();
         foreach (Machine machine in Machines.Take(count))
         {
+            machine.IsFounder = true;
             Start(machine);
             Run(0.05);
         }

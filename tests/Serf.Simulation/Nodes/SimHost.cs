@@ -140,11 +140,11 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     public void Leave() => Leave(() => _world.Chaos.Left(this));
 
     /// <param name="left">Runs when the leave is through.</param>
-    public void Leave(Action left)
+    public void Leave(Action left, bool retires = false)
     {
         IsLeaving = true;
         _self.Leave();
-        Enter(() => Serf.BeginLeave((_, _, _) => _world.Schedule(TimeSpan.Zero, left), _world.Now));
+        Enter(() => Serf.BeginLeave((_, _, _) => _world.Schedule(TimeSpan.Zero, left), _world.Now, retires));
     }
 
     public void SetTags(Tags tags) => Enter(() =>

@@ -11,6 +11,8 @@ namespace Serf.Cluster.Members;
 /// <summary>The record of one member (<c>docs/protocol/cluster.md#members</c>).</summary>
 internal sealed class ClusterMember(ByteString name)
 {
+    public const string StoppedReason = "stopped";
+
     private MemberInfo? _info;
 
     public ByteString Name { get; } = name;
@@ -39,6 +41,22 @@ internal sealed class ClusterMember(ByteString name)
     public bool AgreesOnVoters => SharesWork && Release.IsAtLeast118;
 
     public MemberStatus Status { get; private set; }
+
+    public NodeLifetime Lifetime
+    {
+        get;
+        set => (field, _info) = (value, null);
+    }
+
+    /// <summary>It is leaving or has left, and is not retired although it is lasting.</summary>
+    public bool HasStopped
+    {
+        get;
+        set => (field, _info) = (value, null);
+    }
+
+    /// <summary>Its part in <see cref="AbsentMembers.Of(ClusterMember)"/> that depends on no other member.</summary>
+    public bool IsExpected => HasStopped || (Status == MemberStatus.Failed && Lifetime != NodeLifetime.Ephemeral);
 
     /// <summary>
     /// Lamport time of the newest intent about the member; 0 before any. An older intent changes nothing.
@@ -126,6 +144,8 @@ internal sealed class ClusterMember(ByteString name)
         Release = Release,
         Since = Since,
         Reason = Reason,
+        Lifetime = Lifetime,
+        IsExpected = IsExpected,
     };
 
     /// <summary>A node from a snapshot that is not a member yet.</summary>
@@ -159,6 +179,7 @@ internal sealed class ClusterMember(ByteString name)
     public void SetStatus(MemberStatus status)
     {
         Status = status;
+        HasStopped &= status is MemberStatus.Leaving or MemberStatus.Left;
         _info = null;
     }
 

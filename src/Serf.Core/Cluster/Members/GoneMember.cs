@@ -15,15 +15,30 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
     // Ten years, in seconds. The difference of two instants must not overflow.
     private const ulong AgeMax = 10UL * 365 * 24 * 3600;
 
+    public NodeLifetime Lifetime { get; init; }
+
+    /// <inheritdoc cref="ClusterMember.HasStopped"/>
+    public bool HasStopped { get; init; }
+
+    /// <summary>A retired member is not described as lasting, or peers would expect it back.</summary>
+    public static GoneMember Of(ClusterMember member) => new(member.Tags, member.GoneAt)
+    {
+        Lifetime = member is { Lifetime: NodeLifetime.Lasting, Status: MemberStatus.Left, HasStopped: false }
+            ? NodeLifetime.Unspecified
+            : member.Lifetime,
+        HasStopped = member.HasStopped,
+    };
+
     /// <summary>Writes an element of the state's key <c>GoneFor</c>.</summary>
+    /// <remarks>Rounded up, or an absence would stay short by passing from node to node.</remarks>
     public static void WriteAge(long milliseconds, ByteBuffer output) =>
-        Varint.Write(Math.Min((ulong)Math.Max(milliseconds, 0) / 1000, AgeMax), output);
+        Varint.Write(Math.Min(((ulong)Math.Max(milliseconds, 0) + 999) / 1000, AgeMax), output);
 
     public void Write(ByteString name, ByteBuffer output)
     {
         Varint.WriteText(name.Span, output);
         Varint.Write(GoneAt, output);
-        WriteTags(Tags, output);
+        WriteTags(LifetimeTag.AddTo(Tags, Lifetime, HasStopped), output);
     }
 
     public static void WriteTags(Tags tags, ByteBuffer output)
@@ -38,28 +53,37 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
 
     /// <summary>Reads up to the first damaged or oversized entry.</summary>
     /// <param name="goneFor">The age of each entry. Earlier releases send none.</param>
-    public static void Read(ReadOnlySpan<byte> source, ReadOnlySpan<byte> goneFor, RecentIntents early, Instant now)
+    public static List<Report> Read(ReadOnlySpan<byte> source, ReadOnlySpan<byte> goneFor, Instant now)
     {
+        List<Report> reports = [];
         VarintReader ages = new(goneFor);
         VarintReader parts = new(source);
-        for (int count = 0; count < Limits.RecentIntentCountMax && !parts.Rest.IsEmpty; count++)
+        while (reports.Count < Limits.RecentIntentCountMax && !parts.Rest.IsEmpty)
         {
             ReadOnlySpan<byte> name = parts.Text();
-            if (ReadAfterName(ref parts) is not { } gone)
+            if (ReadAfterName(ref parts) is not { } gone || name.Length > Limits.NameSizeMax)
             {
-                return;
+                break;
             }
 
             TimeSpan age = TimeSpan.FromSeconds((long)ages.Number(AgeMax));
-            early.Describe(name, gone, ages.IsDamaged ? null : now + -age);
+            reports.Add(new Report(ByteString.Copy(name), gone, ages.IsDamaged ? null : now + -age));
         }
+
+        return reports;
     }
 
     /// <returns>Null if the entry is damaged or oversized.</returns>
     public static GoneMember? ReadAfterName(ref VarintReader parts)
     {
         ulong goneAt = parts.Number();
-        return ReadTags(ref parts) is { } tags ? new GoneMember(tags, goneAt) : null;
+        if (ReadTags(ref parts) is not { } tags)
+        {
+            return null;
+        }
+
+        NodeLifetime lifetime = LifetimeTag.TakeFrom(ref tags, out bool hasStopped);
+        return new GoneMember(tags, goneAt) { Lifetime = lifetime, HasStopped = hasStopped };
     }
 
     /// <returns>Null if the tags are damaged or oversized.</returns>
@@ -74,4 +98,7 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
 
         return parts.IsDamaged || parts.Rest.Length < end ? null : Tags.From(tags);
     }
+
+    /// <param name="Since">When the member went; null if the peer does not say.</param>
+    public sealed record Report(ByteString Name, GoneMember Gone, Instant? Since);
 }

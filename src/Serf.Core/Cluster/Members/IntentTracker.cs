@@ -1,10 +1,7 @@
 using System;
-using System.Collections.Generic;
-using System.Runtime.InteropServices;
 using Serf.Cluster.Gossip;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Wire.Codec;
 using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Members;
@@ -15,31 +12,15 @@ namespace Serf.Cluster.Members;
 /// time wins.
 /// </summary>
 internal sealed class IntentTracker(
-    NodeContext node, LamportClock clock, ClusterMemberTable members, RecentIntents early, LostPeers lost,
-    Removals removals, RecentMemberChanges changes, MembershipTracker membership, BroadcastQueues broadcasts,
-    PersistedMembers persisted)
+    NodeContext node, LamportClock clock, ClusterMemberTable members, AbsentMembers absent,
+    RecentMemberChanges changes, MembershipTracker membership, BroadcastQueues broadcasts, PersistedMembers persisted)
     : NodePart(node)
 {
     // Each state exchange that passes on a leave may raise its Lamport time by one. A repeated join must be
-    // above all of these leaves.
-    private const int RepeatedJoinDistance = 16;
-
-    // The capacity that _leftTimes keeps between two state exchanges.
-    private const int LeftTimesKept = 4096;
-
-    private readonly List<StatusTime> _statuses = [];
-    private readonly ByteBuffer _gone = new();
-    private readonly ByteBuffer _goneFor = new();
-    private readonly ByteBuffer _removed = new();
-    private readonly ByteBuffer _removedSums = new();
-    private readonly List<ByteString> _leftNames = [];
-    private readonly Dictionary<ByteString, ulong> _leftTimes = new(ByteString.Comparer);
+    // above all of these leaves, and so must a stop that follows a retirement.
+    private const int DerivedLeaveDistance = 16;
 
     public ulong Time => clock.Time;
-
-    // While a state is being merged: the members that it lists as left, with their status times.
-    private Dictionary<ByteString, ulong>.AlternateLookup<ReadOnlySpan<byte>> Left =>
-        _leftTimes.GetAlternateLookup<ReadOnlySpan<byte>>();
 
     public void Start(Instant now) => DueAt = now + Node.Options.ReapInterval;
 
@@ -58,12 +39,11 @@ internal sealed class IntentTracker(
     /// <returns>Whether the intent is new, and must be gossiped further.</returns>
     public bool HandleJoin(in JoinIntent intent, Instant now)
     {
-        bool isNew = IsNew(
-            IntentKind.Join, intent.Node, intent.LamportTime, now, out ClusterMember? record);
-        if (isNew && intent.LamportTime > removals.TimeOf(intent.Node))
+        bool isNew = IsNew(IntentKind.Join, intent.Node, intent.LamportTime, now, out ClusterMember? record);
+        if (isNew && intent.LamportTime > absent.Removals.TimeOf(intent.Node))
         {
-            _ = removals.Forget(intent.Node);
-            persisted.Record(intent.Node);
+            _ = absent.Removals.Forget(intent.Node);
+            persisted.Record();
         }
 
         if (!isNew || record is null)
@@ -84,20 +64,41 @@ internal sealed class IntentTracker(
     public void RepeatJoin(Instant now)
     {
         ulong last = members.Find(Node.Name.Span)!.StatusTime;
-        SendJoin(last == 0 ? clock.Time : Math.Max(clock.Time, last + RepeatedJoinDistance), now);
+        SendJoin(last == 0 ? clock.Time : Math.Max(clock.Time, last + DerivedLeaveDistance), now);
     }
 
-    /// <summary>Applies a leave of this or another node here, and encodes it for the other members.</summary>
+    /// <summary>Applies this node's leave here, and encodes it for the other members.</summary>
     /// <returns>The message. It is valid until the scratch memory is used again.</returns>
-    public ReadOnlySpan<byte> MakeLeave(
-        ReadOnlySpan<byte> name, bool prune, Instant now, bool isForced = false)
+    public ReadOnlySpan<byte> MakeOwnLeave(Instant now)
+    {
+        NodeLifetime lifetime = Node.Options.Lifetime;
+        if (lifetime == NodeLifetime.Lasting && !Node.IsRetiring)
+        {
+            clock.Witness(clock.Time + DerivedLeaveDistance);
+        }
+
+        // Nobody waits for a short-lived node, so its retirement need not be remembered.
+        LeaveIntent intent = new()
+        {
+            LamportTime = clock.Increment(),
+            Node = Node.Name.Span,
+            Retires = Node.IsRetiring && lifetime != NodeLifetime.Ephemeral && Node.Options.Release.IsAtLeast119,
+        };
+        _ = HandleLeave(intent, now);
+        persisted.Record();
+        return Node.Encode(intent);
+    }
+
+    /// <summary>Applies a forced leave here, and encodes it for the other members.</summary>
+    /// <inheritdoc cref="MakeOwnLeave" path="/returns"/>
+    public ReadOnlySpan<byte> MakeForcedLeave(ReadOnlySpan<byte> name, bool prune, Instant now)
     {
         LeaveIntent intent = new()
         {
             LamportTime = clock.Increment(),
             Node = name,
             Prune = prune,
-            Sender = isForced ? ForcedLeaves.Shortened(Node.Name.Span) : default,
+            Sender = ForcedLeaves.Shortened(Node.Name.Span),
         };
         _ = HandleLeave(intent, now);
         return Node.Encode(intent);
@@ -111,7 +112,7 @@ internal sealed class IntentTracker(
     /// </summary>
     public void VerifyLeave(ClusterMember member)
     {
-        ulong last = Math.Max(member.StatusTime, removals.TimeOf(member.Name.Span) ?? 0);
+        ulong last = Math.Max(member.StatusTime, absent.Removals.TimeOf(member.Name.Span) ?? 0);
         if (last < Limits.LamportTimeMax - 1)
         {
             LeaveIntent intent = new() { LamportTime = last + 1, Node = member.Name.Span };
@@ -122,10 +123,7 @@ internal sealed class IntentTracker(
     public override void Advance(Instant now)
     {
         DueAt = now + Node.Options.ReapInterval;
-
-        // Other nodes remember a failed member for this long.
-        early.Expire(now, Node.Options.RecentIntentTimeout, Node.Options.ReconnectTimeout);
-        removals.Expire(now);
+        absent.Expire(now);
         VerifyLongLeaves(now);
         foreach (ClusterMember member in members.Left)
         {
@@ -137,96 +135,108 @@ internal sealed class IntentTracker(
         }
     }
 
-    /// <summary>Adds the members' slice of a state exchange.</summary>
-    /// <param name="buckets">A bit for each bucket of <see cref="BucketChecksums"/> whose members are added.</param>
-    public void AddTo(ref SerfPushPull state, ulong buckets = ulong.MaxValue)
+    /// <param name="at">See <see cref="Removal.At"/>.</param>
+    /// <returns>Whether the intent is new.</returns>
+    public bool ApplyLeave(in LeaveIntent intent, Instant at, Instant now)
     {
-        _statuses.Clear();
-        _leftNames.Clear();
-        for (int index = 0; index < members.Count && buckets != 0; index++)
+        // Most intents are repetitions, which must not allocate.
+        ByteString name = members.Find(intent.Node)?.Name ?? absent.Intents.NameOf(intent.Node);
+        if (name.IsEmpty && intent.IsFinal && intent.Node.Length <= Limits.NameSizeMax)
         {
-            ClusterMember member = members.All[index];
-            if (IsIn(buckets, member.Name))
+            name = ByteString.Copy(intent.Node);
+        }
+
+        if (!intent.IsFinal && UnseenLasting(name) is { } last)
+        {
+            return ApplyUnseenStop(name, last, intent.LamportTime, now);
+        }
+
+        bool isRemoval = intent.IsFinal && Removes(name, intent.LamportTime, intent.Prune);
+        bool isNew = IsNew(IntentKind.Leave, intent.Node, intent.LamportTime, now, out ClusterMember? record);
+        if (isRemoval && intent.LamportTime < clock.Time)
+        {
+            _ = absent.Intents.TryGet(name, IntentKind.Leave, out ulong leaveTime);
+            _ = absent.Intents.TryGet(name, IntentKind.Join, out ulong stopTime);
+            ulong time = Math.Max(intent.LamportTime, record?.StatusTime ?? Math.Max(leaveTime, stopTime));
+            absent.Removals.Add(new Removal(name, time, at, intent.Prune));
+            persisted.Record();
+            isNew |= record is not null && (intent.Prune || Node.Options.Release.IsAtLeast119);
+
+            // A member that is still heard may refute its removal. The snapshot follows its events.
+            if (record is not { Status: MemberStatus.Alive or MemberStatus.Leaving })
             {
-                _statuses.Add(new(member.Name, member.StatusTime));
+                absent.Dismiss(name);
             }
         }
 
-        foreach (ClusterMember member in members.Left)
+        if (!isNew || record is null)
         {
-            // Peers would mistake the time of a join for that of a later leave, and would show the member as
-            // leaving once it is back. They still learn from the gossip layer that it has left.
-            if (member.ReturnsSince == Instant.Never && IsIn(buckets, member.Name))
-            {
-                _leftNames.Add(member.Name);
-            }
+            return isNew;
         }
 
-        _gone.Clear();
-        _goneFor.Clear();
-        for (int index = 0; index < members.Count && buckets != 0 && Node.Options.Release.IsKnown; index++)
+        if (Node.IsAlive && record.Name == Node.Name)
         {
-            // A member that an operator has given up is of no concern to anybody.
-            ClusterMember member = members.All[index];
-            bool isGone = member.Status == MemberStatus.Failed
-                || member is { Status: MemberStatus.Left, GoneAt: > 0 };
-            if (isGone && IsIn(buckets, member.Name))
-            {
-                new GoneMember(member.Tags, member.GoneAt).Write(member.Name, _gone);
-                GoneMember.WriteAge(Node.Effects.WallTime - member.Since, _goneFor);
-            }
+            Node.Log.Write(LogLevel.Debug, "serf: Refuting an older leave intent");
+            SendJoin(clock.Time, now);
+            return false;
         }
 
-        // Perhaps no other node remembers these.
-        foreach (PersistedMembers.Entry entry in buckets == 0 ? [] : persisted.Earlier)
-        {
-            if (IsIn(buckets, entry.Name))
-            {
-                _statuses.Add(new(entry.Name, entry.StatusTime));
-                entry.Gone.Write(entry.Name, _gone);
-                GoneMember.WriteAge(Node.Effects.WallTime - entry.At, _goneFor);
-            }
-        }
-
-        _removed.Clear();
-        removals.Write(_removed, Node.Swim.Now, buckets);
-        state.Removed = _removed.Written;
-        state.Gone = _gone.Written;
-        state.GoneFor = _goneFor.Written;
-        state.LamportTime = clock.Time;
-        state.Statuses = CollectionsMarshal.AsSpan(_statuses);
-        state.LeftMembers = CollectionsMarshal.AsSpan(_leftNames);
+        // The time is kept even if the leave changes nothing else. Otherwise two leaves with different times
+        // would be passed on forever.
+        members.SetStatusTime(record, Math.Max(intent.LamportTime, record.StatusTime));
+        membership.ApplyLeave(record, intent.IsFinal, intent.Prune, now);
+        Node.Observer.OnLeaveIntent(intent.Node, isMember: true, now);
+        return true;
     }
 
-    /// <summary>Adds what a peer needs for <see cref="CompareRemovals"/>.</summary>
-    public void AddRemovalSums(ref SerfPushPull state)
+    /// <summary>A peer lists a lasting node as left. That ends a removal from before the node's last run.</summary>
+    /// <returns>False if the leave is the node's retirement.</returns>
+    public bool IsStopCurrent(GoneMember.Report report, ulong time)
     {
-        _removedSums.Clear();
-        removals.WriteSums(_removedSums);
-        state.RemovedSums = _removedSums.Written;
+        if (absent.Removals.TimeOf(report.Name.Span) is not { } removedAt)
+        {
+            return true;
+        }
+
+        if (time < removedAt + DerivedLeaveDistance || time >= clock.Time)
+        {
+            return false;
+        }
+
+        _ = absent.Removals.Forget(report.Name.Span);
+        persisted.Record();
+        if (members.Find(report.Name.Span) is { Status: MemberStatus.Left } record)
+        {
+            members.SetStatusTime(record, Math.Max(time, record.StatusTime));
+            MembershipTracker.ApplyStop(record, absent.WallTimeOf(report.Since ?? Node.Swim.Now, Node.Swim.Now));
+        }
+
+        return true;
     }
 
-    /// <inheritdoc cref="Removals.Differing"/>
-    public ulong CompareRemovals(ReadOnlySpan<byte> source) => removals.Differing(source);
-
-    /// <summary>Merges the members' slice of a peer's state.</summary>
-    public void Merge(in SerfPushPullView view, Instant now)
+    /// <summary>A peer that cannot tell a stop from a retirement lists a node as left.</summary>
+    /// <returns>False unless the node is lasting, and this node has not seen it alive.</returns>
+    public bool TryMarkStopped(ReadOnlySpan<byte> name)
     {
-        clock.WitnessClock(view.LamportTime);
-        MergeRemovals(view, now);
-        CollectLeft(view);
-        MergeLeaves(view, now);
-        MergeJoins(view, now);
-        GoneMember.Read(view.Gone, view.GoneFor, early, now);
-        _leftTimes.Clear();
-        if (_leftTimes.Capacity > LeftTimesKept)
+        GoneMember? last = UnseenLasting(absent.Intents.NameOf(name));
+        if (last is not null)
         {
-            _leftTimes.TrimExcess(LeftTimesKept);
+            absent.Intents.Describe(name, last with { HasStopped = true }, since: null);
+        }
+
+        return last is not null;
+    }
+
+    /// <summary>A peer has said how a node went that this node has not seen alive.</summary>
+    public void Describe(GoneMember.Report report, Instant now)
+    {
+        bool wasKnown = absent.DescriptionOf(report.Name) is not null;
+        absent.Intents.Describe(report.Name.Span, report.Gone, report.Since);
+        if (!wasKnown && members.Find(report.Name.Span) is null && absent.Of(report.Name, now) == Presence.Expected)
+        {
+            persisted.Record();
         }
     }
-
-    private static bool IsIn(ulong buckets, ByteString name) =>
-        buckets == ulong.MaxValue || (buckets != 0 && ((buckets >> BucketChecksums.BucketOf(name.Span)) & 1) != 0);
 
     /// <param name="record">The member; null if the node is not a member.</param>
     private bool IsNew(
@@ -245,80 +255,66 @@ internal sealed class IntentTracker(
             return time > record.StatusTime;
         }
 
-        if (time <= removals.TimeOf(name))
+        if (time <= absent.Removals.TimeOf(name))
         {
             return false;
         }
 
-        if (kind == IntentKind.Leave && lost.Find(name) is { } peer && time > peer.StatusTime)
+        if (kind == IntentKind.Leave && absent.Lost.Find(name) is { } peer && time > peer.StatusTime)
         {
-            // Stop looking for a peer that left or that an operator removed.
-            lost.Forget(name);
-            Node.Snapshot?.Forget(peer.Name);
+            absent.Dismiss(peer.Name);
         }
 
-        bool isNew = name.Length is > 0 and <= Limits.NameSizeMax && early.Offer(name, kind, time, now);
+        bool isNew = name.Length is > 0 and <= Limits.NameSizeMax && absent.Intents.Offer(name, kind, time, now);
         if (isNew && kind == IntentKind.Leave)
         {
             Node.Observer.OnLeaveIntent(name, isMember: false, now);
-            persisted.Record(name);
+            persisted.Record();
         }
 
         return isNew;
     }
 
-    /// <param name="at">See <see cref="Removal.At"/>.</param>
-    /// <returns>Whether the intent is new.</returns>
-    private bool ApplyLeave(in LeaveIntent intent, Instant at, Instant now)
+    // The leave of a lasting node that this node has not seen alive is kept as its status time.
+    private bool ApplyUnseenStop(ByteString name, GoneMember last, ulong time, Instant now)
     {
-        bool isRemoval = intent.Prune && Removes(intent.Node, intent.LamportTime);
-        bool isNew = IsNew(IntentKind.Leave, intent.Node, intent.LamportTime, now, out ClusterMember? record);
-        if (isRemoval && intent.LamportTime < clock.Time)
+        bool isNew = IsNew(IntentKind.Join, name.Span, time, now, out _);
+        if (isNew)
         {
-            ByteString name = ByteString.Copy(intent.Node);
-            _ = early.TryGet(name, IntentKind.Leave, out ulong leaveTime);
-            removals.Add(new Removal(name, Math.Max(intent.LamportTime, record?.StatusTime ?? leaveTime), at));
-            persisted.Record(intent.Node);
-            isNew |= record is not null;
+            Describe(new GoneMember.Report(name, last with { HasStopped = true }, now), now);
         }
 
-        if (!isNew || record is null)
-        {
-            return isNew;
-        }
-
-        if (Node.IsAlive && record.Name == Node.Name)
-        {
-            Node.Log.Write(LogLevel.Debug, "serf: Refuting an older leave intent");
-            SendJoin(clock.Time, now);
-            return false;
-        }
-
-        // The time is kept even if the leave changes nothing else. Otherwise two leaves with different times
-        // would be passed on forever.
-        members.SetStatusTime(record, Math.Max(intent.LamportTime, record.StatusTime));
-        membership.ApplyLeave(record, intent.Prune, now);
-        Node.Observer.OnLeaveIntent(intent.Node, isMember: true, now);
-        return true;
+        return isNew;
     }
 
-    /// <summary>Whether a prune is news here, and the node has not announced its return since.</summary>
-    private bool Removes(ReadOnlySpan<byte> name, ulong time)
+    private GoneMember? UnseenLasting(ByteString name) =>
+        members.Find(name.Span) is null && absent.Intents.LifetimeOf(name) == NodeLifetime.Lasting
+            && !absent.IsRetired(name) && absent.Intents.FailedWith(name) is { } tags
+            ? absent.DescriptionOf(name) ?? new GoneMember(tags, 0) { Lifetime = NodeLifetime.Lasting }
+            : null;
+
+    /// <summary>Whether a final leave is news here, and the node has not announced its return since.</summary>
+    private bool Removes(ByteString name, ulong time, bool prune)
     {
-        if (name.Length is 0 or > Limits.NameSizeMax || Node.Name.Equals(name) || time <= removals.TimeOf(name))
+        bool isKnown = prune && !absent.Removals.IsPruned(name.Span)
+            ? time < absent.Removals.TimeOf(name.Span)
+            : time <= absent.Removals.TimeOf(name.Span);
+        if (name.IsEmpty || name == Node.Name || isKnown)
         {
             return false;
         }
 
-        if (members.Find(name) is { } record)
+        // State exchanges raise the time of a leave, perhaps beyond that of the removal.
+        if (members.Find(name.Span) is { } record)
         {
-            // State exchanges raise the time of a leave, perhaps beyond that of the prune.
-            return time > record.StatusTime
-                || (record.Status == MemberStatus.Left && record.ReturnsSince == Instant.Never);
+            return time > record.StatusTime || (record.HasStopped
+                ? record.StatusTime < time + DerivedLeaveDistance && record.Status == MemberStatus.Left
+                : record.Status == MemberStatus.Left && record.ReturnsSince == Instant.Never);
         }
 
-        bool hasJoined = early.TryGet(ByteString.Copy(name), IntentKind.Join, out ulong joinTime) && joinTime >= time;
-        return !hasJoined && !(lost.Find(name)?.StatusTime >= time);
+        ulong distance = absent.DescriptionOf(name) is { HasStopped: true } ? DerivedLeaveDistance : 0UL;
+        bool hasJoined = absent.Intents.TryGet(name, IntentKind.Join, out ulong last) && last >= time + distance;
+        return !hasJoined && !(absent.Lost.Find(name.Span)?.StatusTime >= time + distance);
     }
 
     private void SendJoin(ulong time, Instant now)
@@ -341,101 +337,12 @@ internal sealed class IntentTracker(
             // HashiCorp Serf may return after its removal without a join intent.
             bool isInDoubt = member.Status == MemberStatus.Leaving
                 ? now - member.LeaveTime > longest
-                : member.Status == MemberStatus.Alive && removals.TimeOf(member.Name.Span) is not null;
+                : member.Status == MemberStatus.Alive && absent.Removals.TimeOf(member.Name.Span) is not null;
             if (isInDoubt && member.Name != Node.Name && Node.IsHeard(member))
             {
                 asked++;
                 VerifyLeave(member);
             }
-        }
-    }
-
-    private void MergeRemovals(in SerfPushPullView view, Instant now)
-    {
-        if (view.Removed.IsEmpty)
-        {
-            return;
-        }
-
-        foreach (Removal removal in removals.Read(view.Removed, TimeSpan.Zero, now))
-        {
-            LeaveIntent intent = new() { LamportTime = removal.Time, Node = removal.Name.Span, Prune = true };
-            if (ApplyLeave(intent, removal.At, now)
-                && members.Find(intent.Node) is { Status: MemberStatus.Leaving } record)
-            {
-                // The member may run, and never have heard of its removal.
-                VerifyLeave(record);
-            }
-        }
-    }
-
-    private void CollectLeft(in SerfPushPullView view)
-    {
-        Dictionary<ByteString, ulong>.AlternateLookup<ReadOnlySpan<byte>> left = Left;
-        int unverifiedMembers = 0;
-        ListReader<TextElement> names = new(view.LeftMembers);
-        while (names.TryNext(out TextElement member))
-        {
-            ReadOnlySpan<byte> name = member.Value;
-
-            // A state may name a million nodes. Unknown nodes are accepted as long as there is room for their
-            // intents.
-            bool isKnown = members.Find(name) is not null || lost.Find(name) is not null;
-            if (isKnown || Left.ContainsKey(name) || unverifiedMembers++ < Limits.RecentIntentCountMax)
-            {
-                left[name] = 0;
-            }
-        }
-
-        ListReader<StatusTimeElement> statuses = new(view.Statuses);
-        while (statuses.TryNext(out StatusTimeElement status))
-        {
-            if (Left.ContainsKey(status.Name))
-            {
-                left[status.Name] = status.Time;
-            }
-        }
-    }
-
-    // Leaves are merged before joins, so that a join does not first revive a member that left. The time of a
-    // leave is not sent. The status time plus one is the lowest time that a node accepts if it only knows the
-    // join.
-    private void MergeLeaves(in SerfPushPullView view, Instant now)
-    {
-        ListReader<TextElement> names = new(view.LeftMembers);
-        while (names.TryNext(out TextElement member))
-        {
-            ReadOnlySpan<byte> name = member.Value;
-
-            // Two nodes that both know the leave would otherwise raise its time at every exchange.
-            if (Left.TryGetValue(name, out ulong time) && time < Limits.LamportTimeMax
-                && members.Find(name) is not { Status: MemberStatus.Left })
-            {
-                _ = HandleLeave(new LeaveIntent { LamportTime = time + 1, Node = name }, now);
-            }
-        }
-    }
-
-    private void MergeJoins(in SerfPushPullView view, Instant now)
-    {
-        bool refutes = false;
-        ListReader<StatusTimeElement> statuses = new(view.Statuses);
-        while (statuses.TryNext(out StatusTimeElement status))
-        {
-            if (!Left.ContainsKey(status.Name))
-            {
-                bool isNew = HandleJoin(new JoinIntent { LamportTime = status.Time, Node = status.Name }, now);
-                refutes |= isNew && Node.IsAlive && Node.Name.Equals(status.Name);
-            }
-        }
-
-        // This node knows all its own intents. A newer one was derived from the record of a peer that lists
-        // the node as left, and peers that believe that leave show the node as leaving until they hear
-        // something newer.
-        if (refutes)
-        {
-            Node.Log.Write(LogLevel.Debug, "serf: Refuting an intent that this node did not send");
-            RepeatJoin(now);
         }
     }
 }

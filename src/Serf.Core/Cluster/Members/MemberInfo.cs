@@ -18,6 +18,11 @@ internal sealed record MemberInfo(
     /// <summary>Why the member failed or left; empty for a living one.</summary>
     public string Reason { get; init; } = "";
 
+    public NodeLifetime Lifetime { get; init; }
+
+    /// <summary>It is absent and expected back: it has failed, or has left only to stop.</summary>
+    public bool IsExpected { get; init; }
+
     /// <summary>This node has heard only the member's name, so any tag filter may select it.</summary>
     public bool HasUnknownTags { get; init; }
 

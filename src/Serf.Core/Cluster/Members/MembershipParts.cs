@@ -14,14 +14,12 @@ internal sealed class MembershipParts
     {
         RecentMemberChanges changes = new(node);
         JoinSync joinSync = new(node, members, changes, eventState, VerifyLeave);
-        Lost = new LostPeers(members);
-        Removals removals = new(node);
-        Persisted = new PersistedMembers(node, members, EarlyIntents, removals, clock, eventState);
+        Absent = new AbsentMembers(node, members);
+        Persisted = new PersistedMembers(node, members, Absent, clock, eventState);
         Tracker = new MembershipTracker(
-            node, members, EarlyIntents, Lost, removals, changes, dispatcher, gossip.Broadcasts, eventState,
-            joinSync);
-        Intents = new IntentTracker(
-            node, clock, members, EarlyIntents, Lost, removals, changes, Tracker, gossip.Broadcasts, Persisted);
+            node, members, Absent, changes, dispatcher, gossip.Broadcasts, eventState, joinSync);
+        Intents = new IntentTracker(node, clock, members, Absent, changes, Tracker, gossip.Broadcasts, Persisted);
+        State = new MemberStateExchange(node, clock, members, Absent, Intents);
         AddressChanges = new AddressChangeDetector(node, gossip.Peers);
         JoinSync = joinSync;
     }
@@ -30,9 +28,9 @@ internal sealed class MembershipParts
 
     public IntentTracker Intents { get; }
 
-    public RecentIntents EarlyIntents { get; } = new(Limits.RecentIntentCountMax);
+    public MemberStateExchange State { get; }
 
-    public LostPeers Lost { get; }
+    public AbsentMembers Absent { get; }
 
     public PersistedMembers Persisted { get; }
 
@@ -42,6 +40,7 @@ internal sealed class MembershipParts
 
     public void Start(Instant now)
     {
+        Absent.Start(now);
         Tracker.Start(now);
         Intents.Start(now);
     }

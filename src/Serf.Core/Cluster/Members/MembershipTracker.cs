@@ -15,9 +15,8 @@ namespace Serf.Cluster.Members;
 /// long (<c>#reaping-members</c>).
 /// </summary>
 internal sealed class MembershipTracker(
-    NodeContext node, ClusterMemberTable members, RecentIntents early, LostPeers lost, Removals removals,
-    RecentMemberChanges changes, EventDispatcher dispatcher, BroadcastQueues broadcasts, UserEventState events,
-    JoinSync joinSync)
+    NodeContext node, ClusterMemberTable members, AbsentMembers absent, RecentMemberChanges changes,
+    EventDispatcher dispatcher, BroadcastQueues broadcasts, UserEventState events, JoinSync joinSync)
     : NodePart(node)
 {
     private readonly CommonTags _commonTags = new();
@@ -37,12 +36,14 @@ internal sealed class MembershipTracker(
         JoinCount++;
         changes.Record(member.Name, now);
         Node.Metrics.Add(Metric.MemberJoined, 1);
-        bool wasLost = lost.Forget(member.Name.Span);
+        bool wasLost = absent.OnJoined(member.Name);
         broadcasts.DropMessagesWhileAlone();
         ClusterMember? record = members.Find(member.Name.Span);
         MemberStatus before = record?.Status ?? (wasLost ? MemberStatus.Failed : MemberStatus.None);
         bool isKnown = record is not null;
-        ulong presentUntil = before is MemberStatus.Left ? record!.GoneAt : events.Clock.Time;
+        ulong presentUntil = record is { Status: MemberStatus.Left, HasStopped: false }
+            ? record.GoneAt
+            : events.Clock.Time;
         if (record is null)
         {
             record = NewRecord(member.Name, now);
@@ -56,6 +57,7 @@ internal sealed class MembershipTracker(
         joinSync.MemberJoined(member, before, record, now);
         Node.Observer.OnMemberJoined(member.Name);
         Describe(record, member, isKnown ? presentUntil : null);
+        record.HasStopped = record.Status == MemberStatus.Leaving && MayReturn(record);
         record.Explain(Node.Effects.WallTime, "");
         Announce("EventMemberJoin", SerfEventKind.MemberJoin, record, now);
     }
@@ -85,8 +87,12 @@ internal sealed class MembershipTracker(
         record.LeaveTime = now;
         record.FailedUntil = hasLeft ? record.FailedUntil : Instant.Never;
         record.TriedAt = now;
-        record.Explain(Node.Effects.WallTime, hasLeft ? "left" : member.GoneReason);
-        if (record.PruneAt == Instant.Never && removals.TimeOf(record.Name.Span) is not null)
+        record.HasStopped = hasLeft && MayReturn(record);
+        record.Explain(
+            Node.Effects.WallTime,
+            record.HasStopped ? ClusterMember.StoppedReason : hasLeft ? "left" : member.GoneReason);
+        if (record.PruneAt == Instant.Never
+            && (absent.Removals.IsPruned(record.Name.Span) || (!hasLeft && absent.IsRetired(record.Name))))
         {
             // A peer that was behind has called it alive. Had it run, it would have refuted its removal.
             record.PruneAt = now;
@@ -117,9 +123,12 @@ internal sealed class MembershipTracker(
     /// <summary>
     /// A leave intent has arrived: an alive member becomes leaving, and a failed member becomes left.
     /// </summary>
-    public void ApplyLeave(ClusterMember record, bool prune, Instant now)
+    /// <param name="isFinal">See <see cref="LeaveIntent.IsFinal"/>.</param>
+    public void ApplyLeave(ClusterMember record, bool isFinal, bool prune, Instant now)
     {
+        bool hadStopped = record.HasStopped;
         record.ReturnsSince = Instant.Never;
+        record.HasStopped = !isFinal && MayReturn(record) && (hadStopped || record.Status != MemberStatus.Left);
         if (record.Status == MemberStatus.Alive)
         {
             members.SetStatus(record, MemberStatus.Leaving);
@@ -129,9 +138,16 @@ internal sealed class MembershipTracker(
         else if (record.Status == MemberStatus.Failed)
         {
             members.SetStatus(record, MemberStatus.Left);
-            record.GoneAt = 0;
-            record.Explain(Node.Effects.WallTime, "given up after it had failed");
+            record.GoneAt = record.HasStopped ? record.GoneAt : 0;
+            record.Explain(
+                record.HasStopped ? record.Since : Node.Effects.WallTime,
+                record.HasStopped ? ClusterMember.StoppedReason : "given up after it had failed");
             Announce("EventMemberLeave (forced)", SerfEventKind.MemberLeave, record, now);
+        }
+        else if (record.Status == MemberStatus.Left && hadStopped && !record.HasStopped)
+        {
+            record.GoneAt = 0;
+            record.Explain(Node.Effects.WallTime, "retired");
         }
 
         // The node itself keeps gossiping until it is shut down, and needs its own record until then.
@@ -148,6 +164,13 @@ internal sealed class MembershipTracker(
         {
             PruneNow(record, now);
         }
+    }
+
+    /// <summary>A retired member has returned and stopped, and this node has missed both.</summary>
+    public static void ApplyStop(ClusterMember record, long since)
+    {
+        record.HasStopped = true;
+        record.Explain(since, ClusterMember.StoppedReason);
     }
 
     /// <summary>A join intent has arrived: a member that was leaving stays.</summary>
@@ -172,13 +195,19 @@ internal sealed class MembershipTracker(
         if (_reapAt <= now)
         {
             _reapAt = now + Node.Options.ReapInterval;
-            Reap(members.Failed, Node.Options.ReconnectTimeout, now);
-            Reap(members.Left, Node.Options.TombstoneTimeout, now);
+            Reap(members.Failed, now);
+            Reap(members.Left, now);
         }
     }
 
+    private bool MayReturn(ClusterMember record) =>
+        record.Lifetime == NodeLifetime.Lasting && !absent.IsRetired(record.Name)
+        && !(record.Name == Node.Name && Node.IsRetiring);
+
     private ClusterMember NewRecord(ByteString name, Instant now)
     {
+        RecentIntents early = absent.Intents;
+
         // Peers knew a member that returns from a failure long before this node does.
         bool isBack = early.Gone(name) is not null || early.WasNamedBefore(name, now + -RecentIntents.JoinTime);
         ClusterMember record = new(name) { KnownAt = isBack ? 0 : events.Clock.Time };
@@ -214,7 +243,7 @@ internal sealed class MembershipTracker(
             Node.Metrics.Add(Metric.MemberFlapped, 1);
         }
 
-        _ = removals.Forget(record.Name.Span);
+        _ = absent.Removals.Forget(record.Name.Span);
         members.SetStatus(record, MemberStatus.Alive);
         record.LeaveTime = default;
         record.FailedUntil = Instant.Min(record.FailedUntil, now);
@@ -227,6 +256,7 @@ internal sealed class MembershipTracker(
     {
         // A damaged map still yields the tags before the damage.
         _ = TagsCodec.Read(member.Meta, out Tags tags);
+        record.Lifetime = Node.Options.Release.IsAtLeast119 ? LifetimeTag.TakeFrom(ref tags, out _) : default;
         if (!tags.IsSameAs(record.Tags))
         {
             if (until is { } end)
@@ -246,12 +276,12 @@ internal sealed class MembershipTracker(
         dispatcher.Emit(kind, record, now);
     }
 
-    private void Reap(IReadOnlyList<ClusterMember> gone, TimeSpan timeout, Instant now)
+    private void Reap(IReadOnlyList<ClusterMember> gone, Instant now)
     {
         for (int index = 0; index < gone.Count;)
         {
             ClusterMember record = gone[index];
-            if (now - record.LeaveTime <= timeout || record.Name == Node.Name)
+            if (now - record.LeaveTime <= absent.ReapTimeoutOf(record) || record.Name == Node.Name)
             {
                 index++;
                 continue;
@@ -259,9 +289,9 @@ internal sealed class MembershipTracker(
 
             Node.Log.Write(LogLevel.Info, $"serf: EventMemberReap: {record.Name}");
             Erase(record, now);
-            if (record.Status == MemberStatus.Failed)
+            if (record.Status == MemberStatus.Failed || record.HasStopped)
             {
-                lost.Add(record, Node.Swim.Address);
+                absent.Lost.Add(record, Node.Swim.Address);
             }
         }
     }
@@ -315,9 +345,10 @@ internal sealed class MembershipTracker(
             {
                 PruneNow(record, now);
             }
-            else if (record.Status == MemberStatus.Failed && removals.TimeOf(record.Name.Span) is not null)
+            else if (record.Status == MemberStatus.Failed && absent.IsRetired(record.Name))
             {
-                ApplyLeave(record, prune: true, now);
+                record.PruneAt = Instant.Never;
+                ApplyLeave(record, isFinal: true, absent.Removals.IsPruned(record.Name.Span), now);
             }
             else
             {

@@ -10,13 +10,12 @@ namespace Serf.Cluster.Members;
 internal delegate void MemberFileWrite(byte[] content, Action onCompleted);
 
 /// <summary>
-/// Keeps the members that have not left, the removals, and this node's former tags, across restarts
+/// Keeps the members that are present or expected back, the removals, and this node's former tags, across restarts
 /// (<c>docs/protocol/extensions.md#file-of-members</c>). Without the file, a crashed member would stop
 /// counting as soon as all nodes that knew it had restarted.
 /// </summary>
 internal sealed class PersistedMembers(
-    NodeContext node, ClusterMemberTable members, RecentIntents early, Removals removals, LamportClock clock,
-    UserEventState eventState)
+    NodeContext node, ClusterMemberTable members, AbsentMembers absent, LamportClock clock, UserEventState eventState)
     : NodePart(node)
 {
     private const byte Version = 1;
@@ -30,7 +29,6 @@ internal sealed class PersistedMembers(
     // The time in the file tells the next run since when the live members have not been heard of.
     private static readonly TimeSpan _refreshInterval = TimeSpan.FromMinutes(30);
 
-    private readonly List<Entry> _earlier = [];
     private List<FormerTags> _ownTags = [];
     private MemberFileWrite? _write;
     private Instant _delayEnd;
@@ -40,9 +38,6 @@ internal sealed class PersistedMembers(
 
     /// <summary>False if the node cannot store its members.</summary>
     public bool IsLoaded => _write is not null;
-
-    /// <summary>Members from before this node's start that have not been heard of since.</summary>
-    public List<Entry> Earlier => _earlier.FindAll(entry => !IsExpired(entry));
 
     /// <summary>The tags that this node had before, also in earlier runs; oldest first.</summary>
     public List<FormerTags> OwnTags
@@ -69,43 +64,32 @@ internal sealed class PersistedMembers(
         bool hasAppendix = ReadEntries(ref parts, entries);
         foreach (Entry stored in entries)
         {
-            // The system clock may have been set back.
-            ulong at = ulong.Min(stored.At == 0 ? writtenAt : (ulong)stored.At, (ulong)Node.Effects.WallTime);
             ulong time = hasAppendix ? parts.Number() : 0;
-            Entry entry = stored with { At = (long)at, StatusTime = TryWitness(time, now) ? time : 0 };
-            if (!IsExpired(entry) && entry.Name != Node.Name)
-            {
-                Instant since = now + -AgeOf(entry);
-                _earlier.Add(entry);
-                _ = early.Offer(entry.Name.Span, IntentKind.Join, entry.StatusTime, stored.At == 0 ? now : since);
-                early.Describe(entry.Name.Span, entry.Gone, since);
-            }
+            bool isLastPeer = (hasAppendix && parts.Number(1) == 1) || stored.At == 0;
+            TimeSpan absence = AgeOf(stored.At == 0 ? writtenAt : (ulong)stored.At);
+            time = TryWitness(time, now) ? time : 0;
+            Recall(stored with { StatusTime = time, IsLastPeer = isLastPeer }, absence, now);
         }
 
-        ulong wallTime = (ulong)Math.Max(Node.Effects.WallTime, 0);
-        TimeSpan age = TimeSpan.FromMilliseconds((long)(wallTime - ulong.Min(writtenAt, wallTime)));
-        foreach (Removal removal in removals.Read(hasAppendix ? parts.Rest : default, age, now))
+        for (ulong left = hasAppendix ? parts.Number(LostPeers.LostPeerCountMax) : 0; left > 0; left--)
+        {
+            ByteString name = ByteString.Copy(parts.Text());
+            Instant since = now + -AgeOf(parts.Number());
+            absent.RecallAbsence(name, (NodeLifetime)parts.Number((ulong)NodeLifetime.Ephemeral), since);
+        }
+
+        bool hasRemovals = hasAppendix && !parts.IsDamaged;
+        foreach (Removal removal in absent.Removals.Read(hasRemovals ? parts.Rest : default, AgeOf(writtenAt), now))
         {
             if (removal.Name != Node.Name && TryWitness(removal.Time, now))
             {
-                removals.Add(removal);
+                absent.Removals.Add(removal);
             }
         }
     }
 
-    /// <summary>A member has changed, or a node from before the start has left.</summary>
-    public void Record(ReadOnlySpan<byte> name)
-    {
-        for (int index = _earlier.Count - 1; index >= 0; index--)
-        {
-            if (_earlier[index].Name.Equals(name))
-            {
-                _earlier.RemoveAt(index);
-            }
-        }
-
-        DueAt = _write is null ? Instant.Never : _delayEnd;
-    }
+    /// <summary>Something that the file contains has changed.</summary>
+    public void Record() => DueAt = _write is null ? Instant.Never : _delayEnd;
 
     // One write is in progress at a time. The next write includes everything that changed in the meantime.
     public override void Advance(Instant now)
@@ -156,30 +140,74 @@ internal sealed class PersistedMembers(
         return true;
     }
 
-    private TimeSpan AgeOf(Entry entry) => TimeSpan.FromMilliseconds(Node.Effects.WallTime - entry.At);
+    // The system clock may have been set back.
+    private TimeSpan AgeOf(ulong wallTime)
+    {
+        ulong now = (ulong)Math.Max(Node.Effects.WallTime, 0);
+        return TimeSpan.FromMilliseconds((long)(now - ulong.Min(wallTime, now)));
+    }
 
-    private bool IsExpired(Entry entry) => AgeOf(entry) > Node.Options.ReconnectTimeout;
+    private void Recall(Entry entry, TimeSpan absence, Instant now)
+    {
+        Instant since = now + -absence;
+        absent.RecallAbsence(entry.Name, entry.Gone.Lifetime, now);
+        if (entry.Name == Node.Name || (absence > Node.Options.ReconnectTimeout && !entry.IsLastPeer))
+        {
+            return;
+        }
+
+        _ = absent.Intents.Offer(entry.Name.Span, IntentKind.Join, entry.StatusTime, entry.IsLastPeer ? now : since);
+        absent.Intents.Describe(entry.Name.Span, entry.Gone, since);
+        if (entry.IsLastPeer)
+        {
+            absent.ExpectLastPeer(entry.Name);
+        }
+    }
+
+    private List<Entry> Entries(Instant now)
+    {
+        List<Entry> entries = [];
+        if (Node.IsRetiring)
+        {
+            return entries;
+        }
+
+        // A node that leaves without the intention to rejoin does not expect to meet the live members again.
+        bool keepsPeers = Node.State == LifecycleState.Alive || Node.Options.RejoinsAfterLeave;
+        foreach (ClusterMember member in members.All)
+        {
+            bool isAlive = member.Status == MemberStatus.Alive;
+            if (member.Name != Node.Name && (isAlive ? keepsPeers : member.IsExpected))
+            {
+                long at = isAlive || member.Status == MemberStatus.Leaving ? 0 : member.Since;
+                entries.Add(new Entry(member.Name, GoneMember.Of(member), at, member.StatusTime, member.HasStopped));
+            }
+        }
+
+        foreach (ByteString name in absent.Unseen(now))
+        {
+            if (absent.DescriptionOf(name) is { } gone && absent.Intents.GoneSince(name) is { } since)
+            {
+                _ = absent.Intents.TryGet(name, IntentKind.Join, out ulong time);
+                long at = Math.Max(absent.WallTimeOf(since, now), 1);
+                entries.Add(new Entry(name, gone, at, time, gone.HasStopped || absent.IsLastPeer(name)));
+            }
+        }
+
+        entries.RemoveAll(entry => absent.IsRetired(entry.Name));
+        return entries.GetRange(0, Math.Min(entries.Count, Limits.PersistedMemberCountMax));
+    }
 
     private byte[] Encode(Instant now)
     {
         ClusterMember self = members.Find(Node.Name.Span)!;
-        bool stays = Node.State == LifecycleState.Alive;
-        List<Entry> entries = Earlier;
-        Entry EntryOf(ClusterMember one, long at) => new(one.Name, new(one.Tags, one.GoneAt), at, one.StatusTime);
-        entries.AddRange(new List<ClusterMember>(members.Failed).ConvertAll(one => EntryOf(one, one.Since)));
-
-        // A node that leaves does not expect to meet the live members again.
-        entries.AddRange(new List<ClusterMember>(members.All)
-            .FindAll(one => stays && one.Status == MemberStatus.Alive && one != self)
-            .ConvertAll(one => EntryOf(one, 0)));
-
-        entries.RemoveAll(entry => removals.TimeOf(entry.Name.Span) is not null);
+        bool stays = Node.State == LifecycleState.Alive || self.HasStopped;
+        List<Entry> entries = Entries(now);
         using ByteBuffer content = new();
         content.WriteByte(Version);
         Varint.Write((ulong)Node.Effects.WallTime, content);
         FormerTags.WriteAll(
             [.. OwnTags, new(self.Tags, self.TaggedAt, stays ? ulong.MaxValue : self.GoneAt)], content);
-        entries = entries.GetRange(0, Math.Min(entries.Count, Limits.PersistedMemberCountMax));
         foreach (Entry entry in entries)
         {
             Varint.Write((ulong)entry.At, content);
@@ -189,12 +217,27 @@ internal sealed class PersistedMembers(
         Varint.Write(0, content);
         new GoneMember(Tags.Empty, 0).Write(default, content);
         content.WriteByte(AppendixVersion);
-        entries.ForEach(entry => Varint.Write(entry.StatusTime, content));
-        removals.Write(content, now);
+        foreach (Entry entry in entries)
+        {
+            Varint.Write(entry.StatusTime, content);
+            Varint.Write(entry.IsLastPeer ? 1UL : 0, content);
+        }
+
+        Varint.Write((ulong)absent.Lost.Count, content);
+        foreach (ClusterMember peer in absent.Lost.All)
+        {
+            Varint.WriteText(peer.Name.Span, content);
+            Varint.Write((ulong)absent.WallTimeOf(peer.LeaveTime, now), content);
+            Varint.Write((ulong)peer.Lifetime, content);
+        }
+
+        absent.Removals.Write(content, now);
         return content.Written.ToArray();
     }
 
-    /// <param name="At">When the member failed, in milliseconds since 1970; 0 if it is alive.</param>
+    /// <param name="At">When the member failed or stopped, in milliseconds since 1970; 0 if it is alive.</param>
     /// <param name="StatusTime">Tells a removal from before the member's last join from a later one.</param>
-    public sealed record Entry(ByteString Name, GoneMember Gone, long At, ulong StatusTime = 0);
+    /// <param name="IsLastPeer">See <see cref="AbsentMembers.ExpectLastPeer"/>.</param>
+    private sealed record Entry(
+        ByteString Name, GoneMember Gone, long At, ulong StatusTime = 0, bool IsLastPeer = false);
 }

@@ -63,6 +63,7 @@ internal sealed class RecentIntents(int countMax)
             known.Value = new Intent(known.Value.Name, kind, time, now)
             {
                 FailedWith = kind == IntentKind.Join ? known.Value.FailedWith : null,
+                Lifetime = known.Value.Lifetime,
             };
             _byArrival.AddLast(known);
             return true;
@@ -90,14 +91,24 @@ internal sealed class RecentIntents(int countMax)
         if (_byName.GetAlternateLookup<ReadOnlySpan<byte>>()
             .TryGetValue(name, out LinkedListNode<Intent>? known))
         {
+            // A member that has only stopped is kept like a failed one, so it is alive at once when it returns.
+            IntentKind kind = gone.HasStopped ? IntentKind.Join : known.Value.Kind;
             known.Value = known.Value with
             {
+                Kind = kind,
+                Lifetime = gone.Lifetime,
                 Gone = gone,
                 GoneSince = since is null || known.Value.GoneSince > since ? known.Value.GoneSince : since,
-                FailedWith = known.Value.Kind == IntentKind.Join ? gone.Tags : null,
+                FailedWith = kind == IntentKind.Join ? gone.Tags : null,
             };
         }
     }
+
+    /// <returns>The stored copy of the name; empty if there is no intent about it.</returns>
+    public ByteString NameOf(ReadOnlySpan<byte> name) =>
+        _byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out LinkedListNode<Intent>? known)
+            ? known.Value.Name
+            : default;
 
     public bool WasNamedBefore(ByteString name, Instant end) =>
         _byName.GetValueOrDefault(name)?.Value.Arrival < end;
@@ -108,6 +119,11 @@ internal sealed class RecentIntents(int countMax)
 
     /// <returns>Null if no peer has described the node since its last intent.</returns>
     public GoneMember? Gone(ByteString name) => _byName.GetValueOrDefault(name)?.Value.Gone;
+
+    /// <returns>Null if no peer has said when the node went.</returns>
+    public Instant? GoneSince(ByteString name) => _byName.GetValueOrDefault(name)?.Value.GoneSince;
+
+    public NodeLifetime LifetimeOf(ByteString name) => _byName.GetValueOrDefault(name)?.Value.Lifetime ?? default;
 
     /// <summary>The tags of a failed node, even if it is joining again; null if unknown.</summary>
     public Tags? FailedWith(ByteString name) => _byName.GetValueOrDefault(name)?.Value.FailedWith;
@@ -157,5 +173,5 @@ internal sealed class RecentIntents(int countMax)
 
     private readonly record struct Intent(
         ByteString Name, IntentKind Kind, ulong Time, Instant Arrival, GoneMember? Gone = null,
-        Tags? FailedWith = null, Instant? GoneSince = null);
+        Tags? FailedWith = null, Instant? GoneSince = null, NodeLifetime Lifetime = default);
 }

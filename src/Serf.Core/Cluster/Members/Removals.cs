@@ -6,9 +6,9 @@ using Serf.Primitives;
 namespace Serf.Cluster.Members;
 
 /// <summary>
-/// The nodes that <c>force-leave -prune</c> has removed, and that have not announced a return
-/// (<c>docs/protocol/extensions.md#removals</c>). A pruned member has no record, so without these a peer that
-/// missed the intent would keep it, and would teach it to all others again.
+/// The nodes that have retired or were forced to leave, and that have not announced a return
+/// (<c>docs/protocol/extensions.md#removals</c>). Without these, a peer that missed the intent would expect such a
+/// node back, and would teach it to all others again.
 /// </summary>
 internal sealed class Removals(NodeContext node)
 {
@@ -27,6 +27,8 @@ internal sealed class Removals(NodeContext node)
     /// <returns>The Lamport time of the node's removal; null if it has none.</returns>
     public ulong? TimeOf(ReadOnlySpan<byte> name) => Find(name)?.Time;
 
+    public bool IsPruned(ReadOnlySpan<byte> name) => Find(name) is { IsPruned: true };
+
     public void Add(Removal removal)
     {
         if (!node.Options.Release.IsAtLeast119)
@@ -34,6 +36,7 @@ internal sealed class Removals(NodeContext node)
             return;
         }
 
+        removal = removal with { IsPruned = removal.IsPruned || IsPruned(removal.Name.Span) };
         _ = Forget(removal.Name.Span);
         int index = _all.FindLastIndex(
             other => other.Time < removal.Time || (other.Time == removal.Time && other.Name < removal.Name));
@@ -83,6 +86,7 @@ internal sealed class Removals(NodeContext node)
 
                 // Rounded up, or a removal would stay young by passing from node to node.
                 Varint.Write((ulong)Math.Ceiling(Math.Max((now - removal.At).TotalSeconds, 0)), output);
+                Varint.Write(removal.IsPruned ? 1UL : 0, output);
             }
         }
     }
@@ -98,6 +102,7 @@ internal sealed class Removals(NodeContext node)
             ReadOnlySpan<byte> name = parts.Text();
             ulong time = parts.Number();
             TimeSpan age = sourceAge + TimeSpan.FromSeconds((long)parts.Number(AgeMax));
+            bool isPruned = parts.Number(1) == 1;
             if (parts.IsDamaged || name.Length is 0 or > Limits.NameSizeMax)
             {
                 break;
@@ -105,7 +110,7 @@ internal sealed class Removals(NodeContext node)
 
             if (!IsExpired(age) && node.Options.Release.IsAtLeast119)
             {
-                removals.Add(new Removal(ByteString.Copy(name), time, now + -age));
+                removals.Add(new Removal(ByteString.Copy(name), time, now + -age, isPruned));
             }
         }
 
@@ -145,5 +150,6 @@ internal sealed class Removals(NodeContext node)
 }
 
 /// <param name="Time">The Lamport time of the leave intent. Only a later join intent ends the removal.</param>
-/// <param name="At">When the operator removed the node.</param>
-internal sealed record Removal(ByteString Name, ulong Time, Instant At);
+/// <param name="At">When the node retired, or was forced to leave.</param>
+/// <param name="IsPruned">The member list does not keep the node.</param>
+internal sealed record Removal(ByteString Name, ulong Time, Instant At, bool IsPruned);

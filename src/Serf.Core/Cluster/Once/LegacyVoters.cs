@@ -14,7 +14,7 @@ namespace Serf.Cluster.Once;
 /// not assume that the members it sees are the whole cluster.
 /// </summary>
 internal sealed class LegacyVoters(
-    NodeContext node, VoteStore store, IMemberView members, RecentIntents early, MemberSender sender)
+    NodeContext node, VoteStore store, IMemberView members, AbsentMembers absent, MemberSender sender)
     : NodePart(node)
 {
     // A node that has never met another one may be about to join a cluster.
@@ -61,7 +61,7 @@ internal sealed class LegacyVoters(
     {
         // Nodes that failed before this node joined may be voters.
         HashSet<ByteString> names = new(store.Voters, ByteString.Comparer);
-        names.UnionWith(early.UnverifiedMembers(Instant.Never));
+        names.UnionWith(absent.Unseen(Node.Swim.Now));
         names.Remove(Node.Name);
         return names;
     }

@@ -37,7 +37,7 @@ internal sealed class OnceCoordinator : NodePart
     private readonly NodePart[] _parts;
     private Instant _savedAt;
 
-    public OnceCoordinator(NodeContext node, IMemberView members, RecentIntents early, PeerClient peers)
+    public OnceCoordinator(NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers)
         : base(node)
     {
         _sender = new MemberSender(node, peers, Dispatch);
@@ -51,7 +51,7 @@ internal sealed class OnceCoordinator : NodePart
         }
 
         store.Id = store.Id != 0 ? store.Id : node.Random.NextUInt64() | 1;
-        LegacyVoters legacy = new(node, store, members, early, _sender);
+        LegacyVoters legacy = new(node, store, members, absent, _sender);
         VoterGossip gossip = new(node, store, _peers, legacy, OnVoterSetChanged);
         PaxosProposer proposer = new(node, store, _peers, gossip, legacy, _runs);
         _voting = new Voting(

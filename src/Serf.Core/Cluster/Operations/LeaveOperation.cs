@@ -30,7 +30,8 @@ internal sealed class LeaveOperation(
         Propagation,
     }
 
-    public void Begin(CallCompleted onCompleted, Instant now)
+    /// <param name="retires">The node will not return, whatever its lifetime.</param>
+    public void Begin(bool retires, CallCompleted onCompleted, Instant now)
     {
         if (!Node.IsAlive)
         {
@@ -45,9 +46,10 @@ internal sealed class LeaveOperation(
         }
 
         Node.State = LifecycleState.Leaving;
+        Node.IsRetiring = retires;
         _onCompleted = onCompleted;
         Node.Snapshot?.Leave(now);
-        ReadOnlySpan<byte> message = intents.MakeLeave(Node.Name.Span, prune: false, now);
+        ReadOnlySpan<byte> message = intents.MakeOwnLeave(now);
         if (members.HasOtherAlive)
         {
             Enter(Phase.Intent, now + Node.Options.BroadcastTimeout);

@@ -27,14 +27,14 @@ internal sealed class LocalTags
     public ReadOnlySpan<byte> Meta => _meta;
 
     /// <returns>Null, or the reason why the tags are refused.</returns>
-    public static string? Error(Tags tags, int protocolVersion) =>
-        TagsCodec.Encode(tags, protocolVersion).Length > Limits.MetaSizeMax ? TooLong : null;
+    public static string? Error(Tags tags, SerfOptions options) =>
+        EncodeMap(tags, options).Length > Limits.MetaSizeMax ? TooLong : null;
 
     /// <summary>Replaces the tags. A set that is too long fails at once and changes nothing.</summary>
     /// <param name="needsRelease">Members must still see the release of this node.</param>
     public void BeginSet(Tags tags, bool needsRelease, CallCompleted onCompleted, Instant now)
     {
-        string? error = Error(tags, _node.Options.ProtocolVersion)
+        string? error = Error(tags, _node.Options)
             ?? (needsRelease && !ProgramRelease.In(Encode(tags)).IsKnown
                 ? "Encoded length of tags exceeds limit of 507 bytes for a node with one: handlers"
                 : null);
@@ -57,9 +57,12 @@ internal sealed class LocalTags
         onCompleted(error, 0, now);
     }
 
+    private static byte[] EncodeMap(Tags tags, SerfOptions options) =>
+        TagsCodec.Encode(LifetimeTag.AddTo(tags, options.Lifetime), options.ProtocolVersion);
+
     private byte[] Encode(Tags tags)
     {
-        byte[] meta = TagsCodec.Encode(tags, _node.Options.ProtocolVersion);
+        byte[] meta = EncodeMap(tags, _node.Options);
         if (!TagsCodec.HasMap(meta))
         {
             return meta;

@@ -51,7 +51,7 @@ internal sealed class OperationParts
             return;
         }
 
-        ReadOnlySpan<byte> message = _intents.MakeLeave(name, prune, now, isForced: true);
+        ReadOnlySpan<byte> message = _intents.MakeForcedLeave(name, prune, now);
         if (_members.HasOtherAlive)
         {
             _broadcasts.AddIntent(message, (isSent, _) => _forceLeaves.End(waiting, isSent));

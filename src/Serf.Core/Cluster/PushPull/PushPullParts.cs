@@ -11,8 +11,9 @@ internal sealed class PushPullParts
         UserEventParts events, LamportClock queryClock)
     {
         Replay = new EventReplay(
-            node, eventState, events.Processor, events.Early, events.Gaps, members, membership.Lost, events.Stored);
-        Exchange = new SerfDeltaExchange(node, eventState, members, membership.Intents, Replay, queryClock);
+            node, eventState, events.Processor, events.Early, events.Gaps, members, membership.Absent.Lost,
+            events.Stored);
+        Exchange = new SerfDeltaExchange(node, eventState, members, membership.State, Replay, queryClock);
     }
 
     public EventReplay Replay { get; }

@@ -15,8 +15,8 @@ namespace Serf.Cluster.PushPull;
 /// always sent, intents and user events only if the other node lacks them.
 /// </summary>
 internal sealed class SerfDeltaExchange(
-    NodeContext node, UserEventState eventState, ClusterMemberTable members, IntentTracker intents, EventReplay replay,
-    LamportClock queryClock)
+    NodeContext node, UserEventState eventState, ClusterMemberTable members, MemberStateExchange intents,
+    EventReplay replay, LamportClock queryClock)
 {
     private readonly EventDelta _events = new(eventState);
     private readonly List<ulong> _missing = [];

@@ -13,8 +13,8 @@ internal sealed class ReconnectParts
     public ReconnectParts(NodeContext node, IMemberView members, MembershipParts membership, PeerClient peers)
     {
         JoinDialer dialer = new(node, peers, membership.Tracker, membership.Intents);
-        _reconnector = new Reconnector(node, members, membership.Lost, dialer, peers);
-        Rejoiner = new SnapshotRejoiner(node, members, membership.Lost, dialer);
+        _reconnector = new Reconnector(node, members, membership.Absent.Lost, dialer, peers);
+        Rejoiner = new SnapshotRejoiner(node, members, membership.Absent, dialer);
         Seeds = new SeedReconnector(node, members, dialer);
         Parts = [_reconnector, new FailedMemberPinger(node, members, _reconnector, dialer, peers), Rejoiner, Seeds];
     }

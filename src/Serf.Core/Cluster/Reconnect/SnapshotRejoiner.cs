@@ -10,7 +10,7 @@ namespace Serf.Cluster.Reconnect;
 /// Rejoins the peers from the node's last run (<c>docs/protocol/cluster.md#snapshot-replay</c>). The first
 /// one that answers is enough. The node retries forever, unless other members turn up meanwhile.
 /// </summary>
-internal sealed class SnapshotRejoiner(NodeContext node, IMemberView members, LostPeers lost, JoinDialer dialer)
+internal sealed class SnapshotRejoiner(NodeContext node, IMemberView members, AbsentMembers absent, JoinDialer dialer)
     : NodePart(node)
 {
     private static readonly TimeSpan _delayMin = TimeSpan.FromSeconds(5);
@@ -37,10 +37,7 @@ internal sealed class SnapshotRejoiner(NodeContext node, IMemberView members, Lo
             }
 
             others.Add(peer);
-            if (!lost.IsFull)
-            {
-                lost.Add(ClusterMember.Lost(peer, now), Node.Swim.Address);
-            }
+            absent.LookFor(peer, now);
         }
 
         _peers = [.. others];

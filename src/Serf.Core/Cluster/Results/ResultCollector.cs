@@ -54,8 +54,7 @@ internal sealed class ResultCollector(
     /// <summary>Read-only clients get only half of the watches, so that they cannot block a deploy.</summary>
     public bool HasRoomForReader => _watches.Count < Limits.RunWatchCountMax / 2;
 
-    public ResultSelection Selection { get; } =
-        new(node, members, membership.EarlyIntents, membership.Lost, eventState);
+    public ResultSelection Selection { get; } = new(members, membership.Absent, eventState);
 
     public ResultResponder Responder => field ??= new ResultResponder(
         Node, members, membership.Persisted, eventState, new MemberSender(Node, peers), router, files, HandleOwnReport);
@@ -193,7 +192,7 @@ internal sealed class ResultCollector(
         {
             if (pending.End <= now)
             {
-                End(pending);
+                End(pending, now);
             }
             else if (pending.SendAt <= now)
             {
@@ -407,12 +406,12 @@ internal sealed class ResultCollector(
             ? member.Status == MemberStatus.Alive && (now < pending.UnknownUntil || !pending.IsUnheard(name))
             : now < pending.JoinsUntil && !Selection.IsGone(name));
 
-    private void End(PendingResults pending)
+    private void End(PendingResults pending, Instant now)
     {
         _watches.Remove(pending);
         pending.IsEnded = true;
         _unwatched.AddRange(pending.Retry.Stop is null ? [] : [pending]);
-        foreach (ByteString name in pending.Open())
+        foreach (ByteString name in pending.Open().FindAll(name => !Selection.HasVanished(pending, name, now)))
         {
             ClusterMember? member = members.Find(name.Span);
             bool isAlive = member is { Status: MemberStatus.Alive };

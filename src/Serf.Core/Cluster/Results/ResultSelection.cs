@@ -13,8 +13,7 @@ namespace Serf.Cluster.Results;
 /// Decides which nodes owe a result for an event (<c>docs/protocol/extensions.md#selected-nodes</c>). The
 /// member list shows the present, so its changes are compared with the event's Lamport time.
 /// </summary>
-internal sealed class ResultSelection(
-    NodeContext node, IMemberView members, RecentIntents early, LostPeers lost, UserEventState eventState)
+internal sealed class ResultSelection(IMemberView members, AbsentMembers absent, UserEventState eventState)
 {
     private const int DepartureCountMax = 1024;
 
@@ -24,7 +23,8 @@ internal sealed class ResultSelection(
 
     public void OnMemberEvent(SerfEventKind kind, ClusterMember member)
     {
-        if (kind is SerfEventKind.MemberFailed or SerfEventKind.MemberLeave && member.GoneAt > member.KnownAt)
+        if (kind is SerfEventKind.MemberFailed or SerfEventKind.MemberLeave && member.GoneAt > member.KnownAt
+            && member.Lifetime != NodeLifetime.Ephemeral)
         {
             _departures.RemoveAll(old => old.Name == member.Name && old.KnownAt >= member.KnownAt);
             _departures.Add(new(member.Name, member.Tags, member.KnownAt, member.TaggedAt, member.GoneAt));
@@ -32,18 +32,9 @@ internal sealed class ResultSelection(
         }
     }
 
-    /// <summary>Nodes that peers list as members, and that this node has not seen alive.</summary>
-    public List<ByteString> Unseen(Instant now) => early.UnverifiedMembers(Instant.Never).FindAll(name =>
-        members.Find(name.Span) is null && !early.IsGoneLongerThan(name, node.Options.ReconnectTimeout, now)
-
-        // Some peers still name a member when other peers have just reaped it.
-        && !(lost.Find(name.Span) is { } peer && now - peer.LeaveTime > node.Options.ReconnectTimeout));
-
-    /// <summary>Nodes that peers list as left, and that this node has not seen alive.</summary>
-    public List<ByteString> UnseenLeft() => early.Left().FindAll(name => members.Find(name.Span) is null);
-
     /// <summary>This node, which is no member, is known to be gone. Otherwise it may be joining.</summary>
-    public bool IsGone(ByteString name) => early.Gone(name) is not null || _departures.Exists(one => one.Name == name);
+    public bool IsGone(ByteString name) =>
+        !absent.MayBeJoining(name) || _departures.Exists(one => one.Name == name);
 
     /// <summary>Makes the watch wait for the selected nodes, and for no others.</summary>
     public void Apply(PendingResults pending, Instant now)
@@ -51,10 +42,11 @@ internal sealed class ResultSelection(
         List<ByteString> selected = new List<ClusterMember>(members.All)
             .FindAll(member => IsSelected(pending, member))
             .ConvertAll(static member => member.Name);
-        List<ByteString> unseen = Unseen(now);
-        unseen.AddRange(UnseenLeft().FindAll(name => CountsAsLeft(pending, name, early.Gone(name)!.GoneAt)));
+        List<ByteString> unseen = absent.Unseen(now);
+        unseen.AddRange(absent.UnseenLeft().FindAll(name => absent.DescriptionOf(name) is { } gone
+            && CountsAsLeft(pending, name, gone.Lifetime == NodeLifetime.Ephemeral ? 0 : gone.GoneAt)));
         selected.AddRange(
-            unseen.FindAll(name => MayMatch(pending, name, early.Gone(name)?.Tags, hasChanged: false)));
+            unseen.FindAll(name => MayMatch(pending, name, absent.DescriptionOf(name)?.Tags, hasChanged: false)));
         selected.AddRange(Removed(pending));
         pending.Select(selected.FindAll(name => pending.Only.IsEmpty || name == pending.Only));
     }
@@ -132,6 +124,11 @@ internal sealed class ResultSelection(
             : report with { State = isNew ? RunState.JoinedLater : RunState.Unknown };
     }
 
+    /// <summary>A short-lived node went before it could say that it has anything to do.</summary>
+    public bool HasVanished(PendingResults pending, ByteString name, Instant now) =>
+        pending.IsUnheard(name) && pending.Only.IsEmpty && pending.Target?.Names(name) != true
+        && absent.HasVanished(name, now);
+
     /// <summary>The member has an event store, and was gone before the event was sent.</summary>
     public bool WillReceive(PendingResults pending, ClusterMember? member) =>
         pending.Command is null && member is { KeepsEvents: true } && WasPresent(pending)
@@ -163,11 +160,12 @@ internal sealed class ResultSelection(
         ulong sentAt = pending.Id.Time;
         bool isRetry = pending.Retry.Number != 0;
         bool isNew = WasPresent(pending) && member.KnownAt > sentAt;
-        bool counts = member.Status switch
+        bool counts = absent.Of(member) switch
         {
-            MemberStatus.Alive => true,
-            MemberStatus.Failed => !(isRetry && isNew),
-            _ => CountsAsLeft(pending, member.Name, isNew ? 0 : member.GoneAt),
+            Presence.Present => true,
+            Presence.Expected => !(isRetry && isNew),
+            _ => CountsAsLeft(
+                pending, member.Name, isNew || member.Lifetime == NodeLifetime.Ephemeral ? 0 : member.GoneAt),
         };
         return counts && MayMatch(pending, member.Name, member.Tags, member.TaggedAt > sentAt);
     }

@@ -385,6 +385,9 @@ internal sealed class SnapshotLog
 
                 SnapshotLines.WritePeer(_batch, SnapshotLines.Alive, member.Name.Span, address.Span);
                 break;
+            case SerfEventKind.MemberLeave when member.IsExpected:
+                RecordFailure(member);
+                break;
             case SerfEventKind.MemberLeave:
                 _state.Peers.Remove(member.Name.Span);
                 SnapshotLines.WriteName(_batch, SnapshotLines.NotAlive, member.Name.Span);

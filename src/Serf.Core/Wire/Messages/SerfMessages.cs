@@ -18,7 +18,13 @@ internal ref struct LeaveIntent : IRecord
     /// <summary>The node that forces the leave; empty for a node's own leave, and from originals.</summary>
     public ReadOnlySpan<byte> Sender;
 
+    /// <summary>The node's own leave is for good.</summary>
+    public bool Retires;
+
     public static byte? TypeByte => (byte)SerfMessageType.Leave;
+
+    /// <summary>The node is not expected back, whatever its lifetime.</summary>
+    public readonly bool IsFinal => Retires || Prune || !Sender.IsEmpty;
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -28,6 +34,11 @@ internal ref struct LeaveIntent : IRecord
         if (fields.IncludesOwn(!Sender.IsEmpty))
         {
             fields.Text(3, "S"u8, ref Sender);
+        }
+
+        if (fields.IncludesOwn(Retires))
+        {
+            fields.Flag(4, "R"u8, ref Retires);
         }
     }
 }

@@ -21,7 +21,7 @@ public sealed class RemovalsTests
 
     // Written at the start of a world. n2 is alive, and in the appendix it has the status time 7, and n3 is removed.
     private const string FileOf118 = "01" + "80A0F1C2B134" + "00" + "00026E320000";
-    private const string FileOf119 = FileOf118 + "00000000" + "01" + "07" + "026E33093C";
+    private const string FileOf119 = FileOf118 + "00000000" + "01" + "0700" + "00" + "026E33093C01";
 
     private static readonly ByteString _old = SimHost.NameOf(Old);
     private static readonly TimeSpan _memory = TimeSpan.FromMinutes(30);
@@ -61,7 +61,7 @@ public sealed class RemovalsTests
     public void A_node_that_has_only_missed_the_gossip_learns_of_a_prune_in_a_regular_exchange()
     {
         FormAndLoseOld();
-        SerfPushPull state = new() { LamportTime = 51, Removed = [2, (byte)'n', (byte)'3', 50, 0] };
+        SerfPushPull state = new() { LamportTime = 51, Removed = [2, (byte)'n', (byte)'3', 50, 0, 1] };
         byte[] bytes = new byte[WireCodec.SizeOf(state)];
         _ = WireCodec.Write(state, bytes);
 
@@ -156,7 +156,7 @@ public sealed class RemovalsTests
         Run(1);
 
         Assert.Equal(["n0", "n2"], host.Serf.MembersOfCluster(_world.Now).Select(member => $"{member.Name}"));
-        Assert.Equal(hasAppendix, Convert.ToHexString(_files[0]).Contains(FileOf119[^22..^2], StringComparison.Ordinal));
+        Assert.Equal(hasAppendix, Convert.ToHexString(_files[0]).Contains("026E3309", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -1,0 +1,223 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.Members;
+
+/// <summary>Whether a node belongs to the cluster.</summary>
+internal enum Presence : byte
+{
+    Present,
+
+    /// <summary>It has failed, or has stopped without being retired.</summary>
+    Expected,
+
+    /// <summary>It is retired, removed or short-lived, has been absent for too long, or is unknown.</summary>
+    Gone,
+}
+
+/// <summary>
+/// Decides which absent nodes are expected back (<c>docs/protocol/extensions.md#absent-members</c>), and owns what
+/// is known about nodes that the member list lacks. Results, voters, key rotation, reconnects and the files ask it.
+/// </summary>
+internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members)
+{
+    /// <summary>
+    /// A short-lived member is reaped after this time. Until then, a node that is alone expects a failed one back,
+    /// because it may itself be cut off.
+    /// </summary>
+    public static readonly TimeSpan EphemeralTimeout = TimeSpan.FromMinutes(1);
+
+    // The peers that were alive or stopped at the end of the last run. However long ago that was, they count until
+    // this node has met a member, who knows better.
+    private readonly SortedSet<ByteString> _lastPeers = [];
+
+    // From the file of members, until the snapshot supplies their addresses.
+    private readonly Dictionary<ByteString, ClusterMember> _formerlyLost = new(ByteString.Comparer);
+    private Instant _startedAt = Instant.Never;
+
+    /// <summary>For the parts of this directory. Others ask the methods below.</summary>
+    public RecentIntents Intents { get; } = new(Limits.RecentIntentCountMax);
+
+    /// <inheritdoc cref="Intents"/>
+    public Removals Removals { get; } = new(node);
+
+    /// <summary>The nodes outside of the member list that this node looks for.</summary>
+    public LostPeers Lost { get; } = new(members);
+
+    /// <summary>This node had peers in its last run, and has not met any member since its start.</summary>
+    public bool IsRejoining => _lastPeers.Count > 0;
+
+    public void Start(Instant now) => _startedAt = now;
+
+    public Presence Of(ClusterMember member) =>
+        member.Status == MemberStatus.Alive ? Presence.Present
+        : member.IsExpected || (member.Status == MemberStatus.Failed && !members.HasOtherAlive) ? Presence.Expected
+        : Presence.Gone;
+
+    public Presence Of(ByteString name, Instant now) => members.Find(name.Span) is { } member ? Of(member)
+        : IsUnseenExpected(name, now) ? Presence.Expected
+        : Presence.Gone;
+
+    /// <summary>The node has retired, or an operator has removed it. Its absence has not merely lasted long.</summary>
+    public bool IsRetired(ByteString name) => Removals.TimeOf(name.Span) is not null;
+
+    /// <summary>The nodes that are expected back, and that this node has not seen alive since its start.</summary>
+    public List<ByteString> Unseen(Instant now)
+    {
+        List<ByteString> names = Intents.UnverifiedMembers(Instant.Never).FindAll(name => !_lastPeers.Contains(name));
+        names.AddRange(_lastPeers);
+        return names.FindAll(name => members.Find(name.Span) is null && IsUnseenExpected(name, now));
+    }
+
+    /// <summary>Nodes that peers list as left, and that this node has not seen alive.</summary>
+    public List<ByteString> UnseenLeft() => Intents.Left().FindAll(name => members.Find(name.Span) is null);
+
+    /// <returns>What is known about a node that the member list lacks; null if only its name is.</returns>
+    public GoneMember? DescriptionOf(ByteString name) => Intents.Gone(name);
+
+    /// <summary>A node that the member list lacks is not known to be absent.</summary>
+    public bool MayBeJoining(ByteString name) => Intents.Gone(name) is null || _lastPeers.Contains(name);
+
+    /// <summary>The node is short-lived, and nobody waits for it any more.</summary>
+    public bool HasVanished(ByteString name, Instant now) =>
+        (members.Find(name.Span)?.Lifetime ?? Intents.LifetimeOf(name)) == NodeLifetime.Ephemeral
+        && Of(name, now) == Presence.Gone;
+
+    /// <summary>How long the member list keeps an absent member.</summary>
+    public TimeSpan ReapTimeoutOf(ClusterMember member)
+    {
+        TimeSpan timeout = member.Status == MemberStatus.Failed || member.HasStopped
+            ? node.Options.ReconnectTimeout
+            : node.Options.TombstoneTimeout;
+        return member.Lifetime == NodeLifetime.Ephemeral && timeout > EphemeralTimeout ? EphemeralTimeout : timeout;
+    }
+
+    /// <summary>A node that the member list lacks, as an entry of that list.</summary>
+    public MemberInfo InfoOf(ByteString name, Instant now)
+    {
+        GoneMember? gone = Intents.Gone(name);
+        bool hasStopped = gone is { HasStopped: true };
+        NodeAddress address = Lost.Find(name.Span)?.Address ?? default;
+        MemberStatus status = hasStopped ? MemberStatus.Left : MemberStatus.Failed;
+        return new MemberInfo(name, address, gone?.Tags ?? Tags.Empty, status, default)
+        {
+            Since = Intents.GoneSince(name) is { } since ? WallTimeOf(since, now) : 0,
+            Reason = hasStopped ? ClusterMember.StoppedReason : "failed before the start of this agent",
+            HasUnknownTags = gone is null,
+            Lifetime = Intents.LifetimeOf(name),
+            IsExpected = IsUnseenExpected(name, now),
+        };
+    }
+
+    /// <summary>Those of <see cref="Unseen"/> that <c>serf members</c> shows beside the member list.</summary>
+    public List<ByteString> Listed(Instant now) => Intents.UnverifiedMembers(now + -RecentIntents.JoinTime).FindAll(
+        name => members.Find(name.Span) is null && IsUnseenExpected(name, now)
+            && (Intents.LifetimeOf(name) == NodeLifetime.Lasting
+                || (Lost.Find(name.Span) is { } peer && !members.HasAliveAt(peer.Address))));
+
+    /// <summary>Those of <see cref="Unseen"/> that this node tells its peers of, who may not know them.</summary>
+    public List<ByteString> Described(Instant now) =>
+        Unseen(now).FindAll(name => Intents.Gone(name) is { Lifetime: not NodeLifetime.Ephemeral }
+            && !Intents.IsGoneLongerThan(name, node.Options.ReconnectTimeout, now));
+
+    /// <summary>Before the start: the peer was alive or stopped at the end of the last run.</summary>
+    public void ExpectLastPeer(ByteString name)
+    {
+        if (name != node.Name && !name.IsEmpty)
+        {
+            _lastPeers.Add(name);
+        }
+    }
+
+    public bool IsLastPeer(ByteString name) => _lastPeers.Contains(name);
+
+    /// <summary>Before the start: a restart must not make an absence seem shorter.</summary>
+    public void RecallAbsence(ByteString name, NodeLifetime lifetime, Instant since) =>
+        _formerlyLost[name] = new ClusterMember(name) { LeaveTime = since, Lifetime = lifetime };
+
+    /// <summary>Looks for a peer from the snapshot until it is a member again.</summary>
+    public void LookFor(in KnownPeer peer, Instant now)
+    {
+        if (Lost.IsFull || IsRetired(peer.Name))
+        {
+            return;
+        }
+
+        ClusterMember lost = ClusterMember.Lost(peer, now);
+        if (_formerlyLost.TryGetValue(peer.Name, out ClusterMember? former))
+        {
+            (lost.LeaveTime, lost.Lifetime) = (former.LeaveTime, former.Lifetime);
+        }
+
+        Lost.Add(lost, node.Swim.Address);
+    }
+
+    /// <summary>The gossip layer reports a node as alive.</summary>
+    /// <returns>Whether it was a lost peer.</returns>
+    public bool OnJoined(ByteString name)
+    {
+        if (name != node.Name)
+        {
+            _lastPeers.Clear();
+        }
+
+        return Lost.Forget(name.Span);
+    }
+
+    /// <summary>A node has left for good, or was removed.</summary>
+    public void Dismiss(ByteString name)
+    {
+        _lastPeers.Remove(name);
+        _ = Lost.Forget(name.Span);
+        node.Snapshot?.Forget(name);
+    }
+
+    public void Expire(Instant now)
+    {
+        // Other nodes remember a failed member for this long.
+        Intents.Expire(now, node.Options.RecentIntentTimeout, node.Options.ReconnectTimeout);
+        Removals.Expire(now);
+        _formerlyLost.Clear();
+        if (now - _startedAt > node.Options.ReconnectTimeout)
+        {
+            _lastPeers.Clear();
+        }
+
+        // A node that is alone has nobody else to look for.
+        for (int index = members.HasOtherAlive ? Lost.Count - 1 : -1; index >= 0; index--)
+        {
+            ClusterMember peer = Lost.All[index];
+            TimeSpan timeout = node.Options.ReconnectTimeout
+                + (peer.Lifetime == NodeLifetime.Ephemeral ? EphemeralTimeout : node.Options.LostPeerTimeout);
+            if (now - Instant.Min(peer.LeaveTime, now) > timeout && now - _startedAt > EphemeralTimeout)
+            {
+                Dismiss(peer.Name);
+            }
+        }
+    }
+
+    /// <returns>Milliseconds since 1970.</returns>
+    public long WallTimeOf(Instant instant, Instant now) =>
+        Math.Max(node.Effects.WallTime - (long)(now - instant).TotalMilliseconds, 0);
+
+    private bool IsUnseenExpected(ByteString name, Instant now)
+    {
+        bool isEphemeral = Intents.LifetimeOf(name) == NodeLifetime.Ephemeral;
+        if (IsRetired(name) || (isEphemeral && !_lastPeers.Contains(name)))
+        {
+            return false;
+        }
+
+        if (_lastPeers.Contains(name))
+        {
+            return !isEphemeral || now - Instant.Min(_startedAt, now) < EphemeralTimeout;
+        }
+
+        // Some peers still name a member, without saying since when it is absent, after this node has reaped it.
+        TimeSpan timeout = node.Options.ReconnectTimeout;
+        return Intents.TryGet(name, IntentKind.Join, out _) && !Intents.IsGoneLongerThan(name, timeout, now)
+            && (Intents.GoneSince(name) is not null || !(now - Lost.Find(name.Span)?.LeaveTime > timeout));
+    }
+}

@@ -1,0 +1,260 @@
+using System;
+using System.Collections.Generic;
+using System.Runtime.InteropServices;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Membership;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.Members;
+
+/// <summary>The members' slice of a state exchange: status times, absent members and removals.</summary>
+internal sealed class MemberStateExchange(
+    NodeContext node, LamportClock clock, ClusterMemberTable members, AbsentMembers absent, IntentTracker intents)
+{
+    // The capacity that _leftTimes keeps between two state exchanges.
+    private const int LeftTimesKept = 4096;
+
+    private readonly List<StatusTime> _statuses = [];
+    private readonly ByteBuffer _gone = new();
+    private readonly ByteBuffer _goneFor = new();
+    private readonly ByteBuffer _removed = new();
+    private readonly ByteBuffer _removedSums = new();
+    private readonly List<ByteString> _leftNames = [];
+    private readonly Dictionary<ByteString, ulong> _leftTimes = new(ByteString.Comparer);
+
+    // While a state is being merged: the members that it lists as left, with their status times.
+    private Dictionary<ByteString, ulong>.AlternateLookup<ReadOnlySpan<byte>> Left =>
+        _leftTimes.GetAlternateLookup<ReadOnlySpan<byte>>();
+
+    /// <summary>Adds the members' slice of a state exchange.</summary>
+    /// <param name="buckets">A bit for each bucket of <see cref="BucketChecksums"/> whose members are added.</param>
+    public void AddTo(ref SerfPushPull state, ulong buckets = ulong.MaxValue)
+    {
+        _statuses.Clear();
+        _leftNames.Clear();
+        for (int index = 0; index < members.Count && buckets != 0; index++)
+        {
+            ClusterMember member = members.All[index];
+            if (IsIn(buckets, member.Name))
+            {
+                _statuses.Add(new(member.Name, member.StatusTime));
+            }
+        }
+
+        foreach (ClusterMember member in members.Left)
+        {
+            // Peers would mistake the time of a join for that of a later leave, and would show the member as
+            // leaving once it is back. They still learn from the gossip layer that it has left.
+            if (member.ReturnsSince == Instant.Never && IsIn(buckets, member.Name))
+            {
+                _leftNames.Add(member.Name);
+            }
+        }
+
+        AddAbsent(buckets);
+        _removed.Clear();
+        absent.Removals.Write(_removed, node.Swim.Now, buckets);
+        state.Removed = _removed.Written;
+        state.Gone = _gone.Written;
+        state.GoneFor = _goneFor.Written;
+        state.LamportTime = clock.Time;
+        state.Statuses = CollectionsMarshal.AsSpan(_statuses);
+        state.LeftMembers = CollectionsMarshal.AsSpan(_leftNames);
+    }
+
+    /// <summary>Adds what a peer needs for <see cref="CompareRemovals"/>.</summary>
+    public void AddRemovalSums(ref SerfPushPull state)
+    {
+        _removedSums.Clear();
+        absent.Removals.WriteSums(_removedSums);
+        state.RemovedSums = _removedSums.Written;
+    }
+
+    /// <inheritdoc cref="Removals.Differing"/>
+    public ulong CompareRemovals(ReadOnlySpan<byte> source) => absent.Removals.Differing(source);
+
+    /// <summary>Merges the members' slice of a peer's state.</summary>
+    public void Merge(in SerfPushPullView view, Instant now)
+    {
+        clock.WitnessClock(view.LamportTime);
+        MergeRemovals(view, now);
+        CollectLeft(view);
+        List<GoneMember.Report> absences = GoneMember.Read(view.Gone, view.GoneFor, now).ConvertAll(Review);
+        MergeLeaves(view, now);
+        MergeJoins(view, now);
+        absences.ForEach(one => intents.Describe(one, now));
+        _leftTimes.Clear();
+        if (_leftTimes.Capacity > LeftTimesKept)
+        {
+            _leftTimes.TrimExcess(LeftTimesKept);
+        }
+    }
+
+    private static bool IsIn(ulong buckets, ByteString name) =>
+        buckets == ulong.MaxValue || (buckets != 0 && ((buckets >> BucketChecksums.BucketOf(name.Span)) & 1) != 0);
+
+    private void AddAbsent(ulong buckets)
+    {
+        _gone.Clear();
+        _goneFor.Clear();
+        if (buckets == 0 || !node.Options.Release.IsKnown)
+        {
+            return;
+        }
+
+        foreach (ClusterMember member in members.All)
+        {
+            // A member that an operator has given up is of no concern to anybody. A peer that does not know a
+            // suspect or leaving member never learns its metadata.
+            bool isGone = member.Status == MemberStatus.Failed
+                || member is { Status: MemberStatus.Left, GoneAt: > 0 } or { HasStopped: true };
+            bool isGoing = member.Lifetime == NodeLifetime.Ephemeral
+                && node.Swim.Find(member.Name.Span) is not { State: MemberState.Alive };
+            if ((isGone || isGoing) && IsIn(buckets, member.Name))
+            {
+                GoneMember.Of(member).Write(member.Name, _gone);
+                bool isAbsent = member.Status is MemberStatus.Failed or MemberStatus.Left;
+                GoneMember.WriteAge(isAbsent ? node.Effects.WallTime - member.Since : 0, _goneFor);
+            }
+        }
+
+        Instant now = node.Swim.Now;
+        foreach (ByteString name in absent.Described(now))
+        {
+            if (IsIn(buckets, name) && absent.Intents.GoneSince(name) is { } since)
+            {
+                _ = absent.Intents.TryGet(name, IntentKind.Join, out ulong time);
+                _statuses.Add(new(name, time));
+                absent.DescriptionOf(name)!.Write(name, _gone);
+                GoneMember.WriteAge((long)(now - since).TotalMilliseconds, _goneFor);
+            }
+        }
+    }
+
+    // Tells a stop from other leaves. A release before 1.19 describes a stopped member as lasting and left.
+    private GoneMember.Report Review(GoneMember.Report report)
+    {
+        if (report.Gone.Lifetime != NodeLifetime.Lasting || !_leftTimes.TryGetValue(report.Name, out ulong time)
+            || !node.Options.Release.IsAtLeast119)
+        {
+            return report;
+        }
+
+        if (!intents.IsStopCurrent(report, time))
+        {
+            return report with { Gone = new GoneMember(report.Gone.Tags, report.Gone.GoneAt) };
+        }
+
+        // Like a failed node, an unknown one is then known by its status time.
+        if (members.Find(report.Name.Span) is null)
+        {
+            _leftTimes.Remove(report.Name);
+        }
+
+        return report with { Gone = report.Gone with { HasStopped = true } };
+    }
+
+    private void MergeRemovals(in SerfPushPullView view, Instant now)
+    {
+        if (view.Removed.IsEmpty)
+        {
+            return;
+        }
+
+        foreach (Removal removal in absent.Removals.Read(view.Removed, TimeSpan.Zero, now))
+        {
+            LeaveIntent intent = new()
+            {
+                LamportTime = removal.Time,
+                Node = removal.Name.Span,
+                Prune = removal.IsPruned,
+                Retires = true,
+            };
+            if (intents.ApplyLeave(intent, removal.At, now)
+                && members.Find(intent.Node) is { Status: MemberStatus.Leaving } record)
+            {
+                // The member may run, and never have heard of its removal.
+                intents.VerifyLeave(record);
+            }
+        }
+    }
+
+    private void CollectLeft(in SerfPushPullView view)
+    {
+        Dictionary<ByteString, ulong>.AlternateLookup<ReadOnlySpan<byte>> left = Left;
+        int unverifiedMembers = 0;
+        ListReader<TextElement> names = new(view.LeftMembers);
+        while (names.TryNext(out TextElement member))
+        {
+            ReadOnlySpan<byte> name = member.Value;
+
+            // A state may name a million nodes. Unknown nodes are accepted as long as there is room for their
+            // intents.
+            bool isKnown = members.Find(name) is not null || absent.Lost.Find(name) is not null;
+            if (isKnown || Left.ContainsKey(name) || unverifiedMembers++ < Limits.RecentIntentCountMax)
+            {
+                left[name] = 0;
+            }
+        }
+
+        ListReader<StatusTimeElement> statuses = new(view.Statuses);
+        while (statuses.TryNext(out StatusTimeElement status))
+        {
+            if (Left.ContainsKey(status.Name))
+            {
+                left[status.Name] = status.Time;
+            }
+        }
+    }
+
+    // Leaves are merged before joins, so that a join does not first revive a member that left. The time of a
+    // leave is not sent. The status time plus one is the lowest time that a node accepts if it only knows the
+    // join.
+    private void MergeLeaves(in SerfPushPullView view, Instant now)
+    {
+        ListReader<TextElement> names = new(view.LeftMembers);
+        while (names.TryNext(out TextElement member))
+        {
+            ReadOnlySpan<byte> name = member.Value;
+
+            if (Left.TryGetValue(name, out ulong time) && time < Limits.LamportTimeMax && !KnowsLeaveOf(name))
+            {
+                _ = intents.HandleLeave(new LeaveIntent { LamportTime = time + 1, Node = name }, now);
+            }
+        }
+    }
+
+    // Two nodes that both know a leave would otherwise raise its time at every exchange.
+    private bool KnowsLeaveOf(ReadOnlySpan<byte> name) => members.Find(name)?.Status switch
+    {
+        MemberStatus.Left => true,
+        MemberStatus.Leaving => absent.Removals.TimeOf(name) is not null,
+        null => absent.Removals.TimeOf(name) is not null || intents.TryMarkStopped(name),
+        _ => false,
+    };
+
+    private void MergeJoins(in SerfPushPullView view, Instant now)
+    {
+        bool refutes = false;
+        ListReader<StatusTimeElement> statuses = new(view.Statuses);
+        while (statuses.TryNext(out StatusTimeElement status))
+        {
+            if (!Left.ContainsKey(status.Name))
+            {
+                bool isNew = intents.HandleJoin(new JoinIntent { LamportTime = status.Time, Node = status.Name }, now);
+                refutes |= isNew && node.IsAlive && node.Name.Equals(status.Name);
+            }
+        }
+
+        // This node knows all its own intents. A newer one was derived from the record of a peer that lists
+        // the node as left, and peers that believe that leave show the node as leaving until they hear
+        // something newer.
+        if (refutes)
+        {
+            node.Log.Write(LogLevel.Debug, "serf: Refuting an intent that this node did not send");
+            intents.RepeatJoin(now);
+        }
+    }
+}

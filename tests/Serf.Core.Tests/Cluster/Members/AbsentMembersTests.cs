@@ -1,0 +1,182 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Simulation;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Nodes;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Members;
+
+/// <summary>Who is expected back, on agents with their disks. The last machine is the one that goes.</summary>
+public sealed class AbsentMembersTests
+{
+    private const int Count = 4;
+
+    private static readonly ByteString _name = SimHost.NameOf(Count - 1);
+    private static readonly TimeSpan _reapTime = TimeSpan.FromMinutes(10);
+
+    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, Count + 1));
+
+    private List<Machine> Machines => _cluster.Machines;
+
+    private Machine Last => Machines[Count - 1];
+
+    [Theory]
+    [InlineData(NodeLifetime.Unspecified, "crash", Presence.Expected)]
+    [InlineData(NodeLifetime.Unspecified, "stop", Presence.Gone)]
+    [InlineData(NodeLifetime.Lasting, "crash", Presence.Expected)]
+    [InlineData(NodeLifetime.Lasting, "stop", Presence.Expected)]
+    [InlineData(NodeLifetime.Lasting, "retire", Presence.Gone)]
+    [InlineData(NodeLifetime.Ephemeral, "crash", Presence.Gone)]
+    [InlineData(NodeLifetime.Ephemeral, "stop", Presence.Gone)]
+    internal void All_nodes_agree_also_after_restarts_and_on_a_new_one(
+        NodeLifetime lifetime, string end, Presence expected)
+    {
+        Form(lifetime);
+        End(Last, end);
+        AssertAllSay(expected);
+
+        Machines.GetRange(0, Count - 1).ForEach(Reboot);
+        _cluster.Add().ReapTime = _reapTime;
+        _cluster.Start(Machines[^1]);
+        _cluster.Run(5);
+        AssertAllSay(expected);
+
+        _cluster.Run(_reapTime.TotalSeconds + 30);
+        AssertAllSay(Presence.Gone);
+    }
+
+    [Fact]
+    public void The_member_list_shows_a_stop_and_hides_the_tag_that_an_earlier_release_shows()
+    {
+        Form(NodeLifetime.Lasting, static machine => machine.Release = Releases.V1_18);
+        End(Last, "stop");
+
+        MemberInfo seen = InfoOn(Machines[1]);
+        Assert.Equal((MemberStatus.Left, "stopped", 0), (seen.Status, seen.Reason, seen.Tags.Count));
+        Assert.Equal((MemberStatus.Left, false), (InfoOn(Machines[0]).Status, InfoOn(Machines[0]).IsExpected));
+        Assert.Equal("lasting", $"{InfoOn(Machines[0]).Tags["serf.lifetime"u8]}");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void One_forced_leave_of_a_stopped_member_reaches_a_node_that_was_down(bool prune)
+    {
+        Form(NodeLifetime.Lasting);
+        End(Last, "stop");
+        End(Machines[2], "stop");
+
+        Machines[0].Agent!.Host.ForceLeave(_name, prune);
+        _cluster.Run(5);
+        Machines.GetRange(0, 2).ForEach(Reboot);
+        _cluster.Start(Machines[2]);
+        _cluster.Run(5);
+
+        AssertAllSay(Presence.Gone);
+    }
+
+    [Fact]
+    public void A_retirement_reaches_a_node_that_was_down()
+    {
+        Form(NodeLifetime.Lasting);
+        End(Machines[2], "crash");
+        End(Last, "retire");
+        Machines.GetRange(0, 2).ForEach(Reboot);
+
+        _cluster.Start(Machines[2]);
+        _cluster.Run(5);
+
+        AssertAllSay(Presence.Gone);
+    }
+
+    [Fact]
+    public void A_node_that_has_missed_the_return_of_a_retired_member_learns_of_its_stop()
+    {
+        Form(NodeLifetime.Lasting);
+        End(Last, "retire");
+        End(Machines[2], "stop");
+        _cluster.Start(Last);
+        _cluster.Run(5);
+        End(Last, "stop");
+
+        _cluster.Start(Machines[2]);
+        _cluster.Run(5);
+
+        AssertAllSay(Presence.Expected);
+    }
+
+    [Fact]
+    public void A_node_that_boots_alone_expects_its_peers_however_long_it_was_off()
+    {
+        Form(NodeLifetime.Lasting);
+        Machines.ForEach(machine => End(machine, "stop"));
+        _cluster.Run(2 * _reapTime.TotalSeconds);
+
+        Machines[1].Start(expectsPeers: true);
+        _cluster.Run(60);
+        Reboot(Machines[1]);
+
+        Assert.Equal(["n0", "n2", "n3"], Machines[1].Agent!.Host.Serf.Absent.Unseen(_cluster.World.Now)
+            .Select(static name => $"{name}").Order());
+    }
+
+    [Fact]
+    public void A_node_that_is_cut_off_expects_short_lived_members_for_a_minute()
+    {
+        Form(NodeLifetime.Ephemeral);
+        _cluster.Isolate([0], double.PositiveInfinity);
+
+        _cluster.Run(50);
+        Assert.Equal(MemberStatus.Failed, InfoOn(Machines[0]).Status);
+        Assert.Equal(Presence.Expected, PresenceOn(Machines[0].Agent!));
+
+        _cluster.Run(90);
+        Assert.Equal(Presence.Gone, PresenceOn(Machines[0].Agent!));
+    }
+
+    private void Form(NodeLifetime lifetime, Action<Machine>? changeFirst = null)
+    {
+        while (Machines.Count < Count)
+        {
+            _cluster.Add().ReapTime = _reapTime;
+        }
+
+        Last.Lifetime = lifetime;
+        changeFirst?.Invoke(Machines[0]);
+        _cluster.Form(Count);
+        _cluster.Run(3);
+    }
+
+    private void End(Machine machine, string end)
+    {
+        if (end == "crash")
+        {
+            machine.Agent!.Kill(isPowerLost: true);
+        }
+        else
+        {
+            machine.Agent!.Terminate(leaves: true, static () => { }, retires: end == "retire");
+        }
+
+        _cluster.Run(20);
+    }
+
+    private void Reboot(Machine machine)
+    {
+        End(machine, "stop");
+        _cluster.Start(machine);
+        _cluster.Run(5);
+    }
+
+    private MemberInfo InfoOn(Machine machine) =>
+        machine.Agent!.Host.Serf.MembersOfCluster(_cluster.World.Now).Single(static member => member.Name == _name);
+
+    private Presence PresenceOn(SimAgent agent) => agent.Host.Serf.Absent.Of(_name, _cluster.World.Now);
+
+    private void AssertAllSay(Presence presence) =>
+        Assert.All(_cluster.Agents, agent => Assert.Equal(presence, PresenceOn(agent)));
+}
