@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Commands;
 using Serf.Simulation.Events;
@@ -39,6 +40,7 @@ internal sealed class FullWorld(
             machine.Cluster.See($"member of release {machine.Release}");
         }
 
+        machine.Lifetime = random.Below(5) == 0 ? NodeLifetime.Ephemeral : NodeLifetime.Lasting;
         machine.Retries = new HandlerRetryPolicy(random.Below(3), KeepsOrder: random.Below(2) == 0, TimeSpan.Zero);
         machine.ProcessCountMax = 2 + random.Below(7);
         machine.Skew = (long)random.Between(-300, 300);
@@ -81,6 +83,7 @@ internal sealed class FullWorld(
         LinkFaults.Begin(cluster);
         DiskFaults.Begin(cluster);
         MachineFaults.Begin(cluster);
+        PlannedShutdowns.Begin(cluster);
         cluster.Run(ChaosSeconds);
 
         cluster.World.Chaos.Skip();
@@ -88,6 +91,7 @@ internal sealed class FullWorld(
         cluster.RunUntil(() => cluster.CutUntil > cluster.World.Now ? "a link is cut" : null, step: 1);
         AwaitRest();
         MachineFaults.End(cluster);
+        AwaitRest();
         cluster.Run(3);
 
         clients.IsCalm = true;

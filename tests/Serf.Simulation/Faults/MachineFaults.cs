@@ -1,4 +1,6 @@
+using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Members;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Nodes;
 
@@ -22,20 +24,52 @@ internal static class MachineFaults
         if (cluster.Random.Below(2) == 0)
         {
             agent.Kill(isPowerLost: true);
+            cluster.See("short-lived machine vanished", agent.Machine.Lifetime == NodeLifetime.Ephemeral);
+            if (agent.Machine.Lifetime != NodeLifetime.Ephemeral && cluster.Random.Below(2) == 0)
+            {
+                cluster.After(cluster.Random.Between(0, 15), () => Remove(cluster, agent.Machine));
+            }
         }
         else
         {
+            cluster.See("machine retired");
             agent.Terminate(leaves: true, static () => { });
         }
     });
 
-    /// <summary>An operator removes the retired machines, which would fail every wait for results.</summary>
+    /// <summary>
+    /// An operator removes the lasting machines that are gone, unless any node has heard that. Meanwhile one node may
+    /// be down, and the others restart afterwards.
+    /// </summary>
     public static void End(SimCluster cluster)
     {
-        foreach (Machine machine in cluster.Machines.Where(static machine => machine.IsRetired))
+        bool hasEarlier = cluster.Present.Any(static machine => !machine.Release.IsAtLeast119);
+        List<Machine> gone = cluster.Machines.FindAll(machine => machine.IsRetired && (hasEarlier
+            || (machine.Lifetime != NodeLifetime.Ephemeral
+                && !cluster.Agents.Any(agent => agent.Host.Serf.Absent.IsRetired(SimHost.NameOf(machine.Slot))))));
+        SimAgent? down = gone.Count > 0 && !hasEarlier && cluster.Random.Below(2) == 0 ? cluster.AnyAgent() : null;
+        down?.Stop();
+        gone.ForEach(machine => Remove(cluster, machine));
+        if (down is not null)
         {
-            machine.HasLeft = true;
-            cluster.AnyAgent()!.Host.ForceLeave(SimHost.NameOf(machine.Slot), prune: false);
+            cluster.See("removal while a node is down");
+            cluster.Run(3);
+            cluster.Agents.ToList().ForEach(agent => cluster.Restart(agent, isOrderly: true, downSeconds: 1));
+            cluster.Start(down.Machine);
+            cluster.Run(2);
+        }
+    }
+
+    // An earlier release that misses a prune never learns of it.
+    private static void Remove(SimCluster cluster, Machine machine)
+    {
+        bool prune = cluster.Present.All(static one => one.Release.IsAtLeast119) && cluster.Random.Below(2) == 0;
+        if (cluster.AnyAgent() is { } agent)
+        {
+            agent.Note($"removes {machine}, prune={prune}");
+            cluster.See("machine pruned", prune);
+            (machine.HasLeft, machine.IsDismissed) = (true, true);
+            agent.Host.ForceLeave(SimHost.NameOf(machine.Slot), prune);
         }
     }
 }

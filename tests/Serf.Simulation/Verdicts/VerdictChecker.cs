@@ -38,14 +38,10 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     /// <summary>
     /// The machines that are selected, have work to do, and are members for all that a client can know.
     /// </summary>
-    public List<Machine> CountedFor(SimAgent agent, ISentEvent sent) => cluster.Machines.FindAll(machine =>
+    /// <param name="isCalm">No short-lived machine goes during the wait.</param>
+    public List<Machine> CountedFor(SimAgent agent, ISentEvent sent, bool isCalm) => cluster.Machines.FindAll(machine =>
         sent.IsFor(machine) && (sent.Name == CommandName || machine.HandlersOf(sent.Name).Count > 0)
-        && agent.Host.StatusOf(SimHost.NameOf(machine.Slot)) switch
-        {
-            MemberStatus.Alive => true,
-            MemberStatus.Failed => !machine.HasLeft,
-            _ => false,
-        });
+        && (isCalm || machine.Lifetime != NodeLifetime.Ephemeral) && IsExpected(machine, agent));
 
     /// <returns>Null, or what is untrue in the report of a node.</returns>
     public string? ExamineReport(Wait wait, string node, EventReport report)
@@ -148,6 +144,22 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         }
 
         return null;
+    }
+
+    // The founders have known each other from the start, so whatever has happened, none may forget another.
+    private static bool IsExpected(Machine machine, SimAgent agent)
+    {
+        MemberStatus status = agent.Host.StatusOf(SimHost.NameOf(machine.Slot));
+        bool isEarlier = !agent.Machine.Release.IsAtLeast119;
+        return status switch
+        {
+            MemberStatus.Alive => true,
+            _ when machine.Lifetime == NodeLifetime.Ephemeral => false,
+            _ when isEarlier => status == MemberStatus.Failed && !machine.HasLeft,
+            MemberStatus.None => machine.IsFounder && agent.Machine is { IsFounder: true, IsDismissed: false }
+                && !machine.IsDismissed,
+            _ => !machine.IsDismissed && (status == MemberStatus.Failed || machine.Lifetime == NodeLifetime.Lasting),
+        };
     }
 
     private static bool IsStored(SimRun run, Wait wait) =>

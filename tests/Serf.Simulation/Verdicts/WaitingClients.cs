@@ -25,13 +25,18 @@ internal sealed class WaitingClients
     /// <summary>The faults are over, and the cluster has recovered.</summary>
     public bool IsCalm { get; set; }
 
-    /// <summary>An agent has just accepted an event. It waits only if it is ready.</summary>
+    /// <summary>An agent has just accepted an event. A new node waits only once it has joined.</summary>
     public void Await(SimAgent agent, ISentEvent sent, EventId id)
     {
-        if (agent.IsAvailable && agent.Host.Serf.Swim.AliveCount > 1)
+        if (agent.IsAvailable && (agent.Host.Serf.Swim.AliveCount > 1 || agent.Machine.IsFounder))
         {
-            Begin(new Wait(agent, sent, id, _checker) { Counted = _checker.CountedFor(agent, sent), IsCalm = IsCalm,
-                Then = Retry });
+            _cluster.See("wait on a node that is alone", agent.Host.Serf.Swim.AliveCount == 1);
+            Begin(new Wait(agent, sent, id, _checker)
+            {
+                Counted = _checker.CountedFor(agent, sent, IsCalm),
+                IsCalm = IsCalm,
+                Then = Retry,
+            });
         }
     }
 
@@ -73,7 +78,7 @@ internal sealed class WaitingClients
             : null;
         Wait retry = new(agent, sent, failed.Id, _checker)
         {
-            Counted = [.. failed.Counted.Intersect(_checker.CountedFor(agent, sent))],
+            Counted = [.. failed.Counted.Intersect(_checker.CountedFor(agent, sent, IsCalm))],
             IsCalm = IsCalm,
             Then = wait => _cluster.See("retry succeeded", wait.Outcome.Verdict == OutcomeVerdict.Success),
         };
