@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Jobs;
 using Serf.Simulation.Nodes;
@@ -30,6 +31,28 @@ public sealed class JobScriptTests
         Assert.Null(script.Finish());
         Assert.Equal([false, true, false], job.Turns.Select(static turn => turn.HasFailed));
         Assert.Equal(1, script.World.Report.Excuses[JobExcuses.AgainAsNobodyKnew]);
+    }
+
+    [Fact]
+    public void A_worker_whose_journal_has_lost_a_failure_takes_it_from_an_earlier_release()
+    {
+        JobScript script = new JobScript([JobRole.Release112, JobRole.Worker]).Found(2);
+        SimJob job = script.Send(0);
+        job.Fails = true;
+        script.RunUntil(() => job.Ends.Exists(static end => end.News.Agent.Slot == 0));
+
+        // An event of its own syncs the worker's event store, but not its journal.
+        bool isSynced = false;
+        script.Agent(1).Send(ByteString.FromText("other"), [], coalesce: false, (_, _) => isSynced = true);
+        script.RunUntil(() => isSynced);
+        script.Agent(1).Kill(isPowerLost: true);
+        script.Start(1);
+        Assert.Equal(JobPhase.Waiting, script.Host(1).Serf.Jobs.Find(job.Ids.Single())!.State.Phase);
+        script.Run(70);
+
+        Assert.Null(script.Finish());
+        Assert.Single(job.Turns);
+        Assert.Equal(JobPhase.Failed, script.Host(1).Serf.Jobs.Find(job.Ids.Single())!.State.Phase);
     }
 
     [Fact]

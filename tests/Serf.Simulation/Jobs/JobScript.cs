@@ -9,7 +9,7 @@ using Serf.Swim;
 
 namespace Serf.Simulation.Jobs;
 
-/// <summary>What a machine of a <see cref="JobScript"/> is. All run the current release, except the last kind.</summary>
+/// <summary>What a machine of a <see cref="JobScript"/> is. All run the current release, except the last two kinds.</summary>
 internal enum JobRole
 {
     /// <summary>It runs one job at a time, and gives it up at its first failure.</summary>
@@ -19,6 +19,9 @@ internal enum JobRole
 
     /// <summary>It has a store, but knows neither targets nor the work queue.</summary>
     FirstRelease,
+
+    /// <summary>It has a store and knows completions, but exchanges no states of jobs.</summary>
+    Release112,
 }
 
 /// <summary>

@@ -26,7 +26,12 @@ internal sealed class JobSettings
         (_machine, machine.ProcessCountMax) = (machine, 2);
         if (options.Roles?[machine.Slot] is { } role)
         {
-            machine.Release = role == JobRole.FirstRelease ? Releases.V1_1 : ProgramRelease.Current;
+            machine.Release = role switch
+            {
+                JobRole.FirstRelease => Releases.V1_1,
+                JobRole.Release112 => Releases.V1_12,
+                _ => ProgramRelease.Current,
+            };
             machine.Store = role == JobRole.WithoutStore ? null : machine.Store;
             machine.Retries = new HandlerRetryPolicy(0, KeepsOrder: false, TimeSpan.Zero);
             (_versions, _concurrency) = (new int[role == JobRole.Worker ? 1 : 0], 1);

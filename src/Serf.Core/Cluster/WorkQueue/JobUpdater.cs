@@ -73,7 +73,8 @@ internal sealed class JobUpdater(
         bool isNew = completion.Node != 0 && Record(completion);
         if (!completion.IsFinal)
         {
-            if (isNew && table.Find(completion.Id) is { } failed)
+            // After a power failure the event store can have the completion, while the journal lacks the state.
+            if (table.Find(completion.Id) is { } failed)
             {
                 ApplyEarlierFailure(failed, now);
             }
