@@ -219,6 +219,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     {
         long count = CountWaiting(end);
         dropped.AddRange(_waiting);
+
+        // Without a last result, a later agent could not tell such an event from one whose retry has succeeded.
+        dropped.AddRange(Stored?.FindRetries() ?? []);
         _waiting.Clear();
         _ = _merged.Take();
         _mergedLast = null;

@@ -352,6 +352,23 @@ internal sealed class StoredEventQueue : HandlerSource
         return false;
     }
 
+    /// <summary>The next runs of the events that have had a run, and wait for another one.</summary>
+    public List<HandlerInvocation> FindRetries()
+    {
+        List<HandlerInvocation> found = [];
+        _retries.ForEach(retry => Add(retry.Invocation));
+        new List<HandlerInvocation>(_waiting).ForEach(Add);
+        return found;
+
+        void Add(HandlerInvocation invocation)
+        {
+            if (Progress.Open.GetValueOrDefault(PositionOf(invocation)).RunCount is > 0 and ushort count)
+            {
+                found.Add(invocation with { Attempt = count + 1 });
+            }
+        }
+    }
+
     /// <summary>
     /// Skips all waiting events. A run in progress continues, but is not retried if it fails.
     /// </summary>

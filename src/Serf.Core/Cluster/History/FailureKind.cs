@@ -29,6 +29,9 @@ internal enum FailureKind : byte
 
     /// <summary>The agent has been replaced, and nobody knows whether the earlier one has begun the command.</summary>
     NewAgent,
+
+    /// <summary>The node has no result of the retry that followed a failed run. It may have succeeded.</summary>
+    ResultLost,
 }
 
 /// <summary>Groups of <see cref="FailureKind"/>.</summary>

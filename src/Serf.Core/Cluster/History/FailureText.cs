@@ -14,6 +14,11 @@ internal static class FailureText
 
     public const string NewAgent = "the agent is new since the signing; the earlier one may have begun the command";
 
+    public const string ResultLost = "the result of the last run is lost";
+
+    /// <summary>The reason for a refusal, by which a client knows that it must sign.</summary>
+    public const string UnsignedRetry = "the retry is not signed";
+
     public const string StoppedBeforeStart = RefusalPrefix + "stopped before its start";
 
     /// <summary>The reason for a refusal of the kind <see cref="FailureKind.RefusedByNewAgent"/>.</summary>
@@ -37,6 +42,7 @@ internal static class FailureText
         (StopPrefix, FailureKind.Stopped),
         (Interrupted, FailureKind.Interrupted),
         (NewAgent, FailureKind.NewAgent),
+        (ResultLost, FailureKind.ResultLost),
     ];
 
     public static string Exit(int status) => $"{ExitPrefix}{status}";

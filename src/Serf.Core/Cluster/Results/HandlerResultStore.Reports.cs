@@ -20,6 +20,20 @@ internal sealed partial class HandlerResultStore
     private static bool IsOfJob(HandlerResult result, EventHandling handling) =>
         handling.JobCommands?.Exists(command => RunResults.NameOf(command) == result.Command) == true;
 
+    // A handler's progress is written before its result, which a kill or a full disk can therefore take. A failure
+    // that was still to be retried does not say how a handler that has finished since has ended.
+    private static void AddLostResults(List<HandlerResult> results)
+    {
+        foreach (HandlerResult last in new EventReport(RunState.Ended, results).LastResults)
+        {
+            if (!last.IsOver)
+            {
+                results.Add(new HandlerResult(
+                    last.Command, last.Attempt + 1, FailureText.ResultLost, default, last.EndedAt, [], IsOver: true));
+            }
+        }
+    }
+
     // A job is never replaced, so the newer event counts only for the other handlers.
     private static EventReport WithReplacement(
         EventRuns entry, EventReport own, EventReport newer, EventHandling handling) => newer with
@@ -102,6 +116,11 @@ internal sealed partial class HandlerResultStore
         RunState state = StateOf(entry, handling, isWaiting);
         EventId? disorder = state == RunState.Ended ? entry.Place?.OutOfOrderWith : null;
         List<HandlerResult> others = entry.Results.FindAll(result => !IsOfJob(result, handling));
+        if (state == RunState.Ended && entry.RunCount is null)
+        {
+            AddLostResults(others);
+        }
+
         EventReport report = new(state, [.. others, .. jobRuns ?? []])
         {
             HasRunJob = jobRuns is not null,

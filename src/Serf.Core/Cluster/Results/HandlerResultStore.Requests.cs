@@ -125,8 +125,8 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         }
 
         bool isJob = _jobs.Find(entry.Event.Id) is not null;
-        List<HandlerResult> failures =
-            report.LastResults.FindAll(result => !result.IsSuccess && !(isJob && IsOfJob(result, handling)));
+        List<HandlerResult> failures = report.LastResults.FindAll(result =>
+            result.Kind is not (FailureKind.None or FailureKind.ResultLost) && !(isJob && IsOfJob(result, handling)));
         if (retry.Number == entry.LastRetry || report.State != RunState.Ended || failures.Count == 0)
         {
             found(jobRejection is null ? report : Rejected(report, jobRejection));

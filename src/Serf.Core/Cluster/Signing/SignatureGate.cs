@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Primitives;
 
@@ -79,7 +80,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
         // The job's state, not this node, remembers which retries were used.
         Admission? found = retry.Number == 0 ? null
-            : retry.Signature is null ? new(null, "the retry is not signed")
+            : retry.Signature is null ? new(null, FailureText.UnsignedRetry)
             : Verify(signers, retry.Signature, RetryOf(job.Id));
         return found is { Rejection: null }
             ? found with { Rejection = TimeError(retry.Signature!, wallTime) }
@@ -99,7 +100,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
     public Admission? AdmitRetry(UserEvent userEvent, Signature? signature, long wallTime) =>
         _signers.Of(userEvent.Name) is not { } signers ? null
-        : signature is null ? new(null, "the retry is not signed")
+        : signature is null ? new(null, FailureText.UnsignedRetry)
         : Admit(signers, signature, RetryOf(userEvent.Id), EventStore.NoPosition, wallTime);
 
     public static SignedContent RetryOf(EventId id) =>

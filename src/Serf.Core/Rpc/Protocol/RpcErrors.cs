@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.History;
 
 namespace Serf.Rpc.Protocol;
 
@@ -71,7 +72,7 @@ internal static class RpcErrors
             return RpcErrorKind.TooLarge;
         }
 
-        return error.EndsWith("the retry is not signed", StringComparison.Ordinal)
+        return error.EndsWith(FailureText.UnsignedRetry, StringComparison.Ordinal)
             ? RpcErrorKind.UnsignedRetry
             : RpcErrorKind.Other;
     }

@@ -1,6 +1,10 @@
 using System;
+using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Primitives;
 using Serf.Simulation.Handlers;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Handlers;
@@ -29,6 +33,37 @@ public sealed class StoredEventQueueTests
 
         Assert.Equal([3UL], checkpoint.Progress.Open.Keys);
         Assert.Equal((3UL, 5UL), (queue.Cursor, checkpoint.Progress.Next));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_skip_reports_the_retry_that_it_drops(bool keepsOrder)
+    {
+        using HandlerCheckpoint checkpoint =
+            new SimCheckpoints(static () => null, static () => false).Create(new HandlerKey("user", "true"));
+        StoredEventQueue stored = new(new Host(), checkpoint, next: 0, TimeSpan.FromSeconds(1));
+        HandlerQueue queue = new("true", depthMax: 8) { Source = stored };
+        queue.BeginChange();
+        queue.Filters.Add(HandlerRule.Parse("user=true")[0].Filter);
+        stored.Open([], isWorker: false);
+        stored.Fill([At(0), At(1)], next: 2, end: 2, keepsOrder);
+        HandlerInvocation first = stored.Begin();
+        Assert.False(stored.End(first, new RunOutcome("exit status 1"), new(3, keepsOrder, TimeSpan.Zero)));
+        List<HandlerInvocation> dropped = [];
+
+        Assert.Equal(2, queue.Skip(end: 2, dropped));
+
+        Assert.Equal((first.Event, 2), (Assert.Single(dropped).Event, dropped[0].Attempt));
+
+        static HandlerInvocation At(ulong position) => new(
+            new UserEvent(position + 1, ByteString.FromText("deploy"), null, coalesce: false)
+            {
+                Position = position,
+                Delivery = DeliveryKind.Handlers,
+            },
+            default,
+            Tags.Empty);
     }
 
     private sealed class Host : IHandlerHost

@@ -11,12 +11,14 @@ using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Results;
 
-public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock
+public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStoredResults
 {
     private const string Failure = "exit status 1";
 
-    private readonly HandlerResultStore _store;
     private readonly List<string> _repeated = [];
+    private readonly List<HandlerResult> _stored = [];
+    private HandlerResultStore _store;
+    private UserEvent? _storedEvent;
     private ulong _time;
 
     public HandlerResultStoreTests() =>
@@ -132,6 +134,24 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock
     }
 
     [Fact]
+    public void A_retry_after_a_kill_does_not_repeat_a_run_whose_result_is_lost()
+    {
+        UserEvent deploy = _storedEvent = Event("deploy", coalesce: false);
+        deploy.Position = 0;
+        _stored.Add(new HandlerResult("retried", 1, Failure, default, 0, [], IsOver: false));
+        _stored.Add(new HandlerResult("given up", 1, Failure, default, 0, [], IsOver: false));
+        _stored.Add(new HandlerResult("given up", 2, Failure, default, 0, [], IsOver: true));
+        _store = new(new ClusterWorld(seed: 1).Add("n0", ClusterWorld.Plain).Serf, this, this, this, gate: null);
+
+        Assert.Equal([FailureKind.ResultLost, FailureKind.Exited], Report(deploy).LastResults.Select(result => result.Kind));
+        Retry(deploy, 7);
+        End(deploy, "given up", isRepeat: true);
+
+        Assert.Equal(["deploy: given up"], _repeated);
+        Assert.Equal((true, false), (Report(deploy).IsFinal, Report(deploy).IsSuccess));
+    }
+
+    [Fact]
     public void A_retry_that_would_undo_a_newer_event_is_refused_with_the_reason()
     {
         UserEvent older = Deliver("deploy", runCount: 1, coalesce: true);
@@ -164,6 +184,10 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock
     }
 
     void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found) => found(new(1, 0, IsPending: false));
+
+    void IStoredResults.FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found) => found(_storedEvent, [.. _stored]);
+
+    void IStoredResults.Add(EventId id, HandlerResult result) => _stored.Add(result);
 
     void ILocalHandlers.HasHandler(EventId probe, Action<bool> found) => found(true);
 
