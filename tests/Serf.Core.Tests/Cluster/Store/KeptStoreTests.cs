@@ -166,6 +166,24 @@ public class KeptStoreTests
         Assert.Empty(lines);
     }
 
+    // Release 1.19 wrote this store, beside a member of release 1.18.
+    [Fact]
+    public void A_journal_of_revision_5_knows_the_earliest_release_among_the_members()
+    {
+        MemoryDirectory folder = Load("version1-revision5");
+        List<string> lines = [];
+        EventStore store = Open(folder, "web1", lines);
+        JobTable table = new(room: 1024 * 1024);
+        JobJournalReader reader = new(store, table, new ListLog(lines));
+
+        Assert.Equal(folder.Files["jobs"].Length, reader.Read());
+
+        Assert.Equal(MarkSupport.AsTarget, reader.Progress.MarkSupport);
+        UserEvent job = Assert.Single(EventsOf(store));
+        Assert.Equal(("queue item", JobPhase.Waiting), (Describe(job), table.Find(job.Id)?.State.Phase));
+        Assert.Empty(lines);
+    }
+
     // A build shortly before release 1.18 wrote this store, while a failed run with a file waited for its retry.
     [Fact]
     public void A_store_of_revision_4_opens_whole()
