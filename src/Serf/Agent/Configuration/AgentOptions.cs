@@ -65,6 +65,15 @@ internal sealed record AgentOptions
     public bool AllowsPlaintext =>
         !Get(Settings.EncryptVerifyIncoming) || !Get(Settings.EncryptVerifyOutgoing);
 
+    public NodeLifetime Lifetime =>
+        Get(Settings.Ephemeral) ? NodeLifetime.Ephemeral
+        : Get(Settings.ReturnsAfterStop) ? NodeLifetime.Lasting
+        : NodeLifetime.Unspecified;
+
+    public bool LeavesOnTerminate => Get(Settings.LeaveOnTerminate) || Lifetime != NodeLifetime.Unspecified;
+
+    public bool RejoinsAfterLeave => Get(Settings.RejoinAfterLeave) || Lifetime == NodeLifetime.Lasting;
+
     public Signers Signers => field ??= new(Get(Settings.Signers))
     {
         OfCommands = new List<string>(Get(Settings.RunSigners)).ConvertAll(Signer.Of),
@@ -147,6 +156,8 @@ internal sealed record AgentOptions
     public SerfOptions ToSerfOptions() => new()
     {
         Tags = Tags,
+        Lifetime = Lifetime,
+        RejoinsAfterLeave = RejoinsAfterLeave,
         ProtocolVersion = Get(Settings.Protocol),
         BroadcastTimeout = Get(Settings.BroadcastTimeout),
         ReconnectInterval = Get(Settings.ReconnectInterval),
@@ -290,7 +301,7 @@ internal sealed record AgentOptions
             throw Settings.DisableEagerGossip.Reject(Start + "does not work with disable_eager_gossip");
         }
 
-        byte[] meta = TagsCodec.Encode(Tags, Get(Settings.Protocol));
+        byte[] meta = TagsCodec.Encode(LifetimeTag.AddTo(Tags, Lifetime), Get(Settings.Protocol));
         if (!TagsCodec.HasMap(meta) || ProgramRelease.Current.AddTo(meta) == meta)
         {
             throw new SerfException(

@@ -433,6 +433,20 @@ internal static class Settings
         WrongNames = ["leave"],
     };
 
+    public static readonly BoolSetting ReturnsAfterStop = new("returns_after_stop", Leaving)
+    {
+        Help = "This node is a lasting server: when a signal stops it, other members expect it back, and count it as "
+            + "down. Only `serf leave` retires it. Implies `leave_on_terminate` and `rejoin_after_leave`. See "
+            + "[Stop, retire or remove](operations.md#stop-retire-or-remove).",
+    };
+
+    public static readonly BoolSetting Ephemeral = new("ephemeral", Leaving)
+    {
+        Flag = "ephemeral",
+        Help = "This node is short-lived: once it stops or fails, nobody waits for it. Use it for autoscaling and CI "
+            + "runners. Implies `leave_on_terminate`, and overrides `returns_after_stop`.",
+    };
+
     public static readonly DurationSetting LeaveTimeout = new("leave_timeout", Leaving)
     {
         Flag = "leave-timeout=TIME",
@@ -500,8 +514,8 @@ internal static class Settings
     public static readonly DurationSetting ReconnectTimeout = new("reconnect_timeout", Failures)
     {
         Default = TimeSpan.FromHours(24),
-        Help = "How long a failed member stays in the member list, and counts as down for `serf event -wait`. Use a "
-            + "short time, such as 30s, if nodes are replaced under new names.",
+        Help = "How long a failed or stopped member stays in the member list, and counts as down for "
+            + "`serf event -wait`. For nodes that are replaced under new names, see `ephemeral`.",
     };
 
     public static readonly DurationSetting TombstoneTimeout = new("tombstone_timeout", Failures)

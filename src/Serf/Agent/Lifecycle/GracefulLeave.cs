@@ -24,6 +24,7 @@ internal sealed class GracefulLeave(
     // How long the settings let a stopping agent wait for running jobs.
     private TimeSpan _jobEndTime;
     private int _leavingCount;
+    private bool _isRetiring;
 
     /// <summary>Takes the time that jobs get from new settings.</summary>
     public void Configure(AgentOptions options)
@@ -38,9 +39,13 @@ internal sealed class GracefulLeave(
         _jobEndTime = times[^1];
     }
 
-    /// <summary>Finishes the jobs, leaves, and then ends the agent.</summary>
-    public void LeaveAndEnd(CallCompleted onCompleted, Instant now) =>
+    /// <summary>Finishes the jobs, leaves for good, and then ends the agent.</summary>
+    public void LeaveAndEnd(CallCompleted onCompleted, Instant now)
+    {
+        // A signal may begin the leave first, while the jobs still run.
+        _isRetiring = true;
         FinishJobs(_storedEndTime, Instant.Never, finished => EndAfterLeave(onCompleted, finished), now);
+    }
 
     /// <param name="limit">How long to wait, unless the settings allow more.</param>
     /// <param name="end">Replaces the limit and the settings, unless it is <see cref="Instant.Never"/>.</param>
@@ -77,7 +82,8 @@ internal sealed class GracefulLeave(
                 _leavingCount--;
                 onCompleted(error, count, end);
             },
-            now);
+            now,
+            _isRetiring);
     }
 
     private void EndAfterLeave(CallCompleted onCompleted, Instant start) => Leave(start, (error, count, now) =>

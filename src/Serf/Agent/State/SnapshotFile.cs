@@ -180,7 +180,7 @@ internal sealed class AgentSnapshot(SnapshotFile file, SnapshotLog log) : IDispo
         try
         {
             disk = SnapshotDisk.Open(path);
-            SnapshotState state = disk.Read(new SnapshotReader(options.Get(Settings.RejoinAfterLeave), log));
+            SnapshotState state = disk.Read(new SnapshotReader(options.RejoinsAfterLeave, log));
             SnapshotFile file = new(disk) { Metrics = metrics };
             return new AgentSnapshot(file, new SnapshotLog(file, state, log));
         }

@@ -189,7 +189,7 @@ internal sealed class AgentLifecycle(
                     ReportReady(agent, options);
                     break;
                 case AgentNoticeKind.Interrupt when !options.Get(Settings.SkipLeaveOnInterrupt):
-                case AgentNoticeKind.Terminate when options.Get(Settings.LeaveOnTerminate) || _grace.HasBegun:
+                case AgentNoticeKind.Terminate when options.LeavesOnTerminate || _grace.HasBegun:
                     return Leave(agent, options.Get(Settings.LeaveTimeout));
                 case AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate:
                     StopAndDrain(agent);

@@ -14,6 +14,7 @@ namespace Serf.Cli.Commands;
 /// <summary><c>serf join</c>: makes the agent join a cluster.</summary>
 internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
 {
+    private readonly Flag<bool> _ephemeral = flags.AddBool("ephemeral");
     private readonly Flag<bool> _noSigners = flags.AddBool("no-signers");
     private readonly Flag<bool> _replay = flags.AddBool("replay");
     private readonly SetupFlags _setup = new(flags);
@@ -35,6 +36,8 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
         Options:
 
         {{SetupFlags.Help}}
+          -ephemeral                This node is short-lived, like a CI runner: once it
+                                    stops, nobody waits for it. Default: false.
           -no-signers               Do not take over who may use "serf run" from the
                                     inviting node. Default: false.
           -timeout=TIME             How long to try the inviting node. Default: 1m.
@@ -71,7 +74,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("The token must be the only argument.");
         }
 
-        if (_setup.IsAnySet || _timeout.IsSet || _noSigners.IsSet)
+        if (_setup.IsAnySet || _timeout.IsSet || _noSigners.IsSet || _ephemeral.IsSet)
         {
             throw Misuse($"These options need a token from \"serf invite\", which begins with {InviteToken.Prefix}");
         }
@@ -105,7 +108,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
         string text = Flags.Arguments[0] == "-" ? SecretText.Resolve("-", context) : string.Concat(Flags.Arguments);
         InviteToken token = InviteToken.Parse(text) ?? throw new SerfException(
             "the token is incomplete; copy it again, or run 'serf invite' on a member for a new one");
-        new NodeSetup(_setup, context).Join(token, _timeout.Value, inherits: !_noSigners.Value);
+        new NodeSetup(_setup, context).Join(token, _timeout.Value, inherits: !_noSigners.Value, _ephemeral.Value);
         return 0;
     }
 }

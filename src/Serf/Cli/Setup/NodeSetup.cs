@@ -48,13 +48,15 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
 
     /// <summary>Makes this host a node of the cluster that the token is from.</summary>
     /// <param name="inherits">Whether to take over the inviter's <c>run_signers</c>.</param>
-    public void Join(InviteToken token, TimeSpan timeout, bool inherits)
+    /// <param name="isEphemeral">Makes the node ephemeral, also if the invite does not.</param>
+    public void Join(InviteToken token, TimeSpan timeout, bool inherits, bool isEphemeral)
     {
         AdmissionResponse? admission = null;
         using SetupFiles files = new(_place, token.InviterKey);
         if (!files.IsWritten)
         {
             InviteClient client = new(token, timeout, context.Error);
+            files.Config.Add(Settings.Ephemeral, isEphemeral);
             AgentOptions options = Prepare(files);
             ChooseAddress(files, options, client.Reach());
             WithoutService(() =>

@@ -69,7 +69,7 @@ internal sealed class SetupFiles : IDisposable
     private string PendingPath => _place.ConfigDirectory + "/join.key";
 
     /// <summary>The existing files, together with the settings to write.</summary>
-    public AgentOptions Check() => AgentSetup.Check(new AgentArguments(Config, [_place.ConfigDirectory]), Machine);
+    public AgentOptions Check() => AgentSetup.Check(new AgentArguments(Planned(), [_place.ConfigDirectory]), Machine);
 
     /// <summary>The existing files alone.</summary>
     public AgentOptions Load() => AgentOptions.Load(new AgentArguments(new(), [_place.ConfigDirectory]), Machine);
@@ -112,6 +112,8 @@ internal sealed class SetupFiles : IDisposable
 
         Suggest(Settings.SnapshotPath, _place.StateDirectory + "/snapshot");
         Suggest(Settings.EventStore, _place.StateDirectory + "/events");
+
+        // The lifetime implies these two. They remain when it is removed for a rollback.
         Config.Add(Settings.RejoinAfterLeave, true);
         Config.Add(Settings.LeaveOnTerminate, true);
 
@@ -143,10 +145,11 @@ internal sealed class SetupFiles : IDisposable
     {
         Suggest(Settings.RpcAddress, _place.RpcAddress);
         Config.Add(Settings.KeyringFile, _place.KeyringPath);
+        AgentConfig planned = Planned();
         JsonWriter json = new JsonWriter(isIndented: true).BeginObject();
-        foreach (Setting setting in Settings.All.FindAll(Config.Has))
+        foreach (Setting setting in Settings.All.FindAll(planned.Has))
         {
-            setting.Write(Config, json.Key(ByteText.ToBytes(setting.Key)), showsSecrets: true);
+            setting.Write(planned, json.Key(ByteText.ToBytes(setting.Key)), showsSecrets: true);
         }
 
         // The tokens of an earlier cluster would get the keys of this one.
@@ -255,6 +258,20 @@ internal sealed class SetupFiles : IDisposable
             string advice = _place.IsService ? "Run this command with sudo, or choose" : "Choose";
             throw new SerfException($"cannot write to {path}: {Errno.Text(failure)}. {advice} a directory with -dir");
         }
+    }
+
+    // Only the inviter's response may tell that the node is ephemeral, and a setting cannot be turned off again.
+    private AgentConfig Planned()
+    {
+        AgentConfig planned = new();
+        planned.Merge(Config);
+        if (!Config.Has(Settings.Ephemeral) && !_existing.Has(Settings.Ephemeral)
+            && !_existing.TurnsOff(Settings.ReturnsAfterStop))
+        {
+            planned.Add(Settings.ReturnsAfterStop, true);
+        }
+
+        return planned;
     }
 
     private void Suggest(TextSetting setting, string value) => Config.Add(setting, _existing.Has(setting) ? "" : value);
