@@ -82,7 +82,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
     public void Hold(object holder, Tags parts, Instant now, CallCompleted onCompleted)
     {
         // Repeated parts could fit after merging, and would still be kept.
-        if (LocalTags.Error(parts, options.Get(Settings.Protocol)) is { } error)
+        if (LocalTags.Error(parts, node.Options) is { } error)
         {
             onCompleted(error, 0, now);
             return;
