@@ -18,6 +18,12 @@ internal readonly record struct EventOrigin(uint Sender, long SentAt, ulong Prev
 
     public bool IsKnown => Sender != 0;
 
+    /// <summary>
+    /// The event is a copy of the one that its sender has sent under this Lamport time in a provisional cluster
+    /// (<c>docs/protocol/extensions.md#provisional-clusters</c>). 0 if it is no copy.
+    /// </summary>
+    public ulong FirstTime { get; init; }
+
     /// <returns>Never 0.</returns>
     public static uint HashOf(ReadOnlySpan<byte> name) => Math.Max((uint)_public.Of(name), 1);
 
@@ -26,6 +32,7 @@ internal readonly record struct EventOrigin(uint Sender, long SentAt, ulong Prev
     {
         VarintReader parts = new(source);
         EventOrigin origin = Read(ref parts);
+        origin = parts.Rest.IsEmpty ? origin : origin with { FirstTime = parts.Number(Limits.LamportTimeMax - 1) };
         return parts.IsDamaged || !origin.IsKnown ? default : origin;
     }
 
@@ -39,6 +46,11 @@ internal readonly record struct EventOrigin(uint Sender, long SentAt, ulong Prev
     {
         using ByteBuffer output = new();
         Write(output);
+        if (FirstTime > 0)
+        {
+            Varint.Write(FirstTime, output);
+        }
+
         return output.Written.ToArray();
     }
 

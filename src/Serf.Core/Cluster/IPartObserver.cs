@@ -31,6 +31,9 @@ internal interface IPartObserver
     /// <returns>Whether such an event is a job that this node can run, and no other kind of handler wants.</returns>
     bool IsOwnJob(ReadOnlySpan<byte> wireName);
 
+    /// <returns>Whether events of this name are jobs of a declared queue.</returns>
+    bool IsQueue(ByteString name);
+
     /// <summary>A user event is about to be delivered. This comes first, because jobs are never coalesced.</summary>
     void OnEventAccepted(UserEvent userEvent, Instant now);
 

@@ -28,6 +28,8 @@ internal sealed partial class SerfNode : IPartObserver
 
     bool IPartObserver.IsOwnJob(ReadOnlySpan<byte> wireName) => _workQueue.IsOwnJob(wireName);
 
+    bool IPartObserver.IsQueue(ByteString name) => _workQueue.IsQueue(name);
+
     void IPartObserver.OnEventAccepted(UserEvent userEvent, Instant now)
     {
         _workQueue.Accept(userEvent, now);

@@ -288,13 +288,13 @@ internal sealed class UserEventProcessor(
             Origin = origin,
             Sender = SenderOf(message),
         };
-        if (stored is null)
-        {
-            dispatcher.Emit(accepted, now);
-        }
-        else
+        if (stored is not null)
         {
             stored.Accept(accepted, now);
+        }
+        else if (origin.FirstTime == 0 || eventState.Offer(accepted.At(origin.FirstTime)) != EventVerdict.Duplicate)
+        {
+            dispatcher.Emit(accepted, now);
         }
 
         return true;

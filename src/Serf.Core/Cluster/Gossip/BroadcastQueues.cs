@@ -154,7 +154,9 @@ internal sealed class BroadcastQueues : NodePart
     {
         UserEventMessage plain = message;
         plain.Sender = default;
-        plain.Origin = default;
+
+        // Only its origin tells a copy from a new event.
+        plain.Origin = EventOrigin.Read(message.Origin).FirstTime > 0 ? message.Origin : default;
         int limit = WireCodec.SizeOf(plain) <= MessageSizeMax ? MessageSizeMax : Limits.UserEventSizeMax;
         if (WireCodec.SizeOf(message) > limit)
         {

@@ -254,6 +254,7 @@ internal sealed class EventReplay(
 
         bool isArrival = isFirst && !HasPast && !stored.Unsent.ArePast;
         catchUp.HandleDigest(digest, times.Before, times.Cluster, isArrival, now);
+        stored.Provisional.Check(now);
         return true;
     }
 

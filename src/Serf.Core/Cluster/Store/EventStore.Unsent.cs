@@ -85,8 +85,14 @@ internal sealed partial class EventStore
     private void WriteRenamed(UserEvent stored, UserEvent sent)
     {
         RecordContent.Write(StoreRecord.WithdrawnKind, stored.Id, _output);
+        WriteForPeers(sent, stored.AcceptedAt);
+    }
+
+    // Peers can fetch the event. It gets no position, so this node does not deliver it.
+    private void WriteForPeers(UserEvent sent, long acceptedAt)
+    {
         RecordContent.Write(StoreRecord.ExcludedKind, sent.Id, _output);
-        EventRecord.Write(sent, stored.AcceptedAt, _output, StoreRecord.SentKind);
+        EventRecord.Write(sent, acceptedAt, _output, StoreRecord.SentKind);
     }
 
     /// <summary>Makes sure that the head has the range that begins with this event, or contains it.</summary>

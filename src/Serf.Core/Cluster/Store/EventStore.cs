@@ -149,13 +149,21 @@ internal sealed partial class EventStore
                 continue;
             }
 
-            EventRecord.Write(userEvent, userEvent.AcceptedAt == 0 ? now : userEvent.AcceptedAt, _output);
+            long acceptedAt = userEvent.AcceptedAt == 0 ? now : userEvent.AcceptedAt;
+            if (HasHadOriginal(userEvent))
+            {
+                WriteForPeers(userEvent, acceptedAt);
+                continue;
+            }
+
+            EventRecord.Write(userEvent, acceptedAt, _output);
             if (_repair.TryTake(userEvent.Id, _output.Written[start..]))
             {
                 _output.Truncate(start);
                 continue;
             }
 
+            ExcludeOriginal(userEvent);
             userEvent.Position = position++;
         }
 
@@ -350,7 +358,7 @@ internal sealed partial class EventStore
             {
                 int start = output.Length;
                 record.CopyAs(isSent ? StoreRecord.EventKind : record.Kind, output);
-                EventRecord.WriteSender(eventRecord.Time, eventRecord.Sender, output);
+                EventRecord.WriteDetails(eventRecord.Time, eventRecord.Sender, eventRecord.Origin.FirstTime, output);
                 found.Add((eventRecord.Time, start, output.Length - start));
             }
             else if (RecordContent.Of(record) is { IsWithdrawn: true } content)

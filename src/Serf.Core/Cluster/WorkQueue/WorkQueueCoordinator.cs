@@ -235,6 +235,9 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     public ByteString MarkedName(ReadOnlySpan<byte> wireName) =>
         _registry.IsActive ? _marker.MarkedName(wireName) : default;
 
+    /// <inheritdoc cref="IPartObserver.IsQueue"/>
+    public bool IsQueue(ByteString name) => _table.Find(name) is { IsDeclared: true };
+
     /// <inheritdoc cref="IPartObserver.IsOwnJob"/>
     public bool IsOwnJob(ReadOnlySpan<byte> wireName) =>
         _isUsed && _table.Find(SenderMark.RemoveFrom(wireName)) is { IsDeclared: true, HasOwnHandler: true } queue

@@ -78,7 +78,7 @@ public class EventStoreTests
             Kind = HistoryEntry.QueryRun, Payload = null, Command = "w", Detail = "no", Duration = TimeSpan.FromMilliseconds(5),
         };
         using ByteBuffer records = new();
-        EventRecord.WriteSender(300, "web1"u8, records);
+        EventRecord.WriteDetails(300, "web1"u8, firstTime: 0, records);
         AuxiliaryRecords.Write(query, records);
         AuxiliaryRecords.Write(run, records);
         Assert.Equal(

@@ -202,6 +202,18 @@ public class KeptStoreTests
     }
 
     [Fact]
+    public void A_store_of_revision_6_opens_whole()
+    {
+        List<string> lines = [];
+        EventStore store = Open(Load("version1-revision6"), "web1", lines);
+        UserEvent copy = Assert.Single(EventsOf(store));
+
+        Assert.Equal((40UL, 2UL, "web2"), (copy.LamportTime, copy.Origin.FirstTime, copy.Sender.ToString()));
+        Assert.Empty(store.SelectNew([new UserEvent(2, copy.WireName, copy.Payload, coalesce: false)]));
+        Assert.Empty(lines);
+    }
+
+    [Fact]
     public void A_journal_of_a_later_version_is_refused()
     {
         MemoryDirectory folder = Load("version1-jobs");

@@ -13,6 +13,7 @@ internal readonly ref struct EventRecord
         Coalesce = 1,
         HasPayload = 2,
         HasOrigin = 4,
+        IsCopy = 8,
     }
 
     /// <summary>When a node first accepted the event, in milliseconds since 1970.</summary>
@@ -69,12 +70,15 @@ internal readonly ref struct EventRecord
         VarintReader parts = new(record.Body);
         Marks marks = (Marks)parts.Fixed(sizeof(byte));
         bool hasOrigin = (marks & Marks.HasOrigin) != 0;
+        long acceptedAt = (long)parts.Number(long.MaxValue);
+        ulong time = parts.Number(Limits.LamportTimeMax - 1);
+        ulong firstTime = (marks & Marks.IsCopy) != 0 ? FirstTimeIn(record.Rest, time) : 0;
         eventRecord = new EventRecord
         {
-            AcceptedAt = (long)parts.Number(long.MaxValue),
-            Time = parts.Number(Limits.LamportTimeMax - 1),
+            AcceptedAt = acceptedAt,
+            Time = time,
             Coalesce = (marks & Marks.Coalesce) != 0,
-            Origin = hasOrigin ? EventOrigin.Read(ref parts) : default,
+            Origin = hasOrigin ? EventOrigin.Read(ref parts) with { FirstTime = firstTime } : default,
             Name = parts.Text(),
             Payload = (marks & Marks.HasPayload) != 0 ? parts.Rest : default,
             Rest = record.Rest,
@@ -88,7 +92,8 @@ internal readonly ref struct EventRecord
         int start = StoreRecord.Begin(kind, output);
         Marks marks = (userEvent.Coalesce ? Marks.Coalesce : Marks.None)
             | (userEvent.Payload is null ? Marks.None : Marks.HasPayload)
-            | (userEvent.Origin.IsKnown ? Marks.HasOrigin : Marks.None);
+            | (userEvent.Origin.IsKnown ? Marks.HasOrigin : Marks.None)
+            | (userEvent.Origin.FirstTime > 0 ? Marks.IsCopy : Marks.None);
         output.WriteByte((byte)marks);
         Varint.Write((ulong)acceptedAt, output);
         Varint.Write(userEvent.LamportTime, output);
@@ -100,17 +105,25 @@ internal readonly ref struct EventRecord
         Varint.WriteText(userEvent.WireName.Span, output);
         output.Write(userEvent.Payload);
         StoreRecord.End(start, output);
-        WriteSender(userEvent.LamportTime, userEvent.Sender.Span, output);
+        WriteDetails(userEvent.LamportTime, userEvent.Sender.Span, userEvent.Origin.FirstTime, output);
     }
 
-    /// <summary>Writes the record that follows an event whose sender is known.</summary>
-    public static void WriteSender(ulong time, ReadOnlySpan<byte> sender, ByteBuffer output)
+    /// <summary>Writes the records that follow an event whose sender is known, or which is a copy.</summary>
+    public static void WriteDetails(ulong time, ReadOnlySpan<byte> sender, ulong firstTime, ByteBuffer output)
     {
         if (!sender.IsEmpty)
         {
             int start = StoreRecord.Begin(StoreRecord.SenderKind, output);
             Varint.Write(time, output);
             output.Write(sender);
+            StoreRecord.End(start, output);
+        }
+
+        if (firstTime > 0)
+        {
+            int start = StoreRecord.Begin(StoreRecord.CopyKind, output);
+            Varint.Write(time, output);
+            Varint.Write(firstTime, output);
             StoreRecord.End(start, output);
         }
     }
@@ -135,4 +148,14 @@ internal readonly ref struct EventRecord
     /// <summary>A copy of the text, or an equal one that exists already.</summary>
     public static ByteString Shared(ReadOnlySpan<byte> text, ByteString known) =>
         known.Equals(text) ? known : ByteString.Copy(text);
+
+    // An earlier release that serves the event to a peer keeps its flag, and omits the record.
+    private static ulong FirstTimeIn(ReadOnlySpan<byte> rest, ulong time)
+    {
+        bool isRead = StoreRecord.TryRead(ref rest, out StoreRecord next)
+            && (next.Kind != StoreRecord.SenderKind || StoreRecord.TryRead(ref rest, out next));
+        VarintReader parts = new(isRead && next.Kind == StoreRecord.CopyKind ? next.Body : default);
+        (ulong named, ulong first) = (parts.Number(), parts.Number(time));
+        return !parts.IsDamaged && named == time ? first : 0;
+    }
 }

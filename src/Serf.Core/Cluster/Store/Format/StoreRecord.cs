@@ -49,6 +49,9 @@ internal readonly ref struct StoreRecord
     /// <summary>As <see cref="ResultKind"/>, for <see cref="History.HandlerResult.IsHiddenFromEarlier"/>.</summary>
     public const byte HiddenResultKind = 11;
 
+    /// <summary>The <see cref="EventOrigin.FirstTime"/> of the previous event. It follows the sender's name.</summary>
+    public const byte CopyKind = 12;
+
     /// <summary>
     /// The maximum size of kind and body together. It limits the harm that a damaged size field can do.
     /// </summary>

@@ -91,7 +91,7 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     {
         // An event and its sender are read together.
         if (_chunks.Count == 0 || _isChunkClosed
-            || _chunks[^1].RawSize >= (kind == StoreRecord.SenderKind ? 2 * ChunkSize : ChunkSize))
+            || _chunks[^1].RawSize >= (kind is StoreRecord.SenderKind or StoreRecord.CopyKind ? 2 : 1) * ChunkSize)
         {
             _chunks.Add(new Chunk { Offset = Size, FirstIndex = Count });
             _isChunkClosed = false;

@@ -20,6 +20,7 @@ internal sealed class StoredDelivery
     private readonly Action<EventId> _forgetOwn;
     private readonly ReorderBuffer _reorderBuffer;
     private readonly GapRecovery _gapRecovery;
+    private readonly BroadcastQueues _broadcasts;
     private readonly uint _sender;
 
     // Times of this node's events that wait for the disk.
@@ -44,6 +45,7 @@ internal sealed class StoredDelivery
         _eventState = eventState;
         _recordOwn = recordOwn;
         _forgetOwn = forgetOwn;
+        _broadcasts = broadcasts;
         _sender = EventOrigin.HashOf(node.Name.Span);
         Writer = new StoreWriter(node, store.Store, store.Runner, eventState, dispatcher, OnRejected);
         _lastTime = Writer.LastTimes.GetValueOrDefault(_sender);
@@ -54,7 +56,8 @@ internal sealed class StoredDelivery
             node, store.Store, eventState, Writer, recordOwn, members, broadcasts, _sender, _unwritten);
         CatchUp = new CatchUp(node, eventState, Writer, _reorderBuffer, fetcher, _gapRecovery, Unsent, members, peers);
         SegmentRecovery missing = new(node, Writer, CatchUp, members, peers);
-        Parts = [Writer, _gapRecovery, CatchUp, missing, Unsent];
+        Provisional = new ProvisionalEvents(node, eventState, Writer, Unsent, members, _sender, SendCopy);
+        Parts = [Writer, _gapRecovery, CatchUp, missing, Unsent, Provisional];
     }
 
     public StoreWriter Writer { get; }
@@ -62,6 +65,8 @@ internal sealed class StoredDelivery
     public CatchUp CatchUp { get; }
 
     public UnsentEvents Unsent { get; }
+
+    public ProvisionalEvents Provisional { get; }
 
     public NodePart[] Parts { get; }
 
@@ -126,35 +131,13 @@ internal sealed class StoredDelivery
         ulong timeMin = 0)
     {
         bool isTaken = CatchUp.TryRunWhenCurrent(
-            _ =>
-            {
-                ulong previous = LastTime();
-                _eventState.Clock.WitnessClock(timeMin);
-                ulong time = _eventState.Clock.Increment();
-                UserEvent sent = new(time, name, payload, coalesce)
+            at => Provisional.RunAfterCopies(
+                _ =>
                 {
-                    Origin = new EventOrigin(_sender, _node.Effects.WallTime, previous, lifetime),
-                    Sender = _node.Name,
-                    IsOwn = true,
-                };
-                _recordOwn(sent.Id);
-                Unsent.Record(time);
-                _unwritten.Add(time);
-                Writer.Keep(sent, (error, _) =>
-                {
-                    _unwritten.Remove(time);
-                    if (error is not null)
-                    {
-                        _forgetOwn(sent.Id);
-                        written(null, error);
-                        return;
-                    }
-
-                    UserEvent told = WithWrittenPrevious(sent);
-                    _reorderBuffer.Record(sent);
-                    written(told, null);
-                });
-            },
+                    _eventState.Clock.WitnessClock(timeMin);
+                    Write(name, payload, coalesce, new(_sender, _node.Effects.WallTime, 0, lifetime), written);
+                },
+                at),
             now);
         if (!isTaken)
         {
@@ -176,6 +159,57 @@ internal sealed class StoredDelivery
         {
             UserEvent sent = store.Find(stored, []) ?? collision;
             return at => Send(sent.WireName, sent.Payload, sent.Coalesce, sent.Origin.Lifetime, written, at, timeMin);
+        });
+    }
+
+    private void Write(
+        ByteString name, byte[]? payload, bool coalesce, EventOrigin origin, Action<UserEvent?, string?> written)
+    {
+        ulong time = _eventState.Clock.Increment();
+        UserEvent sent = new(time, name, payload, coalesce)
+        {
+            Origin = origin with { PreviousTime = LastTime() },
+            Sender = _node.Name,
+            IsOwn = true,
+        };
+
+        // A copy is not sent again after a collision, because no node would recognise it then.
+        if (origin.FirstTime == 0)
+        {
+            _recordOwn(sent.Id);
+        }
+
+        Unsent.Record(time);
+        _unwritten.Add(time);
+        Writer.Keep(sent, (error, _) =>
+        {
+            _unwritten.Remove(time);
+            if (error is not null)
+            {
+                _forgetOwn(sent.Id);
+                written(null, error);
+                return;
+            }
+
+            UserEvent told = WithWrittenPrevious(sent);
+            _reorderBuffer.Record(sent);
+            written(told, null);
+        });
+    }
+
+    private void SendCopy(UserEvent original, Action<Instant> failed)
+    {
+        EventOrigin origin = original.Origin with { FirstTime = original.LamportTime };
+        Write(original.WireName, original.Payload, original.Coalesce, origin, (copy, _) =>
+        {
+            if (copy is null)
+            {
+                _node.Later(failed);
+                return;
+            }
+
+            _eventState.Offer(copy);
+            _broadcasts.AddEvent(copy);
         });
     }
 

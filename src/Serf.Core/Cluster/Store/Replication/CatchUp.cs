@@ -149,7 +149,13 @@ internal sealed class CatchUp(
             ulong since = eventState.IsContacted || eventState.HasPast
                 ? eventState.TimeMin
                 : UserEventState.ArrivalTime(LamportClock.Believed(view.EventTime), Node.Options.ReplaysOnJoin);
-            writer.SetLineages([new StoreLineage(Node.Random.NextUInt64(), since)]);
+
+            // This node was told to join a cluster, and has never met it.
+            bool isProvisional = Node.Options.ExpectsPeers && !eventState.IsContacted && !writer.HasPast
+                && eventState.LastStay is not { HasPeers: true };
+            ulong random = Node.Random.NextUInt64();
+            ulong id = isProvisional ? StoreLineage.ProvisionalId(Node.Effects.WallTime, random) : random;
+            writer.SetLineages([new StoreLineage(id, since)]);
         }
 
         StoreDigest digest = new() { Node = Node.Name, Floor = writer.Floor };

@@ -8,10 +8,23 @@ namespace Serf.Cluster.Store.Replication;
 /// the later of their two start times. Stores without a common lineage belong to formerly separate clusters,
 /// and do not exchange past events.
 /// </summary>
-/// <param name="Id">A random number.</param>
+/// <param name="Id">A random number, or see <see cref="ProvisionalId"/>.</param>
 /// <param name="Since">The Lamport time from which the store has the events of this lineage.</param>
 internal readonly record struct StoreLineage(ulong Id, ulong Since)
 {
+    private const int ProvisionalSeconds = 600;
+
+    /// <summary>
+    /// The identifier for a cluster of new nodes that may yet find the cluster that they were told to join. Its
+    /// upper half is the time in seconds, so that an older cluster has a lower one.
+    /// </summary>
+    /// <param name="wallTime">Milliseconds since 1970.</param>
+    internal static ulong ProvisionalId(long wallTime, ulong random) =>
+        ((ulong)(wallTime / 1000) << 32) | (uint)random;
+
+    /// <param name="wallTime">Milliseconds since 1970.</param>
+    internal bool IsProvisionalAt(long wallTime) => Math.Abs((wallTime / 1000) - (long)(Id >> 32)) < ProvisionalSeconds;
+
     /// <returns>The earliest time of the lineages; the highest number if there is none.</returns>
     internal static ulong FirstOf(IReadOnlyList<StoreLineage> lineages)
     {

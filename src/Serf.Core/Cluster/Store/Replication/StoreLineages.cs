@@ -39,6 +39,26 @@ internal static class StoreLineages
         return joined.Count > own.Count ? joined : null;
     }
 
+    /// <param name="wallTime">Milliseconds since 1970.</param>
+    /// <returns>
+    /// The Lamport time from which the store is in the oldest of its clusters, if it was only in provisional ones
+    /// before; otherwise 0.
+    /// </returns>
+    public static ulong ProvisionalUntil(IReadOnlyList<StoreLineage> own, long wallTime)
+    {
+        (ulong oldest, ulong until) = (ulong.MaxValue, 0);
+        foreach (StoreLineage lineage in own)
+        {
+            ulong rank = lineage.IsProvisionalAt(wallTime) ? lineage.Id : 0;
+            if (rank < oldest || (rank == oldest && lineage.Since < until))
+            {
+                (oldest, until) = (rank, lineage.Since);
+            }
+        }
+
+        return until > StoreLineage.FirstOf(own) ? until : 0;
+    }
+
     private static ulong? FirstOfCommon(
         IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other, Func<StoreLineage, StoreLineage,
         ulong> sinceOf)

@@ -1,0 +1,127 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.Store.Pipeline;
+
+/// <summary>
+/// When a cluster of new nodes finds an older one, sends it copies of the events that this node has sent so far
+/// (<c>docs/protocol/extensions.md#provisional-clusters</c>). Later events of this node wait for the copies. The
+/// store shows which events have a copy, so a restart neither loses nor repeats any.
+/// </summary>
+/// <param name="sender">This node, as in <see cref="EventOrigin.Sender"/>.</param>
+/// <param name="sendCopy">Writes and sends the copy of an event. Calls back if it was not written.</param>
+internal sealed class ProvisionalEvents(
+    NodeContext node,
+    UserEventState eventState,
+    StoreWriter writer,
+    UnsentEvents unsent,
+    IMemberView members,
+    uint sender,
+    Action<UserEvent, Action<Instant>> sendCopy)
+    : NodePart(node)
+{
+    private const int CopyCountMax = 4096;
+
+    // How long the node waits for its early events to be sent, or for the disk.
+    private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(1);
+
+    // An earlier release would take the copy of a job for a second job. This node has learned the queues of the
+    // older cluster after this time.
+    private static readonly TimeSpan _queueDelay = TimeSpan.FromSeconds(3);
+
+    // The lineages that need no more copies. The writer replaces its list when they change.
+    private List<StoreLineage>? _settled;
+
+    // Calls that wait for the copies; null while none are being made.
+    private List<Action<Instant>>? _waitingCalls;
+    private List<UserEvent>? _found;
+
+    /// <summary>Runs a call that sends an event at once, or after the copies.</summary>
+    public void RunAfterCopies(Action<Instant> call, Instant now)
+    {
+        Check(now);
+        if (_waitingCalls is { Count: < Limits.StoreWaitingCountMax })
+        {
+            _waitingCalls.Add(call);
+        }
+        else
+        {
+            call(now);
+        }
+    }
+
+    /// <summary>The store may have adopted a lineage.</summary>
+    public void Check(Instant now)
+    {
+        if (_settled == writer.Lineages || _waitingCalls is not null || !eventState.IsContacted)
+        {
+            return;
+        }
+
+        ulong until = StoreLineages.ProvisionalUntil(writer.Lineages, Node.Effects.WallTime);
+        if (until > 0 && unsent.IsHolding)
+        {
+            DueAt = Instant.Min(DueAt, now + _retryInterval);
+            return;
+        }
+
+        _settled = writer.Lineages;
+        if (until > 0)
+        {
+            _waitingCalls = [];
+            writer.Follow((_, _) => writer.Run((store, _) =>
+            {
+                List<UserEvent> found = store.FindUncopied(sender, until, CopyCountMax, out bool isCut);
+                return at => HandleFound(found, isCut, at);
+            }));
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        if (_found is { } found)
+        {
+            found.RemoveAll(original => Node.Observer.IsQueue(original.Name));
+            if (found.Count > 0)
+            {
+                Node.Log.Write(LogLevel.Info, $"serf: Found an older cluster. Sending it {found.Count} user events");
+            }
+
+            found.ForEach(original => sendCopy(original, Retry));
+            List<Action<Instant>> calls = _waitingCalls!;
+            (_found, _waitingCalls) = (null, null);
+            calls.ForEach(call => call(now));
+        }
+
+        Check(now);
+    }
+
+    private void HandleFound(List<UserEvent> found, bool isCut, Instant now)
+    {
+        List<ClusterMember> others = members.FindOthers(static member => member.Status == MemberStatus.Alive);
+        if (found.Count > 0 && others.Find(static member => !member.MayKeepEvents) is { } storeless)
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Found an older cluster. It does not get {found.Count} earlier user events of this node, "
+                + $"because {storeless.Name} could run them twice");
+            found.Clear();
+        }
+        else if (found.Count > 0 && isCut)
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Found an older cluster. It gets only the last {CopyCountMax} user events of this node");
+        }
+
+        bool isMixed = found.Count > 0 && others.Exists(static member => !member.Release.IsAtLeast119);
+        (_found, DueAt) = (found, isMixed ? now + _queueDelay : now);
+    }
+
+    private void Retry(Instant now) => (_settled, DueAt) = (null, Instant.Min(DueAt, now + _retryInterval));
+}

@@ -1,0 +1,159 @@
+using System.Collections.Generic;
+using System.Linq;
+using System.Text;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Simulation.Stores;
+using Serf.Swim;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Store;
+
+/// <summary>New nodes meet each other before they meet the cluster that they were told to join.</summary>
+public sealed class ProvisionalClusterTests
+{
+    private static readonly SerfOptions _founder = ClusterWorld.Plain with { ReplaysOnJoin = false };
+    private static readonly SerfOptions _joiner = _founder with { ExpectsPeers = true };
+
+    private readonly ClusterWorld _world = new(1);
+    private readonly Dictionary<string, (MemoryDirectory Folder, NodeAddress Address, List<SerfHost> Starts)> _machines
+        = [];
+
+    /// <param name="isDialed">A member of the older cluster opens the connection.</param>
+    /// <param name="past">Events that the older cluster has had.</param>
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(false, 40)]
+    [InlineData(true, 40)]
+    public void Their_events_reach_the_older_cluster_once_and_in_order(bool isDialed, int past)
+    {
+        SerfHost first = Start("old1", _joiner);
+        Join(Start("old2", _joiner), first);
+        Send(first, "past", past);
+
+        // This member accepts none of the Lamport times that the new nodes use.
+        SerfHost late = Start("old3", _joiner);
+        Join(late, first);
+        (SerfHost a, SerfHost b) = StartPair(_joiner);
+        Send(a, "a", 3);
+        Send(b, "b", 2);
+
+        Join(isDialed ? late : b, isDialed ? b : late);
+        Send(a, "a", 1, first: 3);
+        _world.Run(60);
+
+        Assert.All(_machines.Keys, name => Assert.Equal(["a 0", "a 1", "a 2", "a 3"], Of(name, "a")));
+        Assert.All(_machines.Keys, name => Assert.Equal(["b 0", "b 1"], Of(name, "b")));
+        Assert.Empty(Of("a", "past").Concat(Of("b", "past")));
+    }
+
+    [Fact]
+    public void A_sender_that_was_down_sends_its_copies_later_and_only_once()
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, SerfHost b) = StartPair(_joiner);
+        Send(a, "a", 2);
+        _world.Kill(a);
+        Join(b, old);
+
+        Join(a = Start("a", _joiner), b);
+        ulong clock = old.Serf.ClockTimes.Event;
+        _world.Kill(a);
+        Join(Start("a", _joiner), old);
+        _world.Run(60);
+
+        Assert.All(_machines.Keys, name => Assert.Equal(["a 0", "a 1"], Of(name, "a")));
+        Assert.Equal(clock, old.Serf.ClockTimes.Event);
+    }
+
+    [Fact]
+    public void Events_are_passed_on_through_several_provisional_clusters()
+    {
+        SerfHost old = StartOld();
+        SerfHost between = Start("c", _joiner);
+        Join(Start("d", _joiner), between);
+        (SerfHost a, SerfHost b) = StartPair(_joiner);
+        Send(a, "a", 2);
+
+        Join(b, between);
+        Assert.Equal(["a 0", "a 1"], Of("c", "a"));
+        Join(between, old);
+        _world.Run(60);
+
+        Assert.All(_machines.Keys, name => Assert.Equal(["a 0", "a 1"], Of(name, "a")));
+    }
+
+    [Fact]
+    public void An_equal_event_in_the_past_of_the_older_cluster_is_another_event()
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, SerfHost b) = StartPair(_joiner);
+        Send(a, "past", 1);
+
+        Join(b, old);
+
+        Assert.Equal(2, Of("old1", "past").Count(static text => text == "past 0"));
+    }
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 600)]
+    public void The_past_of_a_cluster_of_its_own_stays_separate(bool expectsPeers, int ageSeconds)
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, SerfHost b) = StartPair(expectsPeers ? _joiner : _founder);
+        Send(a, "a", 2);
+        _world.Run(ageSeconds);
+
+        Join(b, old);
+        Send(a, "a", 1, first: 2);
+        _world.Run(60);
+
+        Assert.Equal(["a 2"], Of("old1", "a"));
+        Assert.Empty(Of("a", "past"));
+    }
+
+    private string[] Of(string node, string name) => [.. _machines[node].Starts
+        .SelectMany(static host => host.Delivered.OfType<UserEvent>())
+        .Where(userEvent => userEvent.Name.ToString() == name)
+        .Select(userEvent => $"{name} {Encoding.UTF8.GetString(userEvent.Payload!)}")];
+
+    private SerfHost StartOld()
+    {
+        SerfHost first = Start("old1", _founder);
+        Join(Start("old2", _joiner), first);
+        Send(first, "past", 20);
+        return first;
+    }
+
+    private (SerfHost First, SerfHost Second) StartPair(SerfOptions first)
+    {
+        (SerfHost a, SerfHost b) = (Start("a", first), Start("b", _joiner));
+        Join(b, a);
+        return (a, b);
+    }
+
+    private SerfHost Start(string name, SerfOptions options)
+    {
+        _machines.TryAdd(name, (new(), NodeAddress.FromIPv4(0x0A010001 + (uint)_machines.Count, 7946), []));
+        (MemoryDirectory folder, NodeAddress address, List<SerfHost> starts) = _machines[name];
+        starts.Add(_world.Add(name, options, SwimOptions.Lan, address, store: folder));
+        return starts[^1];
+    }
+
+    private void Join(SerfHost node, SerfHost target)
+    {
+        node.Join([target], ignoreOld: true);
+        _world.Run(10);
+    }
+
+    private void Send(SerfHost node, string name, int count, int first = 0)
+    {
+        for (int number = first; number < first + count; number++)
+        {
+            node.BeginEvent(name, $"{number}");
+        }
+
+        _world.Run(3);
+    }
+}
