@@ -146,7 +146,7 @@ public sealed class OperatorCheckerTests
     public void An_event_that_does_not_reach_a_node_is_found_as_long_as_the_window_holds_it()
     {
         (object sender, object receiver) = ("n1", "n2");
-        EventReachChecker checker = new(window: 16, coalesces: false);
+        EventReachChecker checker = new(window: 16, coalesces: false, new ExcuseTally());
         int number = checker.Send(sender, ByteString.FromText("deploy"), coalesce: true);
         checker.Stamp(number, 5);
 
@@ -161,20 +161,22 @@ public sealed class OperatorCheckerTests
     public void An_event_that_nobody_holds_or_that_is_too_old_is_not_asked_for()
     {
         (object sender, object receiver) = ("n1", "n2");
-        EventReachChecker old = new(window: 16, coalesces: false);
+        ExcuseTally excuses = new();
+        EventReachChecker old = new(window: 16, coalesces: false, excuses);
         old.Stamp(old.Send(sender, ByteString.FromText("deploy"), coalesce: false), 5);
-        EventReachChecker gone = new(window: 16, coalesces: false);
+        EventReachChecker gone = new(window: 16, coalesces: false, excuses);
         gone.Stamp(gone.Send(sender, ByteString.FromText("deploy"), coalesce: false), 5);
 
         Assert.Null(old.Missing([sender, receiver], 21));
         Assert.Null(gone.Missing([receiver], 6));
+        Assert.Equal(2, excuses[NodeExcuses.MissingOutsideWindow]);
     }
 
     [Fact]
     public void A_node_that_took_later_events_in_an_earlier_life_is_not_asked_for_older_ones()
     {
         object node = "n1";
-        EventReachChecker checker = new(window: 16, coalesces: false);
+        EventReachChecker checker = new(window: 16, coalesces: false, new ExcuseTally());
         checker.Stamp(checker.Send(node, ByteString.FromText("deploy"), coalesce: false), 5);
         checker.Skip(node, 5);
         Assert.Null(checker.Missing([node], 7));
@@ -191,7 +193,7 @@ public sealed class OperatorCheckerTests
         string name, bool merges, ulong time, bool stands)
     {
         object node = "n1";
-        EventReachChecker checker = new(window: 16, coalesces: true);
+        EventReachChecker checker = new(window: 16, coalesces: true, new ExcuseTally());
         int first = checker.Send(node, ByteString.FromText("deploy"), coalesce: true);
         checker.Stamp(first, 5);
         int second = checker.Send(node, ByteString.FromText(name), merges);
@@ -204,7 +206,7 @@ public sealed class OperatorCheckerTests
     public void What_is_not_merged_in_a_world_is_asked_for_one_by_one()
     {
         object node = "n1";
-        EventReachChecker checker = new(window: 16, coalesces: false);
+        EventReachChecker checker = new(window: 16, coalesces: false, new ExcuseTally());
         checker.Stamp(checker.Send(node, ByteString.FromText("deploy"), coalesce: true), 5);
         checker.Deliver(node, checker.Send(node, ByteString.FromText("deploy"), coalesce: true), 6);
 

@@ -83,6 +83,42 @@ public sealed class OwnRecordTests
     }
 
     [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void Only_a_failed_sync_and_a_power_failure_together_forgive_a_forbidden_repeat(bool failsSync, bool losesPower)
+    {
+        HandlerChecker checker = new(_excuses);
+        if (failsSync)
+        {
+            checker.FailSync();
+        }
+
+        Assert.Null(Begin());
+        checker.EndProcess("once");
+        if (losesPower)
+        {
+            checker.LosePower();
+        }
+
+        Assert.Equal(failsSync && losesPower, Begin() is null);
+        Assert.Equal(failsSync && losesPower ? 1 : 0, _excuses[NodeExcuses.AgainAfterFailedSync]);
+
+        string? Begin() => checker.Begin("once", 1, 0, isOnce: true, TimeSpan.FromMinutes(1));
+    }
+
+    [Fact]
+    public void A_store_that_drops_events_owes_the_runs_for_those_that_it_has()
+    {
+        HandlerChecker checker = new(_excuses);
+        checker.Owe("all", 1);
+        checker.Owe("all", 2);
+
+        Assert.Equal("handler all has not run for event 2", checker.Unhandled(static number => number == 2, _excuses, isRoomy: false));
+        Assert.Equal(1, _excuses[NodeExcuses.UnrunAfterDrop]);
+    }
+
+    [Theory]
     [InlineData(true, "key has started twice: on n0 and on n1")]
     [InlineData(false, null)]
     public void A_key_may_start_again_only_on_a_machine_that_has_not_met_the_cluster(bool meets, string? complaint)

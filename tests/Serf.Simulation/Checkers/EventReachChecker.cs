@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Checkers;
 
@@ -9,7 +10,7 @@ namespace Serf.Simulation.Checkers;
 /// </summary>
 /// <param name="window">Lamport times that a node remembers events of.</param>
 /// <param name="coalesces">Events that may be merged are.</param>
-internal sealed class EventReachChecker(int window, bool coalesces)
+internal sealed class EventReachChecker(int window, bool coalesces, ExcuseTally excuses)
 {
     private readonly List<Sent> _sent = [];
     private readonly Dictionary<object, Told> _told = new(ReferenceEqualityComparer.Instance);
@@ -54,19 +55,27 @@ internal sealed class EventReachChecker(int window, bool coalesces)
         for (; _first < _sent.Count; _first++)
         {
             Sent sent = _sent[_first];
-            bool isKept = sent.Time is { } time && clock < time + (ulong)window && IsHeld(sent, running);
-            if (!isKept)
+            if (sent.Time is not { } time || !IsHeld(sent, running))
             {
                 continue;
             }
 
             foreach (object node in running)
             {
-                if (!IsTold(node, sent))
+                if (IsTold(node, sent))
+                {
+                    continue;
+                }
+
+                if (clock < time + (ulong)window)
                 {
                     return $"{node} was not told event {_first}, {sent.Name} of time {sent.Time}";
                 }
+
+                excuses.Use(NodeExcuses.MissingOutsideWindow);
             }
+
+            excuses.Count(NodeExcuses.Receivers, running.Count);
         }
 
         return null;

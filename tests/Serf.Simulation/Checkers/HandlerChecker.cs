@@ -25,8 +25,14 @@ internal sealed class HandlerChecker(ExcuseTally excuses)
     /// <summary>Failures of power so far. Runs from before the last one may be repeated.</summary>
     private int _age;
 
-    /// <summary>The disk has failed to sync a checkpoint, so that a failure of power may take more than it should.</summary>
-    public bool HasSyncFault { get; set; }
+    private bool _hasSyncFault;
+
+    /// <summary>The disk has failed to sync before a run, so that a failure of power may take more than it should.</summary>
+    public void FailSync()
+    {
+        _hasSyncFault = true;
+        excuses.Count(NodeExcuses.FailedSyncs);
+    }
 
     /// <summary>A run begins.</summary>
     /// <param name="retryCountMax">Further runs after one that has failed.</param>
@@ -48,7 +54,7 @@ internal sealed class HandlerChecker(ExcuseTally excuses)
         }
 
         string? complaint = record.Count == 0 ? null
-            : isOnce && !HasSyncFault ? $"{run} again, and must not be repeated"
+            : isOnce && !(_hasSyncFault && record.Age < _age) ? $"{run} again, and must not be repeated"
             : record.Age < _age ? null
             : record.State == State.Done ? $"{run} again, although it was done"
             : record.State == State.Failed && record.Count > retryCountMax ? $"{run} more often than configured"
@@ -57,7 +63,11 @@ internal sealed class HandlerChecker(ExcuseTally excuses)
             : record.State == State.Cut && agentAge < _pauseMin ? $"{run} again without a pause"
             : null;
         excuses.Count(NodeExcuses.Runs);
-        if (record is { Count: > 0, State: State.Done } && record.Age < _age)
+        if (isOnce && record.Count > 0 && complaint is null)
+        {
+            excuses.Use(NodeExcuses.AgainAfterFailedSync);
+        }
+        else if (record is { Count: > 0, State: State.Done } && record.Age < _age)
         {
             excuses.Use(NodeExcuses.AgainAfterPowerFailure);
         }
@@ -109,7 +119,8 @@ internal sealed class HandlerChecker(ExcuseTally excuses)
     /// <summary>An event for which a handler has not run, or null.</summary>
     /// <param name="isThere">The store has the event, or has got it back.</param>
     /// <param name="used">Gets the excuses.</param>
-    public string? Unhandled(Func<int, bool> isThere, ExcuseTally used)
+    /// <param name="isRoomy">The store has not had to drop any event.</param>
+    public string? Unhandled(Func<int, bool> isThere, ExcuseTally used, bool isRoomy = true)
     {
         foreach ((string handler, int number) in _owed)
         {
@@ -118,7 +129,7 @@ internal sealed class HandlerChecker(ExcuseTally excuses)
                 return $"handler {handler} has not run for event {number}";
             }
 
-            used.Use(NodeExcuses.UnrunWithoutCopy);
+            used.Use(isRoomy ? NodeExcuses.UnrunWithoutCopy : NodeExcuses.UnrunAfterDrop);
         }
 
         return null;

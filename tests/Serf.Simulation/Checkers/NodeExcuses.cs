@@ -14,6 +14,8 @@ internal static class NodeExcuses
     public const string Arrivals = "events that reached a store";
     public const string Copies = "pairs of a store and an event";
     public const string Runs = "runs of handlers";
+    public const string FailedSyncs = "failed syncs before runs";
+    public const string Receivers = "pairs of a node without a store and an event";
 
     private const string Handlers = "docs/event-handlers.md";
     private const string Extensions = "docs/protocol/extensions.md";
@@ -71,6 +73,10 @@ internal static class NodeExcuses
         nameof(UnrunWithoutCopy), "docs/protocol/event-store.md",
         "If a power failure loses events of other nodes, the node fetches them again.", Runs, 0.0005);
 
+    /// <summary>The store is too small for the events of its world, and no longer has this one.</summary>
+    public static readonly Excuse UnrunAfterDrop = new(
+        nameof(UnrunAfterDrop), Handlers, "drops its oldest events when it is full", Runs, 0.005);
+
     /// <summary>The power has failed before the disk had synced any progress of the handler.</summary>
     public static readonly Excuse UnrunAsNewHandler = new(
         nameof(UnrunAsNewHandler), Handlers, "A new handler receives only the events that arrive from then on.",
@@ -78,4 +84,13 @@ internal static class NodeExcuses
 
     public static readonly Excuse AgainAfterPowerFailure = new(
         nameof(AgainAfterPowerFailure), Handlers, "After a power failure, a node may repeat a run", Runs, 0.02);
+
+    /// <summary>The handler has <c>no-repeat</c>.</summary>
+    public static readonly Excuse AgainAfterFailedSync = new(
+        nameof(AgainAfterFailedSync), "docs/protocol/event-store.md",
+        "If that fails, the run starts anyway, and a power failure can repeat it.", FailedSyncs, 0.02);
+
+    public static readonly Excuse MissingOutsideWindow = new(
+        nameof(MissingOutsideWindow), "docs/protocol/cluster.md",
+        "A user event or query is ignored if its time is more than 512 below the clock", Receivers, 0.6);
 }

@@ -35,7 +35,7 @@ internal sealed class SimEvents
         _world = world;
         SerfOptions options = world.Options.Serf;
         _reach = new EventReachChecker(
-            options.EventBufferCount, coalesces: options.UserCoalescePeriod > TimeSpan.Zero);
+            options.EventBufferCount, coalesces: options.UserCoalescePeriod > TimeSpan.Zero, world.Report.Excuses);
         _stored = new StoredEventChecker(
             isOrdered: world.Options.Stores is { HasAll: true }, _meetings, world.Report.Excuses)
         {
@@ -240,16 +240,12 @@ internal sealed class SimEvents
 
     private string? Unhandled(List<(object Node, EventStore Store)> stores, ExcuseTally excuses)
     {
-        if (!_world.Options.Stores!.IsRoomy)
-        {
-            return null;
-        }
-
         // Whether a store owes another one an event that it has lost was checked before.
         foreach ((object node, EventStore store) in stores)
         {
             Lazy<HashSet<int>> present = new(() => [.. SimStore.ReadAll(store).Select(NumberOf)]);
-            if (((SimStore)node).Machine.Checker.Unhandled(number => present.Value.Contains(number), excuses) is { } run)
+            HandlerChecker checker = ((SimStore)node).Machine.Checker;
+            if (checker.Unhandled(number => present.Value.Contains(number), excuses, _world.Options.Stores!.IsRoomy) is { } run)
             {
                 return $"{node}: {run}";
             }

@@ -157,7 +157,11 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
 
     void IHandlerObserver.RunOnDisk(Action work) => ((IStoreRunner)_host.Store!).Run((store, _) =>
     {
-        _machine.Checker.HasSyncFault |= store.Sync() is not null;
+        if (store.Sync() is not null)
+        {
+            _machine.Checker.FailSync();
+        }
+
         work();
         return null;
     });

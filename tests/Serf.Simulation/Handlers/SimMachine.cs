@@ -30,7 +30,11 @@ internal sealed class SimMachine
         bool FailsToSync()
         {
             bool fails = syncFault();
-            Checker.HasSyncFault |= fails;
+            if (fails)
+            {
+                Checker.FailSync();
+            }
+
             return fails;
         }
     }
