@@ -24,6 +24,9 @@ internal sealed class UserEventState(EventBuffer buffer)
     /// </summary>
     public PreviousMembership? LastStay { get; set; }
 
+    /// <summary>That stay, once the node has returned to its cluster and found that it has missed events.</summary>
+    public PreviousMembership? ResumedStay { get; set; }
+
     /// <summary>
     /// The node was in a cluster before this start, as a snapshot or an event store shows.
     /// </summary>

@@ -219,7 +219,8 @@ internal sealed class EventReplay(
         // If the clock passed the old time among the current members, it was restarted with them.
         bool isAnew = !isFirst && before > stay.EventTime + 1;
         bool isUnverified = !stay.HasPeers && digest is not null && !stored!.CatchUp.SharesPastWith(digest);
-        return !isAnew && !isUnverified && stay.Shares(members, node.Name) ? stay.EventTime + 1 : null;
+        eventState.ResumedStay = !isAnew && !isUnverified && stay.Shares(members, node.Name) ? stay : null;
+        return eventState.ResumedStay?.EventTime + 1;
     }
 
     /// <returns>True if the recent events in the state are not needed: the store gets them and older ones in

@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Replication;
+using Serf.Core.Tests.Cluster.Snapshot;
 using Serf.Core.Tests.Swim;
 using Serf.Primitives;
 using Serf.Simulation.Stores;
@@ -104,6 +105,46 @@ public class CatchUpTests
         _node.Join([added]);
         _world.Run(30);
         Assert.Equal(1, _node.CountOf("user missed"));
+    }
+
+    [Fact]
+    public void A_store_that_meets_another_long_after_its_return_gets_what_it_missed()
+    {
+        ClusterWorld world = new(53);
+        (MemoryDirectory folder, MemorySnapshot snapshot) = (new(), new(""));
+        SerfOptions options = _options with { EventBufferCount = 16 };
+        SerfHost plain = world.Add("plain", options, _swim);
+        SerfHost holder = world.Add("holder", options, _swim, store: new MemoryDirectory());
+        SerfHost node = world.Add("node", options, _swim, snapshot: snapshot.Open(), store: folder);
+        world.Net.StreamPasses = (from, to) => from == plain || to == plain;
+        holder.Join([plain]);
+        node.Join([plain]);
+        world.Run(3);
+        plain.BeginEvent("first", "");
+        world.Run(3);
+        world.Kill(node);
+
+        // More than a state holds.
+        for (int number = 0; number < 100; number++)
+        {
+            holder.BeginEvent("missed", $"{number}");
+            world.Run(0.1);
+        }
+
+        world.Run(10);
+        node = world.Add("node", options, _swim, node.Address, snapshot.Open(), folder);
+        node.Join([plain]);
+        world.Run(90);
+        Assert.InRange(node.CountOf("user missed"), 1, 50);
+
+        // The first transfer fails.
+        world.Net.StreamPasses = (from, _) => from == node;
+        node.Join([holder]);
+        world.Run(60);
+        world.Net.StreamPasses = (_, _) => true;
+        node.Join([holder]);
+        world.Run(60);
+        Assert.Equal(100, node.CountOf("user missed"));
     }
 
     [Fact]

@@ -180,23 +180,8 @@ internal sealed class CatchUp(
     /// <param name="isArrival">A node without a past meets its first peer.</param>
     public void HandleDigest(StoreDigest peer, ulong before, ulong clusterTime, bool isArrival, Instant now)
     {
-        ulong present = Math.Max(before, clusterTime);
-        bool isNew = writer.Lineages.Count == 0 || isArrival;
         ulong? common = StoreLineages.SharedSince(writer.Lineages, peer.Lineages);
-        ulong since = common ?? eventState.MissedFrom ?? (isNew ? eventState.TimeMin : present);
-
-        // A node that has come back is about to fetch what it missed, and has no event of those times. The lineage
-        // must include them, or the node could not ask again after a failed transfer.
-        bool isReturn = _transfer is null && writer.TimeMax < eventState.MissedFrom;
-
-        // The past of another cluster is kept separate. On arrival a node has only events that it has sent
-        // itself.
-        ulong joinedSince = common is null && !isArrival && !isReturn && writer.TimeMax > 0 ? present : since;
-        if (StoreLineages.Join(writer.Lineages, peer.Lineages, joinedSince) is { } joined)
-        {
-            writer.SetLineages(joined);
-        }
-
+        ulong since = AdoptLineages(peer, common, Math.Max(before, clusterTime), isArrival, out ulong joinedSince);
         if (members.Find(peer.Node.Span) is { } member)
         {
             member.KeepsEvents = true;
@@ -345,6 +330,34 @@ internal sealed class CatchUp(
         }
 
         Finish(now);
+    }
+
+    /// <param name="present">The event clock after the exchange.</param>
+    /// <param name="joinedSince">The Lamport time from which both stores have a common past now.</param>
+    /// <returns>The Lamport time from which this node wants the peer's events.</returns>
+    private ulong AdoptLineages(StoreDigest peer, ulong? common, ulong present, bool isArrival, out ulong joinedSince)
+    {
+        // A member from before this node's restart is not of another cluster, however late their stores meet.
+        ulong? absentFrom = eventState.ResumedStay is { } stay && stay.Peers.Exists(one => one.Name == peer.Node)
+            ? stay.EventTime + 1
+            : null;
+        bool isNew = writer.Lineages.Count == 0 || isArrival;
+        ulong since = common ?? eventState.MissedFrom ?? (isNew ? eventState.TimeMin : absentFrom ?? present);
+
+        // A node that has come back is about to fetch what it missed, and has no event of those times. The lineage
+        // must include them, or the node could not ask again after a failed transfer.
+        bool isReturn = _transfer is null && writer.TimeMax < eventState.MissedFrom;
+
+        // The past of another cluster is kept separate. On arrival a node has only events that it has sent
+        // itself.
+        bool isApart = common is null && !isArrival && !isReturn && writer.TimeMax > 0;
+        joinedSince = isApart ? absentFrom ?? present : since;
+        if (StoreLineages.Join(writer.Lineages, peer.Lineages, joinedSince) is { } joined)
+        {
+            writer.SetLineages(joined);
+        }
+
+        return since;
     }
 
     private void FallBehind(Instant now)
