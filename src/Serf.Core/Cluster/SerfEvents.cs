@@ -72,14 +72,17 @@ internal sealed class UserEvent : SerfEvent
     /// <param name="wireName">See <see cref="WireName"/>.</param>
     /// <param name="payload">Null for none.</param>
     /// <param name="coalesce">The event may be merged with other events of the same name.</param>
-    public UserEvent(ulong lamportTime, ByteString wireName, byte[]? payload, bool coalesce)
+    /// <param name="previous">An event that is likely to have the same name, which is then not parsed again.</param>
+    public UserEvent(ulong lamportTime, ByteString wireName, byte[]? payload, bool coalesce, UserEvent? previous = null)
         : base(SerfEventKind.User)
     {
         (LamportTime, Payload, Coalesce) = (lamportTime, payload, coalesce);
         WireName = wireName;
         if (wireName.Span.Contains((byte)0))
         {
-            _parts = new NameParts(wireName);
+            _parts = previous is { _parts.HasOnlyMark: true } && previous.WireName == wireName
+                ? previous._parts
+                : new NameParts(wireName);
             Coalesce = coalesce && _parts.MayCoalesce;
         }
     }
@@ -220,6 +223,10 @@ internal sealed class UserEvent : SerfEvent
         public EventFiles? Files { get; }
 
         public RemoteCommand? Command { get; }
+
+        /// <summary>Nothing here belongs to one event, or is filled in later.</summary>
+        public bool HasOnlyMark => Name.Length == MergeName.Length && Signature is null && Files is null
+            && Command is null;
 
         public EventTarget? Target => Name.Length == MergeName.Length ? null : field ??= EventTarget.In(MergeName);
     }

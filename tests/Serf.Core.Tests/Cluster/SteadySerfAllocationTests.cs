@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster;
 using Serf.Core.Tests.Swim;
 using Serf.Primitives;
 using Serf.Wire.Codec;
@@ -15,6 +16,7 @@ public sealed class SteadySerfAllocationTests
     private readonly SteadyWorld _world = new(new SteadyLayers { Compression = true }, ClusterWorld.Plain with { EventBufferCount = 64 });
     private readonly byte[] _packet = new byte[1400];
     private byte[] _payload = [1, 2, 3];
+    private ByteString _name = ByteString.FromText("deploy");
     private ulong _time = 1000;
 
     private SteadyHost Host => _world.Hosts[0];
@@ -74,6 +76,15 @@ public sealed class SteadySerfAllocationTests
         Assert.Equal(400, large - small);
     }
 
+    [Fact]
+    public void The_mark_of_a_sender_adds_nothing_to_the_cost_of_an_event()
+    {
+        long plain = CostOfEvent(payloadSize: 8);
+        _name = new SenderMark(1).AddTo(_name.Span);
+
+        Assert.InRange(CostOfEvent(payloadSize: 8), 1, plain);
+    }
+
     private long CostOfEvent(int payloadSize)
     {
         _payload = new byte[payloadSize];
@@ -107,7 +118,7 @@ public sealed class SteadySerfAllocationTests
         return 1 + message switch
         {
             "user event" => WireCodec.Write(
-                new UserEventMessage { LamportTime = time, Name = "deploy"u8, Payload = _payload }, body),
+                new UserEventMessage { LamportTime = time, Name = _name.Span, Payload = _payload }, body),
             "query" => WireCodec.Write(
                 new QueryMessage
                 {

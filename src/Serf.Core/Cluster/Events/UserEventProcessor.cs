@@ -38,8 +38,9 @@ internal sealed class UserEventProcessor(
     private readonly RecentSet<ulong> _replayed = new(Limits.PeerEventTimeCount);
     private ulong _replayedUntil;
 
-    // Many events have the same sender as the previous event.
+    // Many events have the same sender and name as the previous event.
     private ByteString _lastSender;
+    private UserEvent? _lastAccepted;
 
     /// <summary>Events that were too old for the buffer.</summary>
     public ulong LateCount { get; private set; }
@@ -283,11 +284,12 @@ internal sealed class UserEventProcessor(
         retention.Schedule(now);
         gaps.Check(now);
         eventState.LastAt = now;
-        UserEvent accepted = new(message.LamportTime, kept.Name, kept.Payload, message.Coalesce)
+        UserEvent accepted = new(message.LamportTime, kept.Name, kept.Payload, message.Coalesce, _lastAccepted)
         {
             Origin = origin,
             Sender = SenderOf(message),
         };
+        _lastAccepted = accepted;
         if (stored is not null)
         {
             stored.Accept(accepted, now);

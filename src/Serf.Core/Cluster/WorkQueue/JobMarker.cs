@@ -35,6 +35,10 @@ internal sealed class JobMarker(
 
     private SenderMark? _mark;
 
+    // Many events have the same name as the previous one. The marked name is empty until it is needed.
+    private UserEvent? _lastSent;
+    private ByteString _lastMarked;
+
     private MarkSupport Support
     {
         get
@@ -72,8 +76,13 @@ internal sealed class JobMarker(
     /// <inheritdoc cref="IPartObserver.MarkedName"/>
     public ByteString MarkedName(ReadOnlySpan<byte> wireName)
     {
+        if (_lastSent is null || !_lastSent.WireName.Equals(wireName))
+        {
+            (_lastSent, _lastMarked) = (new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false), default);
+        }
+
         // A signature has its own time, and covers the target. So a signed event neither needs a mark nor can get one.
-        UserEvent sent = new(0, ByteString.Copy(wireName), null, coalesce: false);
+        UserEvent sent = _lastSent;
         if (sent.Signature is not null || !JobClassifier.CanBeJob(sent) || SenderMark.IsIn(wireName))
         {
             return default;
@@ -94,7 +103,7 @@ internal sealed class JobMarker(
         if (support >= (isJob && isRoomy ? MarkSupport.AsTarget : MarkSupport.Full) && IsWellFormed(sent))
         {
             _mark ??= new SenderMark(node.Random.NextUInt64());
-            return _mark.Value.AddTo(wireName);
+            return _lastMarked = _lastMarked.IsEmpty ? _mark.Value.AddTo(wireName) : _lastMarked;
         }
 
         if (isJob)

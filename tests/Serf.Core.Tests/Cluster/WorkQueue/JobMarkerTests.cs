@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
@@ -105,6 +106,34 @@ public sealed class JobMarkerTests
             host.Serf.SendUserEvent(_name.Span, new byte[size], false, 0, (_, rejection) => isAccepted = rejection is null, host.Now);
             return isAccepted;
         }
+    }
+
+    [Theory]
+    [InlineData("one:queue=work", true)]
+    [InlineData("user:queue=work", false)]
+    public void Deciding_about_the_same_name_again_allocates_nothing(string handler, bool isMarked)
+    {
+        IPartObserver sender = Cluster(handler, ProgramRelease.Current).Hosts[1].Serf;
+        ByteString marked = default;
+
+        Assert.Equal(0, Allocation.Least(() => marked = sender.MarkedName(_name.Span)));
+        Assert.Equal(isMarked, !marked.IsEmpty);
+    }
+
+    [Fact]
+    public void Jobs_in_a_row_share_their_name_and_another_name_stays_apart()
+    {
+        ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Current);
+
+        string[] names = ["queue", "queue", "other", "queue"];
+        UserEvent[] received = [.. names.Select(name => Send(world, ByteString.FromText(name), []))];
+
+        Assert.Equal(names, received.Select(static one => one.Name.ToString()));
+        Assert.All(received, static one => Assert.True(SenderMark.IsIn(one.WireName.Span)));
+        UserEvent[] own = [.. world.Hosts[1].Delivered.OfType<UserEvent>()];
+        Assert.Equal(names, own.Select(static one => one.Name.ToString()));
+        Assert.True(own[0].Name.Span.Overlaps(own[1].Name.Span));
+        Assert.True(received[0].Name.Span.Overlaps(received[1].Name.Span));
     }
 
     // The first node has the handler, the second sends, and the third has the given release.

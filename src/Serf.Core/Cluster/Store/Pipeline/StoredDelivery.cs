@@ -26,6 +26,7 @@ internal sealed class StoredDelivery
     // Times of this node's events that wait for the disk.
     private readonly SortedSet<ulong> _unwritten = [];
     private readonly ulong _lastTime;
+    private UserEvent? _lastSent;
 
     /// <param name="store">Handed over to the runner's thread afterwards.</param>
     /// <param name="recordOwn">Receives the ID of each event that this node sends.</param>
@@ -166,7 +167,7 @@ internal sealed class StoredDelivery
         ByteString name, byte[]? payload, bool coalesce, EventOrigin origin, Action<UserEvent?, string?> written)
     {
         ulong time = _eventState.Clock.Increment();
-        UserEvent sent = new(time, name, payload, coalesce)
+        UserEvent sent = new(time, name, payload, coalesce, _lastSent)
         {
             Origin = origin with { PreviousTime = LastTime() },
             Sender = _node.Name,
@@ -176,6 +177,7 @@ internal sealed class StoredDelivery
         // A copy is not sent again after a collision, because no node would recognise it then.
         if (origin.FirstTime == 0)
         {
+            _lastSent = sent;
             _recordOwn(sent.Id);
         }
 
