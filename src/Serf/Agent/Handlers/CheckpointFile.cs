@@ -96,8 +96,7 @@ internal sealed class CheckpointFile(CheckpointDirectory directory, HandlerKey k
     /// <summary>The event store recreates the directory if it was deleted.</summary>
     public override void Restore()
     {
-        if (_file is { } file && Libc.TryStat(DescriptorOf(file), out FileStat stat)
-            && stat.LinkCount == 0 && Open(_path) is { } fresh)
+        if (_file is { } file && Libc.IsDeleted(DescriptorOf(file)) && Open(_path) is { } fresh)
         {
             file.Dispose();
             _copy?.Dispose();

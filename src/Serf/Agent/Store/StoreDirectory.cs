@@ -214,7 +214,7 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
     // Recreates a deleted file. Its content is available as long as it is open.
     private int Restore(OpenFile open)
     {
-        if (!Libc.TryStat(open.Descriptor, out FileStat stat) || stat.LinkCount > 0)
+        if (!Libc.IsDeleted(open.Descriptor) || !Libc.TryStat(open.Descriptor, out FileStat stat))
         {
             return 0;
         }

@@ -114,6 +114,23 @@ internal static unsafe partial class Libc
     public static bool TryStat(int descriptor, out FileStat stat) =>
         TryStat(descriptor, "", AtEmptyPath, out stat);
 
+    /// <summary>
+    /// Whether an open file has no name any more. It does not ask for the file's times: from Linux 6.13 on, that
+    /// makes the next write update the inode.
+    /// </summary>
+    public static bool IsDeleted(int descriptor)
+    {
+        const uint WantsLinkCount = 0x4;
+        const int RecordSize = 256;
+        const int LinkCountIndex = 4;
+        uint* record = stackalloc uint[RecordSize / sizeof(uint)];
+        byte noPath = 0;
+        return GetSomeFacts(descriptor, &noPath, AtEmptyPath, WantsLinkCount, record) == 0
+            && (record[0] & WantsLinkCount) != 0
+                ? record[LinkCountIndex] == 0
+                : TryStat(descriptor, out FileStat stat) && stat.LinkCount == 0;
+    }
+
     /// <summary>Writes all bytes, with several calls if necessary.</summary>
     /// <param name="written">Bytes written, also before an error.</param>
     /// <returns>0, or the error number.</returns>
@@ -401,6 +418,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "fstatat", SetLastError = true)]
     private static partial int GetFacts(int directory, byte* path, ulong* record, int flags);
+
+    [LibraryImport("libc", EntryPoint = "statx")]
+    private static partial int GetSomeFacts(int directory, byte* path, int flags, uint mask, uint* record);
 
     [LibraryImport("libc", EntryPoint = "isatty")]
     private static partial int IsATerminal(int descriptor);
