@@ -25,6 +25,7 @@ internal sealed class HandlerMatcher
             }
 
             own.Add(handler.Filter);
+            TakesOnlyJobs &= handler.Filter.IsForJobs;
         }
 
         _handlers = [.. filters.Values];
@@ -33,6 +34,9 @@ internal sealed class HandlerMatcher
 
     /// <summary>No handler is configured.</summary>
     public bool IsEmpty => _handlers.Length == 0;
+
+    /// <summary>All handlers get their work from the work queue, so the arrival of an event starts no run.</summary>
+    public bool TakesOnlyJobs { get; } = true;
 
     /// <summary>A command runs once for each filter that matches, or once for an event of the
     /// store.</summary>

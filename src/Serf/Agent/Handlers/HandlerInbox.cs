@@ -20,6 +20,9 @@ internal readonly record struct HandlerMessage(
 /// </summary>
 internal sealed class HandlerInbox : IDisposable
 {
+    /// <summary>Events that gather without waking the thread. They must leave room for those that start runs.</summary>
+    public const int GatheredCountMax = 64;
+
     private readonly ThreadQueue<HandlerMessage> _messages = new("Failed to set up event handlers: eventfd: ");
     private long _size;
     private long _lostCount;
@@ -48,7 +51,8 @@ internal sealed class HandlerInbox : IDisposable
     public void Post(Action work) => _messages.Add(new HandlerMessage(Work: work));
 
     /// <summary>Posts an event, unless the inbox is full. On the node's thread.</summary>
-    public void Post(in HandlerMessage message)
+    /// <param name="canWait">Does not wake up the thread only for this.</param>
+    public void Post(in HandlerMessage message, bool canWait)
     {
         SerfEvent serfEvent = message.Invocation!.Event;
         bool isStored = false;
@@ -78,7 +82,7 @@ internal sealed class HandlerInbox : IDisposable
         }
 
         Interlocked.Add(ref _size, size);
-        _messages.Add(message);
+        _messages.Add(message, canWait && _messages.Count < GatheredCountMax);
     }
 
     /// <summary>Takes the next message. On the handler thread, like everything below.</summary>

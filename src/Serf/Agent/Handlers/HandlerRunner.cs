@@ -192,7 +192,8 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
             return true;
         }
 
-        _inbox.Post(new HandlerMessage(invocation, isMerging));
+        // The next sync of the store wakes the thread at the latest, to save the position.
+        _inbox.Post(new HandlerMessage(invocation, isMerging), canWait: Matcher.TakesOnlyJobs && invocation.IsStored);
         Start();
         return true;
     }
