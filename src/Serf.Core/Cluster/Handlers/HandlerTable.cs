@@ -18,7 +18,8 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     // Checkpoints of removed handlers. The next change of the configuration closes them.
     private readonly List<HandlerCheckpoint> _unusedCheckpoints = [];
 
-    public IReadOnlyList<HandlerQueue> Queues => _queues;
+    /// <summary>Only for reading. Through an interface, each loop over it would allocate.</summary>
+    public List<HandlerQueue> Queues => _queues;
 
     /// <summary>
     /// Assigns each handler a checkpoint in the event store. Set this before the first

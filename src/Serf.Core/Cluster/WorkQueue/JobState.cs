@@ -112,7 +112,10 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
         Varint.Write(Retry.Number, output);
         Varint.WriteText(Retry.Signature is { } signature ? signature.Bytes : [], output);
         Varint.Write((ulong)FailedOn.Length, output);
-        Array.ForEach(FailedOn, node => Varint.WriteFixed(node, sizeof(uint), output));
+        foreach (uint node in FailedOn)
+        {
+            Varint.WriteFixed(node, sizeof(uint), output);
+        }
     }
 
     /// <summary>The state of a failed job as the history and earlier releases know it.</summary>

@@ -120,7 +120,10 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
     public void End(EventId id)
     {
         _leases.Remove(id);
-        _notifying.ForEach(list => list.Unasked.Remove(id));
+        foreach (WaitList list in _notifying)
+        {
+            list.Unasked.Remove(id);
+        }
     }
 
     /// <summary>A node has asked for jobs. If there is nothing left for it, it waits for a notification.</summary>

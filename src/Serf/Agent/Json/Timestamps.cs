@@ -7,8 +7,13 @@ namespace Serf.Agent.Json;
 internal static class Timestamps
 {
     /// <param name="milliseconds">Since 1970.</param>
-    public static string Text(long milliseconds) =>
-        TimeOf(milliseconds).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+    public static string Text(long milliseconds)
+    {
+        // Each line for a worker has a time, and the round-trip format is much quicker than a custom one.
+        const int MillisecondsEnd = 23;
+        string precise = TimeOf(milliseconds).UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
+        return string.Concat(precise.AsSpan(0, MillisecondsEnd), "Z");
+    }
 
     /// <param name="milliseconds">Since 1970. Peers choose them, so a value outside the range of dates is
     /// clamped.</param>

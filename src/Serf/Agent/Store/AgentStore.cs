@@ -119,7 +119,7 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         // Runs are written with their output, by the other method. The node writes completions itself.
         if (entry.IsOfQuery ? _takesQueries : !entry.IsOfRun && entry.Kind != HistoryEntry.Done)
         {
-            Record(record => AuxiliaryRecords.Write(entry, record));
+            Record(entry);
         }
     }
 
@@ -178,6 +178,9 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     /// <param name="millisecondsMax">The longest wait.</param>
     public void Close(int millisecondsMax = Limits.SnapshotCloseMillisecondsMax) =>
         _ = _thread.Stop(TimeSpan.FromMilliseconds(millisecondsMax));
+
+    // A method of its own, so that the other entries allocate no closure.
+    private void Record(HistoryEntry entry) => Record(record => AuxiliaryRecords.Write(entry, record));
 
     private void Record(Action<ByteBuffer> write)
     {

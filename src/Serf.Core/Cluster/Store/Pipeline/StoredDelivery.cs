@@ -173,11 +173,11 @@ internal sealed class StoredDelivery
             Sender = _node.Name,
             IsOwn = true,
         };
+        _lastSent = sent;
 
         // A copy is not sent again after a collision, because no node would recognise it then.
         if (origin.FirstTime == 0)
         {
-            _lastSent = sent;
             _recordOwn(sent.Id);
         }
 

@@ -29,9 +29,11 @@ internal readonly record struct StoreLineage(ulong Id, ulong Since)
     internal static ulong FirstOf(IReadOnlyList<StoreLineage> lineages)
     {
         ulong first = ulong.MaxValue;
-        foreach (StoreLineage lineage in lineages)
+
+        // By index, because this runs for each event, and an enumerator would be allocated.
+        for (int index = 0; index < lineages.Count; index++)
         {
-            first = Math.Min(first, lineage.Since);
+            first = Math.Min(first, lineages[index].Since);
         }
 
         return first;
