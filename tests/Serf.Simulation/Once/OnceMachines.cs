@@ -129,17 +129,26 @@ internal static class OnceMachines
         /// <summary>The power fails.</summary>
         public void Kill() => machine.Agent?.Kill(isPowerLost: true);
 
-        public void Leave()
+        /// <summary>As <c>serf leave</c> does.</summary>
+        public void Retire() => machine.Leave(retires: true);
+
+        /// <summary>As a signal does.</summary>
+        public void Leave(bool retires = false)
         {
             SimHost? host = machine.Agent?.Host;
-            host?.Leave(() =>
+            host?.Leave(End, retires);
+
+            void End()
             {
-                if (!host.IsStopped)
+                if (!host!.IsStopped)
                 {
                     machine.Kill();
                 }
-            });
+            }
         }
+
+        public void Remove(Machine other, bool prune) => machine.Agent?.Enter(node => node.BeginForceLeave(
+            ByteString.FromText(other.Name).Span, prune, static (_, _, _) => { }, machine.Cluster.World.Now));
 
         /// <returns>A list that gets the error or null, when the reset has ended.</returns>
         public List<string?> ResetVoters()

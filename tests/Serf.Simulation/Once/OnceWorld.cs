@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -14,7 +15,8 @@ namespace Serf.Simulation.Once;
 /// </summary>
 /// <remarks>
 /// Machines join, leave, lose their disks and are replaced. A quarter of the worlds begin with release 1.12 and fixed
-/// voters instead, and are upgraded at each restart.
+/// voters instead, and are upgraded at each restart. Most worlds have lasting servers, some with ephemeral nodes beside
+/// them, and end with an <see cref="OnceMaintenance"/>.
 /// </remarks>
 internal sealed class OnceWorld
 {
@@ -29,6 +31,13 @@ internal sealed class OnceWorld
     private readonly List<Machine> _members = [];
     private readonly int _of;
     private readonly bool _isUpgrade;
+    private readonly bool _reapsSoon;
+
+    // Of the servers. Null if each has its own.
+    private readonly NodeLifetime? _lifetime;
+
+    // Lasting machines that are gone for good, perhaps without a word to the others.
+    private readonly List<Machine> _unremoved = [];
 
     /// <param name="disksLie">Breaks the rule that a vote is on disk before it is given.</param>
     public OnceWorld(ulong seed, bool disksLie = false, bool logs = false)
@@ -42,7 +51,14 @@ internal sealed class OnceWorld
         int voterCount = 3 + _random.Below(5);
         _isUpgrade = _random.Happens(0.25);
         _of = _isUpgrade || _random.Happens(0.25) ? voterCount : 0;
-        bool reapsSoon = _random.Happens(0.3);
+        _reapsSoon = _random.Happens(0.3);
+        _lifetime = _random.Below(10) switch
+        {
+            0 => NodeLifetime.Ephemeral,
+            1 => null,
+            2 or 3 => NodeLifetime.Unspecified,
+            _ => NodeLifetime.Lasting,
+        };
         OnceMachineKind voter = _isUpgrade ? OnceMachineKind.LegacyVoter : OnceMachineKind.Voter;
         double diskSecondsMax = _random.Happens(0.5) ? 0.005 : 0.2;
         for (int index = voterCount + _random.Below(3); index > 0; index--)
@@ -52,8 +68,15 @@ internal sealed class OnceWorld
             machine.Skew = (long)_random.Between(-30_000, 30_000);
             (machine.Votes.WriteSecondsMax, machine.Votes.Lies) = (diskSecondsMax, disksLie);
             machine.RefusesWhenDown = _random.Happens(0.5);
-            machine.ReapTime = reapsSoon ? TimeSpan.FromSeconds(5) : machine.ReapTime;
+            machine.ReapTime = _reapsSoon ? TimeSpan.FromSeconds(5) : machine.ReapTime;
+            machine.Lifetime = DrawLifetime();
             _members.Add(machine);
+        }
+
+        for (int count = _isUpgrade || _random.Happens(0.5) ? 0 : 1 + _random.Below(3); count > 0; count--)
+        {
+            _members.Add(_cluster.Add());
+            _members[^1].Lifetime = NodeLifetime.Ephemeral;
         }
     }
 
@@ -63,6 +86,12 @@ internal sealed class OnceWorld
     public ExcuseTally Excuses => _world.Report.Excuses;
 
     private List<Machine> Voters => _members.FindAll(machine => machine.Store is not null);
+
+    /// <summary>Those of <see cref="Voters"/> from which the set is made.</summary>
+    private List<Machine> Eligible =>
+        Voters.FindAll(static machine => machine.Lifetime != NodeLifetime.Ephemeral) is [_, ..] servers
+            ? servers
+            : Voters;
 
     private bool IsLegacy => _members.Exists(machine => machine.Kind == OnceMachineKind.LegacyVoter);
 
@@ -116,6 +145,12 @@ internal sealed class OnceWorld
                 Calm();
             }
 
+            // A server that is absent for longer than the reap time is not expected back.
+            if (_lifetime == NodeLifetime.Lasting && !_reapsSoon)
+            {
+                new OnceMaintenance(_cluster, _members, Call).Run("maintenance");
+            }
+
             return null;
         }
         catch (SimFailureException failure)
@@ -125,6 +160,9 @@ internal sealed class OnceWorld
     }
 
     private Machine Draw(List<Machine> machines) => machines[_random.Below(machines.Count)];
+
+    private NodeLifetime DrawLifetime() =>
+        _lifetime ?? (_random.Happens(0.5) ? NodeLifetime.Lasting : NodeLifetime.Unspecified);
 
     private List<OnceResult> Call(Machine machine, string key) => machine.Call(key, _of, result =>
     {
@@ -154,6 +192,8 @@ internal sealed class OnceWorld
             _members.ForEach(machine => machine.Start());
             _members.ForEach(machine => machine.Join(_members));
             _cluster.Run(20);
+            _unremoved.ForEach(machine => Draw(Voters).Remove(machine, prune: _random.Happens(0.5)));
+            _unremoved.Clear();
         }
     }
 
@@ -196,10 +236,10 @@ internal sealed class OnceWorld
         double pause = _random.Between(0.1, 3);
         foreach (Machine old in Voters)
         {
-            Add(old, 0);
+            Add(old, 0, old.Lifetime);
             _cluster.Run(pause);
             _members.Remove(old);
-            old.Leave();
+            old.Retire();
             Call(Draw(Voters), $"key{period}.{_random.Below(KeyCount)}");
             _cluster.Run(pause);
             while (old.Agent is not null)
@@ -230,9 +270,10 @@ internal sealed class OnceWorld
         return errors is [null] ? true : throw new SimFailureException($"a reset has ended with [{string.Join(", ", errors)}]");
     }
 
-    private void Add(Machine seed, double delay)
+    private void Add(Machine seed, double delay, NodeLifetime lifetime)
     {
         Machine joiner = _cluster.Add();
+        joiner.Lifetime = lifetime;
         joiner.RefusesWhenDown = _random.Happens(0.5);
         _members.Add(joiner);
         joiner.Start();
@@ -241,11 +282,12 @@ internal sealed class OnceWorld
 
     private void ChangeMembers()
     {
-        if (Voters.Count > 3 && _random.Happens(0.5))
+        if (Eligible.Count > 3 && _random.Happens(0.5))
         {
             Machine leaver = Draw(Voters);
             _members.Remove(leaver);
-            (_random.Happens(0.5) ? leaver.Leave : (Action)leaver.Kill)();
+            (_random.Happens(0.5) ? leaver.Retire : (Action)leaver.Kill)();
+            _unremoved.AddRange(leaver.Lifetime == NodeLifetime.Lasting ? [leaver] : []);
             _cluster.After(10, leaver.Kill);
         }
         else if (_random.Happens(0.3))
@@ -258,7 +300,7 @@ internal sealed class OnceWorld
         }
         else
         {
-            Add(Draw(Voters), _random.Between(0, 3));
+            Add(Draw(Voters), _random.Between(0, 3), _random.Happens(0.2) ? NodeLifetime.Ephemeral : DrawLifetime());
         }
     }
 
@@ -315,7 +357,8 @@ internal sealed class OnceWorld
         EnsureMajority();
         Machine[] voters = _random.Shuffled([.. Voters]);
         Machine[] agreed = [.. voters.Where(machine => IsLegacy || machine.Set?.Has(ByteString.FromText(machine.Name)) == true)];
-        if (!IsLegacy && (agreed.Length != Math.Min(voters.Length, Limits.VoterCountMax) || agreed[0].Set!.Voters.Length != agreed.Length))
+        if (!IsLegacy && (agreed.Length != Math.Min(Eligible.Count, Limits.VoterCountMax)
+            || agreed[0].Set!.Voters.Length != agreed.Length || agreed.Except(Eligible).Any()))
         {
             throw new SimFailureException($"the voters are {voters[0].Set} among {string.Join(", ", voters.Select(one => one.Name))}");
         }

@@ -37,7 +37,7 @@ internal sealed class LegacyVoters(
         else if (member.Status != MemberStatus.Failed)
         {
             bool isEarlier = member is { SharesWork: true, AgreesOnVoters: false };
-            bool hasLeft = isReaped || member.Status == MemberStatus.Left;
+            bool hasLeft = isReaped || (member.Status == MemberStatus.Left && absent.Of(member) == Presence.Gone);
             if (isEarlier && hasLeft && store.Set is null && store.Voters.Contains(member.Name)
                 && Node.Options.Release.IsAtLeast118)
             {
@@ -49,6 +49,11 @@ internal sealed class LegacyVoters(
 
             store.IsInherited |= store.Set is null && isEarlier;
             store.SetVoter(member.Name, member.SharesWork && !hasLeft, isEarlier);
+        }
+        else if (!IsInUse && member.Lifetime == NodeLifetime.Ephemeral && absent.Of(member) == Presence.Gone)
+        {
+            // While these names vote, both sides of a partition would become a majority by this.
+            store.SetVoter(member.Name, isVoter: false);
         }
         else if (isReaped)
         {

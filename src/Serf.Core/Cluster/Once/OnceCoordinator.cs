@@ -53,7 +53,9 @@ internal sealed class OnceCoordinator : NodePart
         store.Id = store.Id != 0 ? store.Id : node.Random.NextUInt64() | 1;
         LegacyVoters legacy = new(node, store, members, absent, _sender);
         VoterGossip gossip = new(node, store, _peers, legacy, OnVoterSetChanged);
-        PaxosProposer proposer = new(node, store, _peers, gossip, legacy, _runs);
+        MissingVoters missing = new(node, store, _peers, legacy, absent);
+        PaxosProposer proposer = new(node, store, _peers, gossip, legacy, missing, _runs);
+        VoterRoster roster = new(node, store, _peers, members, absent);
         _voting = new Voting(
             store,
             legacy,
@@ -62,8 +64,15 @@ internal sealed class OnceCoordinator : NodePart
             new PaxosAcceptor(node, store, _peers, gossip, legacy, proposer, _sender),
             new VoteTransfer(node, store, _peers, gossip, legacy, OnVoterSetChanged),
             new VoterBootstrap(node, store, _peers, gossip, legacy, members),
-            new VoterReconfiguration(node, store, _peers, gossip, proposer));
-        _parts = [legacy, gossip, _voting.Bootstrap, _voting.Transfer, _voting.Reconfiguration, proposer, _runs];
+            roster,
+            new VoterReconfiguration(node, store, _peers, gossip, roster, proposer),
+            new VoterHandover(node, store, _peers, gossip, roster),
+            missing);
+        _parts =
+        [
+            legacy, gossip, _voting.Bootstrap, _voting.Transfer, _voting.Handover, _voting.Reconfiguration, proposer,
+            _runs,
+        ];
     }
 
     public override Instant Deadline
@@ -93,11 +102,17 @@ internal sealed class OnceCoordinator : NodePart
             ? _voting!.Legacy.Missing()
             : [];
         missing.Sort(static (left, right) => left.CompareTo(right));
-        return missing is [{ } first, ..]
+        List<KeyValuePair<string, string>> stats = missing is [{ } first, ..]
                 ? [new("voters", $"not agreed, until {first} is upgraded, back or removed")]
             : _voting?.Store is { Set: { } set } store
                 ? [new("epoch", $"{set.Epoch}"), new("keys", $"{store.Count}"), new("voters", $"{set}")]
             : [];
+        if (_voting?.Missing.Blocking(Node.Swim.Now) is [_, ..] blocking)
+        {
+            stats.Add(new("missing_voters", MissingVoters.Names(blocking)));
+        }
+
+        return stats;
     }
 
     /// <summary>A member has changed. This is first called for the node itself, at its start.</summary>
@@ -127,7 +142,8 @@ internal sealed class OnceCoordinator : NodePart
         _voting.Bootstrap.OnMemberChanged(now);
         if (member.Name != Node.Name)
         {
-            _voting.Reconfiguration.OnMemberChanged(now);
+            _voting.Roster.OnMemberChanged(now);
+            _voting.Reconfiguration.Reconsider(now);
             if (OncePeers.IsLive(member))
             {
                 _voting.Gossip.RecordAlive(member.Name, now);
@@ -138,19 +154,20 @@ internal sealed class OnceCoordinator : NodePart
     /// <summary>A node has announced that it leaves, or was forced to. It may not be a member.</summary>
     public void OnLeave(ReadOnlySpan<byte> name, bool isMember, Instant now)
     {
-        if (!isMember)
+        ByteString leaver = ByteString.Copy(name);
+        if (!isMember || _peers.Find(leaver) is { Status: MemberStatus.Left, IsExpected: false })
         {
-            _voting?.Store.SetVoter(ByteString.Copy(name), isVoter: false);
+            _voting?.Store.SetVoter(leaver, isVoter: false);
         }
 
         if (Agrees)
         {
             _voting?.Bootstrap.OnMemberChanged(now);
-            _voting?.Reconfiguration.Wake(now);
+            _voting?.Reconfiguration.Reconsider(now);
         }
     }
 
-    /// <inheritdoc cref="VoterReconfiguration.HandOver"/>
+    /// <inheritdoc cref="VoterHandover.Begin"/>
     public void HandOver(Action<Instant> onCompleted, Instant now)
     {
         if (_voting is null)
@@ -158,7 +175,7 @@ internal sealed class OnceCoordinator : NodePart
             onCompleted(now);
         }
 
-        _voting?.Reconfiguration.HandOver(onCompleted, now);
+        _voting?.Handover.Begin(onCompleted, now);
     }
 
     /// <returns>Null, or the reason why the call was refused. The client gets no result then.</returns>
@@ -304,7 +321,7 @@ internal sealed class OnceCoordinator : NodePart
     private void OnVoterSetChanged(Instant now)
     {
         _voting!.Transfer.Wake(now);
-        _voting.Reconfiguration.OnVoterSetChanged(now);
+        _voting.Reconfiguration.Reconsider(now);
         _voting.Proposer.Wake();
     }
 
@@ -347,5 +364,6 @@ internal sealed class OnceCoordinator : NodePart
 
     private sealed record Voting(
         VoteStore Store, LegacyVoters Legacy, VoterGossip Gossip, PaxosProposer Proposer, PaxosAcceptor Acceptor,
-        VoteTransfer Transfer, VoterBootstrap Bootstrap, VoterReconfiguration Reconfiguration);
+        VoteTransfer Transfer, VoterBootstrap Bootstrap, VoterRoster Roster, VoterReconfiguration Reconfiguration,
+        VoterHandover Handover, MissingVoters Missing);
 }

@@ -10,11 +10,10 @@ namespace Serf.Cluster.Once;
 /// (<c>docs/protocol/once.md#calls</c>).
 /// </summary>
 internal sealed class PaxosProposer(
-    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy, OnceRunTracker runs)
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy, MissingVoters missing,
+    OnceRunTracker runs)
     : NodePart(node)
 {
-    private const int ShownNameCountMax = 8;
-
     // After this time without a majority, the call's voters may have been replaced.
     private static readonly TimeSpan _staleSetTimeout = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _changeTimeout = TimeSpan.FromSeconds(5);
@@ -95,7 +94,7 @@ internal sealed class PaxosProposer(
             // first.
             if (now >= call.End)
             {
-                End(call, new OnceResult(OnceOutcome.NoMajority, Explain(call)), now);
+                End(call, new OnceResult(OnceOutcome.NoMajority, Explain(call, now)), now);
             }
             else if (!(call.Wanted.IsFinal ? TryStart(call, now) : TryDecide(call, now)) && call.SendAt <= now)
             {
@@ -296,13 +295,14 @@ internal sealed class PaxosProposer(
         }
     }
 
-    private string Explain(PaxosProposal call)
+    private string Explain(PaxosProposal call, Instant now)
     {
         string error = store.Error is null ? "" : "; this agent cannot store its vote: " + store.Error;
         if (call.Set is null && !legacy.IsInUse)
         {
-            return "the members have not agreed on voters yet" + (legacy.Missing() is { Count: > 0 } missing
-                ? $"; they wait for {Names(missing)}. If they are gone for good, use 'serf force-leave'"
+            return "the members have not agreed on voters yet" + (legacy.Missing() is { Count: > 0 } awaited
+                ? $"; they wait for {MissingVoters.Names(awaited)}{missing.Absences(awaited, now)}. If they are gone "
+                    + "for good, use 'serf force-leave'"
                 : peers.Live.Count == 0 ? "; this node has not met its cluster. If there is none, use -of=1"
                 : "; a member does not answer, or waits for one that is down") + error;
         }
@@ -331,21 +331,14 @@ internal sealed class PaxosProposer(
                 ? ", but the node of an earlier period does not say whether its command has ended"
             : ", but have not agreed in time";
         return $"{count} of {voterCount} voters have answered{progress}"
-            + (silent.Count > 0 ? "; no answer from " + Names(silent) : "")
+            + (silent.Count > 0 ? "; no answer from " + MissingVoters.Names(silent) : "")
             + (call.Set is null ? legacy.Explain(call) : "") + error
+            + (progress.Length == 0 ? missing.Absences(silent, now) : "")
             + (call.Set is not null && progress.Length == 0
                 && silent.Exists(name => name != Node.Name || error.Length == 0)
                 ? ". If they are gone for good, run 'serf once -reset-voters'. A command that only they have "
                     + "voted for can then run again"
                 : "");
-    }
-
-    private static string Names(List<ByteString> names)
-    {
-        names.Sort(static (left, right) => left.CompareTo(right));
-        return string.Join(
-            ", ", names[..Math.Min(names.Count, ShownNameCountMax)].ConvertAll(static name => $"{name}"))
-            + (names.Count > ShownNameCountMax ? " and others" : "");
     }
 
     private void End(PaxosProposal call, OnceResult result, Instant now)

@@ -164,6 +164,8 @@ internal sealed class VoterBootstrap(
             voters.Insert(0, gossip.Self);
         }
 
+        List<Voter> servers = voters.FindAll(voter => peers.Find(voter.Name)!.Lifetime != NodeLifetime.Ephemeral);
+        voters = servers.Count > 0 ? servers : voters;
         voters = voters[..Math.Min(voters.Count, Limits.VoterCountMax)];
         voters.Sort(static (left, right) => left.Name.CompareTo(right.Name));
         if (voters.Count > 0)

@@ -67,6 +67,12 @@ internal sealed class VoterGossip(
         members.ForEach(member => peers.Send(member.Name, status, now));
     }
 
+    /// <summary>Asks voters for their status, also those that have left.</summary>
+    public void Ask(List<Voter> voters, Instant now) => Ask(
+        voters.ConvertAll(voter => peers.Find(voter.Name)!)
+            .FindAll(member => member is not null && member.Name != Node.Name),
+        now);
+
     /// <summary>Asks a few members, because this node may not know the latest set.</summary>
     public void Sample(Instant now) => Ask(peers.Some(peers.Live, SampleCount), now);
 

@@ -10,7 +10,7 @@ namespace Serf.Cluster.Once;
 /// proposes: the voters decide each change like a key.
 /// </summary>
 internal sealed class VoterReconfiguration(
-    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, PaxosProposer proposer)
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, VoterRoster roster, PaxosProposer proposer)
     : NodePart(node)
 {
     // A smaller set gains nothing by removing a failed voter, and would lose it if it came back.
@@ -20,93 +20,54 @@ internal sealed class VoterReconfiguration(
     // Each voter waits this much longer than the one before it, so that they rarely compete.
     private static readonly TimeSpan _turn = TimeSpan.FromMilliseconds(200);
 
-    // A member that this node does not know yet may be a voter that is alive.
-    private static readonly TimeSpan _arrivalTime = TimeSpan.FromSeconds(3);
-
     // Members that stop together are seen to leave within this time. The last voter is never removed.
     private static readonly TimeSpan _leaveTime = TimeSpan.FromMilliseconds(100);
 
     private static readonly TimeSpan _askInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan _candidateTimeout = TimeSpan.FromMilliseconds(300);
-    private static readonly TimeSpan _statusLifetime = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan _handoverTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly List<Action<Instant>> _leaves = [];
-    private Instant _leaveUntil;
-    private Instant _handoverAskAt;
+    // Silent voters are asked often for as long as a leaving voter waits.
+    private static readonly TimeSpan _urgentTime = TimeSpan.FromSeconds(5);
+
     private Instant _wantedSince = Instant.Never;
     private Instant _silentSince = Instant.Never;
-    private Instant _metAt = Instant.Never;
     private Instant _askAt;
+    private Instant _silentAskAt;
     private bool _isProposing;
-
-    private enum Standing : byte
-    {
-        Alive,
-        Leaving,
-
-        /// <summary>It has left, or lost its votes, or nobody knows it any more.</summary>
-        Gone,
-
-        /// <summary>It is down, or cannot write its votes.</summary>
-        Failed,
-    }
 
     /// <summary>The set, a member or its status has changed.</summary>
     public void Wake(Instant now) => DueAt = store.Set is null ? DueAt : now;
 
-    /// <summary>The node has a new set, or has become able to vote in it.</summary>
-    public void OnVoterSetChanged(Instant now)
+    /// <summary>The node has a new set, has become able to vote in it, or a voter's standing has changed.</summary>
+    public void Reconsider(Instant now)
     {
-        (_wantedSince, _silentSince, _askAt) = (Instant.Never, Instant.Never, now);
+        (_wantedSince, _silentSince, _askAt, _silentAskAt) = (Instant.Never, Instant.Never, now, now);
         Wake(now);
-    }
-
-    /// <summary>A member has come, gone or changed.</summary>
-    public void OnMemberChanged(Instant now)
-    {
-        (_metAt, _wantedSince, _askAt) = (Instant.Min(_metAt, now), Instant.Never, now);
-        Wake(now);
-    }
-
-    /// <summary>Waits until the other voters no longer need this node, which has left.</summary>
-    public void HandOver(Action<Instant> onCompleted, Instant now)
-    {
-        if (!IsNeeded())
-        {
-            onCompleted(now);
-            return;
-        }
-
-        _leaves.Add(onCompleted);
-        (_leaveUntil, DueAt) = (now + _handoverTimeout, now);
     }
 
     public override void Advance(Instant now)
     {
         DueAt = Instant.Never;
-        if (_leaves.Count > 0)
-        {
-            AwaitHandover(now);
-        }
-
         if (!gossip.Votes || _isProposing)
         {
             return;
         }
 
         VoterSet set = store.Set!;
-        List<ClusterMember> candidates = peers.Live.FindAll(member => member.Status == MemberStatus.Alive
-            && !set.Has(member.Name) && member.Name.Length <= VoterBootstrap.WinnerSizeMax);
-        List<Voter> alive = [.. Array.FindAll(set.Voters, voter => StandingOf(voter, now) == Standing.Alive)];
-        if (now < _metAt + _arrivalTime && Array.Exists(set.Voters, voter => peers.Find(voter.Name) is null))
+        List<ClusterMember> candidates = roster.Candidates(now);
+        List<Voter> alive = roster.With(VoterStanding.Alive, now);
+        if (now < roster.ArrivalsEnd && Array.Exists(set.Voters, voter => peers.Find(voter.Name) is null))
         {
-            DueAt = Instant.Min(DueAt, _metAt + _arrivalTime);
+            DueAt = roster.ArrivalsEnd;
         }
 
-        if (alive.Count == set.Voters.Length
-            && (alive.Count == Limits.VoterCountMax || candidates.Count == 0))
+        // A candidate that could not vote is asked again while an absent voter could be replaced.
+        List<Voter> improvements = roster.Improvements(candidates, now);
+        int expectedCount = roster.With(VoterStanding.Expected, now).Count;
+        bool wantsCandidate = !roster.IsFull || (expectedCount > 0 && !candidates.TrueForAll(roster.MayBeFit));
+        if (alive.Count + expectedCount == set.Voters.Length && improvements.Count == 0
+            && !(wantsCandidate && candidates.Count > 0))
         {
             (_wantedSince, _silentSince) = (Instant.Never, Instant.Never);
             return;
@@ -120,7 +81,7 @@ internal sealed class VoterReconfiguration(
         {
             DueAt = Instant.Min(DueAt, turnAt);
         }
-        else if (Choose(set, candidates, turnAt, now) is { } change)
+        else if (Choose(set, candidates, improvements, turnAt, now) is { } change)
         {
             _isProposing = true;
             proposer.Propose(change, at => (_isProposing, DueAt) = (false, at), now);
@@ -128,12 +89,13 @@ internal sealed class VoterReconfiguration(
     }
 
     // Adding comes first, so that the set does not get smaller than it must.
-    private Voter? Choose(VoterSet set, List<ClusterMember> candidates, Instant since, Instant now)
+    private Voter? Choose(
+        VoterSet set, List<ClusterMember> candidates, List<Voter> improvements, Instant since, Instant now)
     {
-        Instant recently = now + -_statusLifetime;
+        Instant recently = now + -VoterRoster.StatusLifetime;
         ClusterMember? fit = candidates.Find(member => peers.StatusOf(member.Name, recently) is { } status
             && status.Has(VoterTraits.Fit) && status.Set?.Lineage == set.Lineage);
-        if (fit is not null && set.Voters.Length < Limits.VoterCountMax)
+        if (fit is not null && !roster.IsFull)
         {
             return new Voter(fit.Name, peers.StatusOf(fit.Name)!.Id);
         }
@@ -154,93 +116,72 @@ internal sealed class VoterReconfiguration(
             }
         }
 
-        Voter? Find(Standing standing) =>
-            Array.FindIndex(set.Voters, voter => StandingOf(voter, now) == standing) is >= 0 and int index
-                ? set.Voters[index]
-                : null;
-
-        // A leaving voter still votes, and may be needed to remove the failed ones.
-        Voter? departing = Find(Standing.Gone) ?? Find(Standing.Leaving);
-        return Find(Standing.Alive) is null && fit is null ? null
-            : departing is { } voter ? Find(Standing.Failed) ?? RemovalFor(voter, set, now)
-            : set.Voters.Length > ShrinkCountMin ? Find(Standing.Failed)
+        bool hasHeir = fit is not null || roster.With(VoterStanding.Alive, now).Count > 0
+            || roster.With(VoterStanding.Expected, now).Count > 0;
+        return hasHeir
+            ? ChooseWithoutAdding(set, fit is null && candidates.Exists(roster.MayBeFit) ? [] : improvements, now)
             : null;
     }
 
+    // A leaving voter still votes, and may be needed for the other changes.
+    private Voter? ChooseWithoutAdding(VoterSet set, List<Voter> improvements, Instant now)
+    {
+        List<Voter> departing = roster.Departing(now);
+        if (roster.With(VoterStanding.Failed, now) is [Voter failed, ..]
+            && (departing.Count > 0 || set.Voters.Length > ShrinkCountMin))
+        {
+            return failed;
+        }
+
+        int index = improvements.FindIndex(
+            change => VoterRoster.HasMajority(set.Next(change), voter => roster.Answers(voter, now)));
+        if (index >= 0)
+        {
+            return improvements[index];
+        }
+
+        if (improvements.Count > 0)
+        {
+            AskSilent([.. Array.FindAll(set.Voters, voter => !roster.Answers(voter, now))], now);
+            if (now < _silentSince + _candidateTimeout)
+            {
+                return null;
+            }
+        }
+
+        return departing.Count > 0 ? RemovalFor(departing[0], set, now) : null;
+    }
+
     // Voters may be dead without having failed yet. If the others would be no majority without the departing
-    // voter, a silent one is removed first.
+    // voter, a silent one is removed first, unless it would be expected back.
     private Voter? RemovalFor(Voter departing, VoterSet set, Instant now)
     {
-        List<Voter> alive = [.. Array.FindAll(set.Voters, voter => StandingOf(voter, now) == Standing.Alive)];
+        List<Voter> alive = roster.With(VoterStanding.Alive, now);
         List<Voter> silent = alive.FindAll(
-            voter => voter != gossip.Self && peers.StatusOf(voter.Name, now + -_statusLifetime) is null);
+            voter => !roster.Answers(voter, now) && roster.LifetimeOf(voter, now) != NodeLifetime.Lasting);
         if (silent.Count == 0 || alive.Count - silent.Count >= VoterSet.MajorityOf(set.Voters.Length - 1))
         {
             return departing;
         }
 
-        _silentSince = Instant.Min(_silentSince, now);
         if (now >= _silentSince + _candidateTimeout && silent.Count < alive.Count)
         {
             return silent[0];
         }
 
-        gossip.Ask(peers.Live.FindAll(member => silent.Exists(voter => voter.Name == member.Name)), now);
-        bool isAwaited = now < _silentSince + _handoverTimeout;
-        DueAt = Instant.Min(DueAt, now + (isAwaited ? _askInterval : _retryInterval));
+        AskSilent(silent, now);
         return null;
     }
 
-    private Standing StandingOf(Voter voter, Instant now)
+    private void AskSilent(List<Voter> silent, Instant now)
     {
-        if (voter.Name == Node.Name)
+        _silentSince = Instant.Min(_silentSince, now);
+        if (_silentAskAt <= now)
         {
-            return !Node.IsAlive ? Standing.Leaving : store.Error is null ? Standing.Alive : Standing.Failed;
+            gossip.Ask(silent, now);
+            _silentAskAt = now + (now < _silentSince + _urgentTime ? _askInterval : _retryInterval);
         }
 
-        VoterStatus? status = peers.StatusOf(voter.Name);
-        return peers.Find(voter.Name) switch
-        {
-            null => now < _metAt + _arrivalTime ? Standing.Alive : Standing.Failed,
-            { Status: MemberStatus.Failed } => Standing.Failed,
-            { Status: MemberStatus.Left } or { AgreesOnVoters: false } => Standing.Gone,
-            { Status: MemberStatus.Leaving } => Standing.Leaving,
-            _ when status is not null && status.Id != voter.Id => Standing.Gone,
-            _ => status?.Has(VoterTraits.Fit) == false ? Standing.Failed : Standing.Alive,
-        };
-    }
-
-    // The node is a voter that could be replaced, or the new voters may still have to fetch its votes.
-    private bool IsNeeded()
-    {
-        if (store.Set is not { } set || Node.State == LifecycleState.Shutdown)
-        {
-            return false;
-        }
-
-        int liveCount = Array.FindAll(
-            set.Voters, voter => voter == gossip.Self || OncePeers.IsLive(peers.Find(voter.Name))).Length;
-        bool hasSuccessor = peers.Live.Exists(static member => member.Status == MemberStatus.Alive);
-        return hasSuccessor && liveCount >= VoterSet.MajorityOf(set.Voters.Length) && (set.Has(gossip.Self)
-            || (set.Change == gossip.Self && !Array.Exists(set.Voters, voter =>
-                peers.StatusOf(voter.Name) is { } status && status.Set?.Stamp == set.Stamp
-                    && status.ReadyEpoch == set.Epoch)));
-    }
-
-    private void AwaitHandover(Instant now)
-    {
-        if (now >= _leaveUntil || !IsNeeded())
-        {
-            _leaves.ForEach(Node.Later);
-            _leaves.Clear();
-            return;
-        }
-
-        DueAt = now + _askInterval;
-        if (_handoverAskAt <= now)
-        {
-            _handoverAskAt = DueAt;
-            gossip.Ask(peers.Live.FindAll(member => store.Set!.Has(member.Name)), now);
-        }
+        DueAt = Instant.Min(DueAt, _silentAskAt);
     }
 }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -91,7 +92,7 @@ public sealed class OnceTests
 
         foreach (Machine machine in old)
         {
-            machine.Leave();
+            machine.Retire();
             _cluster.Run(3);
         }
 
@@ -99,14 +100,17 @@ public sealed class OnceTests
         Assert.Equal(new OnceResult(OnceOutcome.Taken, "n5"), Call(last, "key"));
     }
 
-    [Fact]
-    public void All_voters_can_leave_at_once()
+    [Theory]
+    [InlineData(NodeLifetime.Unspecified, false)]
+    [InlineData(NodeLifetime.Lasting, false)]
+    [InlineData(NodeLifetime.Lasting, true)]
+    internal void All_voters_can_leave_at_once(NodeLifetime lifetime, bool retires)
     {
-        Machine[] all = Form(10);
+        Machine[] all = Form(10, lifetime: lifetime);
         Assert.Equal(OnceOutcome.Won, Call(all[0], "key").Outcome);
         ILookup<bool, Machine> byVote = all.ToLookup(one => all[0].Set!.Has(ByteString.FromText(one.Name)));
 
-        byVote[true].ToList().ForEach(voter => voter.Leave());
+        byVote[true].ToList().ForEach(voter => voter.Leave(retires));
         _cluster.Run(20);
 
         Assert.Equal(OnceOutcome.Taken, Call(byVote[false].First(), "key").Outcome);
@@ -393,11 +397,14 @@ public sealed class OnceTests
     }
 
     // Adds voters, and joins all machines.
-    private Machine[] Form(int count, int reapSeconds = 86_400, OnceMachineKind kind = OnceMachineKind.Voter)
+    private Machine[] Form(
+        int count, int reapSeconds = 86_400, OnceMachineKind kind = OnceMachineKind.Voter,
+        NodeLifetime lifetime = NodeLifetime.Lasting)
     {
         for (int index = 0; index < count; index++)
         {
-            _cluster.Add(kind).ReapTime = TimeSpan.FromSeconds(reapSeconds);
+            Machine machine = _cluster.Add(kind);
+            (machine.ReapTime, machine.Lifetime) = (TimeSpan.FromSeconds(reapSeconds), lifetime);
         }
 
         _cluster.Machines.ForEach(machine => machine.Start());

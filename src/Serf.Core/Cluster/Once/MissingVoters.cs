@@ -1,0 +1,71 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Once;
+
+/// <summary>Tells operators whose absence blocks <c>serf once</c>.</summary>
+internal sealed class MissingVoters(
+    NodeContext node, VoteStore store, OncePeers peers, LegacyVoters legacy, AbsentMembers absent)
+{
+    private const int ShownNameCountMax = 8;
+
+    public static string Names(List<ByteString> names)
+    {
+        names.Sort(static (left, right) => left.CompareTo(right));
+        return string.Join(
+            ", ", names[..Math.Min(names.Count, ShownNameCountMax)].ConvertAll(static name => $"{name}"))
+            + (names.Count > ShownNameCountMax ? " and others" : "");
+    }
+
+    /// <returns>The voters that are absent or have lost their votes; none if the others are a majority.</returns>
+    public List<ByteString> Blocking(Instant now)
+    {
+        if (store.Set is { } set)
+        {
+            List<Voter> lost =
+                [.. Array.FindAll(set.Voters, voter => IsAbsent(voter.Name, now) || HasLostVotes(voter))];
+            if (set.Voters.Length - lost.Count < VoterSet.MajorityOf(set.Voters.Length))
+            {
+                return lost.ConvertAll(static voter => voter.Name);
+            }
+        }
+
+        if (!legacy.IsInUse)
+        {
+            return store.Set is null ? legacy.Missing() : [];
+        }
+
+        List<ByteString> others = [.. legacy.Others()];
+        List<ByteString> missing = others.FindAll(name => IsAbsent(name, now));
+        return others.Count + 1 - missing.Count < VoterSet.MajorityOf(others.Count + 1) ? missing : [];
+    }
+
+    /// <returns>Sentences that say since when the nodes are absent; empty if that is known of none.</returns>
+    public string Absences(List<ByteString> names, Instant now)
+    {
+        List<string> facts = [];
+        bool mayReturn = false;
+        foreach (ByteString name in names)
+        {
+            MemberInfo info = peers.Find(name)?.Info ?? absent.InfoOf(name, now);
+            if (IsAbsent(name, now) && info.Since > 0 && facts.Count < ShownNameCountMax)
+            {
+                string verb = info.Status == MemberStatus.Failed ? "failed" : info.IsExpected ? "stopped" : "left";
+                TimeSpan age = TimeSpan.FromSeconds(Math.Max((node.WallTime - info.Since) / 1000, 1));
+                facts.Add($"{name} {verb} {GoDuration.ToText(age)} ago");
+                mayReturn |= !absent.IsRetired(name);
+            }
+        }
+
+        return (facts.Count > 0 ? ". " + string.Join(", ", facts) : "") + (mayReturn ? ". Start them again" : "");
+    }
+
+    private bool IsAbsent(ByteString name, Instant now) =>
+        name != node.Name && absent.Of(name, now) != Presence.Present;
+
+    private bool HasLostVotes(Voter voter) =>
+        (voter.Name == node.Name ? store.Id : peers.StatusOf(voter.Name)?.Id ?? voter.Id) != voter.Id;
+}

@@ -1,0 +1,92 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Once;
+
+/// <summary>
+/// Keeps a node that has left running while the other voters need it (<c>docs/protocol/once.md#leaving</c>).
+/// </summary>
+internal sealed class VoterHandover(
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, VoterRoster roster)
+    : NodePart(node)
+{
+    private static readonly TimeSpan _askInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(5);
+
+    private readonly List<Action<Instant>> _leaves = [];
+    private Instant _until;
+
+    /// <summary>Waits until the other voters no longer need this node, which has left.</summary>
+    public void Begin(Action<Instant> onCompleted, Instant now)
+    {
+        if (!IsNeeded(now))
+        {
+            onCompleted(now);
+            return;
+        }
+
+        _leaves.Add(onCompleted);
+        (_until, DueAt) = (now + _timeout, now);
+    }
+
+    public override void Advance(Instant now)
+    {
+        if (now >= _until || !IsNeeded(now))
+        {
+            DueAt = Instant.Never;
+            _leaves.ForEach(Node.Later);
+            _leaves.Clear();
+            return;
+        }
+
+        DueAt = now + _askInterval;
+        gossip.Ask(new List<Voter>(store.Set!.Voters), now);
+    }
+
+    private bool IsNeeded(Instant now)
+    {
+        if (store.Set is not { } set || Node.State == LifecycleState.Shutdown
+            || !(set.Has(gossip.Self) || set.Change == gossip.Self))
+        {
+            return false;
+        }
+
+        bool MayAnswer(Voter voter) => OncePeers.IsLive(peers.Find(voter.Name)) || roster.Answers(voter, now);
+
+        bool hasHeir = peers.Live.Exists(static member => member.Status == MemberStatus.Alive)
+            || roster.With(VoterStanding.Expected, now).Exists(voter => roster.Answers(voter, now));
+        if (!hasHeir || !IsSettled(set, MayAnswer))
+        {
+            return hasHeir;
+        }
+
+        if (!VoterRoster.HasMajority(set, MayAnswer))
+        {
+            return false;
+        }
+
+        if (Node.Options.Lifetime != NodeLifetime.Lasting || Node.IsRetiring)
+        {
+            return set.Has(gossip.Self);
+        }
+
+        // A node that only stops keeps its place, but a change that is due may need its vote.
+        List<ClusterMember> candidates = roster.Candidates(now);
+        return roster.Departing(now).Count > 0 || (!roster.IsFull && candidates.Exists(roster.MayBeFit))
+            || roster.Improvements(candidates, now).Exists(one => VoterRoster.HasMajority(set.Next(one), MayAnswer));
+    }
+
+    // Each majority of the set has a ready voter, from which its others can fetch, or waiting would not help.
+    private bool IsSettled(VoterSet set, Predicate<Voter> mayAnswer)
+    {
+        bool IsReady(Voter voter) => voter == gossip.Self
+            ? gossip.Votes
+            : peers.StatusOf(voter.Name) is { } status && status.Set?.Stamp == set.Stamp
+                && status.ReadyEpoch == set.Epoch;
+
+        return !VoterRoster.HasMajority(set, voter => !IsReady(voter))
+            || !Array.Exists(set.Voters, voter => !IsReady(voter) && mayAnswer(voter));
+    }
+}

@@ -1,0 +1,164 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Once;
+
+/// <summary>What has become of a voter.</summary>
+internal enum VoterStanding : byte
+{
+    Alive,
+
+    /// <summary>It is lasting, and is stopping, is down or cannot write its votes. It may only be replaced.</summary>
+    Expected,
+
+    /// <summary>Any other voter that is down, unknown, or cannot write its votes.</summary>
+    Failed,
+
+    /// <summary>It is leaving for good, and still votes.</summary>
+    Leaving,
+
+    /// <summary>It has left for good, was removed, or has lost its votes.</summary>
+    Gone,
+}
+
+/// <summary>
+/// Compares the latest set of voters with the members (<c>docs/protocol/once.md#which-change</c>). A
+/// <i>server</i> is a member that may vote and is not ephemeral.
+/// </summary>
+internal sealed class VoterRoster(
+    NodeContext node, VoteStore store, OncePeers peers, IMemberView members, AbsentMembers absent)
+{
+    /// <summary>A member's status shows for this long that it answers.</summary>
+    public static readonly TimeSpan StatusLifetime = TimeSpan.FromSeconds(1);
+
+    // Any majority of six servers has three of five voters, but may have only two of the four that remain
+    // in the middle of a replacement.
+    private const int SpareCountMin = 2;
+
+    // A member that this node does not know yet may be a voter that is alive.
+    private static readonly TimeSpan _arrivalTime = TimeSpan.FromSeconds(3);
+
+    /// <summary>Until then, a voter that is no member counts as alive.</summary>
+    public Instant ArrivalsEnd { get; private set; } = Instant.Never;
+
+    public bool IsFull => Set.Voters.Length == Limits.VoterCountMax;
+
+    private VoterSet Set => store.Set!;
+
+    /// <summary>Another member has come, gone or changed.</summary>
+    public void OnMemberChanged(Instant now) => ArrivalsEnd = Instant.Min(ArrivalsEnd, now + _arrivalTime);
+
+    public List<Voter> With(VoterStanding standing, Instant now) => Where(voter => StandingOf(voter, now) == standing);
+
+    /// <summary>The voters that must go, those that are gone first.</summary>
+    public List<Voter> Departing(Instant now) =>
+        [.. With(VoterStanding.Gone, now), .. With(VoterStanding.Leaving, now)];
+
+    /// <summary>The live members that could be added. They are ephemeral only if no server can vote.</summary>
+    public List<ClusterMember> Candidates(Instant now)
+    {
+        List<ClusterMember> all = peers.Live.FindAll(member => member.Status == MemberStatus.Alive && MayJoin(member));
+        List<ClusterMember> servers = all.FindAll(static member => member.Lifetime != NodeLifetime.Ephemeral);
+        return servers.Exists(MayBeFit) || HasServer(VoterStanding.Alive, now) || HasServer(VoterStanding.Expected, now)
+            ? servers
+            : all;
+    }
+
+    public bool MayBeFit(ClusterMember member) => peers.StatusOf(member.Name)?.Has(VoterTraits.Fit) != false;
+
+    public NodeLifetime LifetimeOf(Voter voter, Instant now) => LifetimeOf(voter.Name, now);
+
+    /// <summary>
+    /// The changes that make a later loss of the majority less likely. Each may cost the majority now, which
+    /// <see cref="HasMajority"/> tells.
+    /// </summary>
+    public List<Voter> Improvements(List<ClusterMember> candidates, Instant now)
+    {
+        List<ClusterMember> successors = candidates.FindAll(MayBeFit);
+        bool hasServer = HasServer(VoterStanding.Alive, now);
+        List<Voter> changes = [];
+        if (hasServer || (IsFull && successors.Exists(static one => one.Lifetime != NodeLifetime.Ephemeral)))
+        {
+            // A voter with release 1.18 would add them again.
+            bool hasEarlier = Array.Exists(Set.Voters, voter =>
+                peers.Find(voter.Name) is { Status: MemberStatus.Alive, Release.IsAtLeast119: false });
+            changes = Where(voter => !hasEarlier && LifetimeOf(voter, now) == NodeLifetime.Ephemeral);
+        }
+
+        if (IsFull && successors.Count > 0 && With(VoterStanding.Expected, now) is [_, ..] expected
+            && (successors.Count >= SpareCountMin || HasAbsentSpare(now) || LosesMajorityByDeparture(now)))
+        {
+            changes.AddRange(expected);
+        }
+
+        // A server that is down votes when it is back, perhaps as a part of the only majority.
+        foreach (ClusterMember member in !IsFull && successors.Count == 0 && hasServer ? AbsentSpares() : [])
+        {
+            if (peers.StatusOf(member.Name) is { } status && status.Set?.Lineage == Set.Lineage)
+            {
+                changes.Add(new Voter(member.Name, status.Id));
+            }
+        }
+
+        return changes;
+    }
+
+    /// <summary>The voter has just shown that it votes. One that leaves does so until its process ends.</summary>
+    public bool Answers(Voter voter, Instant now) => voter.Name == node.Name
+        ? voter.Id == store.Id && store.Error is null
+        : peers.StatusOf(voter.Name, now + -StatusLifetime) is { } status && status.Id == voter.Id
+            && (status.Has(VoterTraits.Fit) || peers.Find(voter.Name)?.Status != MemberStatus.Alive);
+
+    public static bool HasMajority(VoterSet set, Predicate<Voter> counts) =>
+        Array.FindAll(set.Voters, counts).Length >= VoterSet.MajorityOf(set.Voters.Length);
+
+    private List<Voter> Where(Predicate<Voter> match) => [.. Array.FindAll(Set.Voters, match)];
+
+    private NodeLifetime LifetimeOf(ByteString name, Instant now) =>
+        peers.Find(name)?.Lifetime ?? absent.InfoOf(name, now).Lifetime;
+
+    private bool MayJoin(ClusterMember member) =>
+        !Set.Has(member.Name) && member.Name.Length <= VoterBootstrap.WinnerSizeMax;
+
+    private bool HasServer(VoterStanding standing, Instant now) =>
+        With(standing, now).Exists(voter => LifetimeOf(voter, now) != NodeLifetime.Ephemeral);
+
+    private List<ClusterMember> AbsentSpares() => members.FindOthers(member =>
+        member is { Lifetime: NodeLifetime.Lasting, AgreesOnVoters: true } && absent.Of(member) == Presence.Expected
+        && peers.MayVote(member) && MayJoin(member));
+
+    private bool HasAbsentSpare(Instant now) => AbsentSpares().Count > 0
+        || absent.Unseen(now).Exists(name => !Set.Has(name) && LifetimeOf(name, now) == NodeLifetime.Lasting);
+
+    private bool LosesMajorityByDeparture(Instant now) => Departing(now).Count > 0
+        && With(VoterStanding.Alive, now).Count < VoterSet.MajorityOf(Set.Voters.Length - 1);
+
+    private VoterStanding StandingOf(Voter voter, Instant now)
+    {
+        bool isLasting = LifetimeOf(voter, now) == NodeLifetime.Lasting;
+        VoterStanding unable = isLasting ? VoterStanding.Expected : VoterStanding.Failed;
+        bool isExpected = absent.Of(voter.Name, now) == Presence.Expected;
+        if (voter.Name == node.Name)
+        {
+            return node.IsAlive ? store.Error is null ? VoterStanding.Alive : unable
+                : isExpected ? VoterStanding.Expected
+                : VoterStanding.Leaving;
+        }
+
+        VoterStatus? status = peers.StatusOf(voter.Name);
+        return peers.Find(voter.Name) switch
+        {
+            null when absent.IsRetired(voter.Name) => VoterStanding.Gone,
+            null when isExpected && isLasting => VoterStanding.Expected,
+            null => now < ArrivalsEnd ? VoterStanding.Alive : VoterStanding.Failed,
+            { Status: MemberStatus.Failed } when !isLasting => VoterStanding.Failed,
+            { AgreesOnVoters: false } => VoterStanding.Gone,
+            { Status: MemberStatus.Leaving } when !isExpected => VoterStanding.Leaving,
+            _ when status is not null && status.Id != voter.Id => VoterStanding.Gone,
+            { Status: MemberStatus.Alive } => status?.Has(VoterTraits.Fit) == false ? unable : VoterStanding.Alive,
+            _ => isExpected ? VoterStanding.Expected : VoterStanding.Gone,
+        };
+    }
+}

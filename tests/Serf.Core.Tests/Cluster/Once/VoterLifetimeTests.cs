@@ -1,0 +1,219 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Members;
+using Serf.Cluster.Once;
+using Serf.Simulation;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Once;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Once;
+
+public sealed class VoterLifetimeTests
+{
+    private readonly SimCluster _cluster = OnceMachines.NewCluster(seed: 1);
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(5)]
+    [InlineData(6)]
+    public void The_servers_that_stopped_first_are_a_majority_when_they_return(int count)
+    {
+        Machine[] servers = Form(count);
+        Assert.Equal(OnceOutcome.Won, Call(servers[0], "monday").Outcome);
+        Stop(servers);
+
+        Start(servers[..VoterSet.MajorityOf(count)]);
+
+        Assert.Equal(OnceOutcome.Taken, Call(servers[1], "monday").Outcome);
+        Assert.Equal(OnceOutcome.Won, Call(servers[1], "tuesday").Outcome);
+    }
+
+    [Theory]
+    [InlineData(NodeLifetime.Lasting, false, "n0, n1, n2, n3")]
+    [InlineData(NodeLifetime.Lasting, true, "n0, n1, n2, n3")]
+    [InlineData(NodeLifetime.Unspecified, false, "n0, n1")]
+    [InlineData(NodeLifetime.Unspecified, true, "n0, n1, n3")]
+    [InlineData(NodeLifetime.Ephemeral, false, "n0, n1")]
+    internal void Only_lasting_voters_keep_their_places(NodeLifetime lifetime, bool crashes, string voters)
+    {
+        Machine[] all = Form(4, lifetime);
+        foreach (Machine machine in all[2..])
+        {
+            (crashes ? machine.Kill : (Action)(() => machine.Leave()))();
+            _cluster.Run(40);
+        }
+
+        Assert.Equal(voters, $"{all[0].Set}");
+    }
+
+    [Fact]
+    public void The_set_shrinks_for_a_retirement_and_for_the_removal_of_a_stopped_server()
+    {
+        Machine[] servers = Form(5);
+        Stop(servers[3], servers[4]);
+
+        servers[0].Remove(servers[4], prune: true);
+        _cluster.Run(3);
+        Assert.Equal("n0, n1, n2, n3", $"{servers[0].Set}");
+
+        servers[2].Retire();
+        _cluster.Run(10);
+        Assert.Equal("n0, n1, n3", $"{servers[0].Set}");
+        Assert.Equal(OnceOutcome.Won, Call(servers[0], "key").Outcome);
+    }
+
+    [Fact]
+    public void A_slow_server_stays_a_voter_while_another_one_stops()
+    {
+        Machine[] servers = Form(3);
+        servers[1].Agent!.Freeze(1.5);
+
+        Stop(servers[2]);
+
+        Assert.Equal("n0, n1, n2", $"{servers[0].Set}");
+    }
+
+    [Fact]
+    public void Spare_servers_replace_the_voters_that_stop()
+    {
+        Machine[] servers = Form(7);
+        Machine[] voters = [.. servers.Where(one => $"{one.Set}".Contains(one.Name, StringComparison.Ordinal))];
+
+        Stop(voters[..3]);
+
+        Assert.Equal(OnceOutcome.Won, Call(voters[4], "key").Outcome);
+        Assert.Equal(5, voters[4].Set!.Voters.Length);
+    }
+
+    [Fact]
+    public void A_stopped_server_takes_the_place_of_one_that_retires()
+    {
+        _ = Form(5);
+        Machine[] servers = Form(1);
+        Stop(servers[5]);
+        servers[4].Retire();
+        _cluster.Run(10);
+        Stop(servers[..4]);
+
+        Start(servers[0], servers[1], servers[5]);
+
+        Assert.Equal(OnceOutcome.Won, Call(servers[5], "key").Outcome);
+    }
+
+    [Fact]
+    public void Ephemeral_nodes_vote_only_while_there_is_no_server()
+    {
+        Machine runner = Form(6, NodeLifetime.Ephemeral)[0];
+        Assert.Equal(OnceOutcome.Won, Call(runner, "key").Outcome);
+
+        Machine server = Form(1)[^1];
+        Assert.Equal("n6", $"{runner.Set}");
+        Stop(server);
+        Assert.Equal("n6", $"{runner.Set}");
+
+        Start(server);
+        server.Retire();
+        _cluster.Run(10);
+        Assert.Equal(5, runner.Set!.Voters.Length);
+        Assert.Equal(OnceOutcome.Taken, Call(runner, "key").Outcome);
+    }
+
+    [Fact]
+    public void A_server_does_not_remember_the_ephemeral_nodes_that_have_vanished()
+    {
+        Machine server = Form(2)[0];
+        Array.ForEach(Form(3, NodeLifetime.Ephemeral)[2..], machine => machine.Kill());
+        _cluster.Run(60);
+
+        Assert.Equal("n1", $"{Assert.Single(server.Agent!.Votes!.Voters)}");
+    }
+
+    [Fact]
+    public void A_voter_of_the_previous_release_does_not_remove_stopped_servers()
+    {
+        _ = Form(4);
+        _cluster.Add().Release = Releases.V1_18;
+        Machine[] all = Form(0);
+
+        Stop(all[0], all[1]);
+        Assert.Equal("n0, n1, n2, n3, n4", $"{all[4].Set}");
+
+        Start(all[0]);
+        Stop(all[4]);
+        Assert.Equal("n0, n1, n2, n3", $"{all[2].Set}");
+    }
+
+    [Fact]
+    public void Voters_of_the_previous_release_keep_the_ephemeral_voters_that_they_have_added()
+    {
+        _cluster.Add().Release = Releases.V1_18;
+        _cluster.Add().Release = Releases.V1_18;
+        Machine server = Form(1)[^1];
+        _ = Form(1, NodeLifetime.Ephemeral);
+        VoterStamp stamp = server.Set!.Stamp;
+
+        _cluster.Run(60);
+
+        Assert.Equal(stamp, server.Set!.Stamp);
+    }
+
+    [Fact]
+    public void A_blocked_node_names_the_missing_voters_also_after_its_restart()
+    {
+        Machine[] servers = Form(3);
+        Stop(servers[2]);
+        Assert.Null(MissingAt(servers[0]));
+        Stop(servers[1], servers[0]);
+
+        Start(servers[0]);
+
+        Assert.Equal("n1, n2", MissingAt(servers[0]));
+        Assert.Matches(
+            @"no answer from n1, n2\. n1 stopped \d+s ago, n2 stopped \d+s ago\. Start them again\. If",
+            Call(servers[0], "key").Detail);
+        Start(servers[1]);
+        Assert.Null(MissingAt(servers[0]));
+    }
+
+    private static string? MissingAt(Machine machine) =>
+        machine.Agent!.Host.Serf.OnceStats().FirstOrDefault(one => one.Key == "missing_voters").Value;
+
+    // Adds machines, and joins all.
+    private Machine[] Form(int count, NodeLifetime lifetime = NodeLifetime.Lasting)
+    {
+        for (int index = 0; index < count; index++)
+        {
+            _cluster.Add().Lifetime = lifetime;
+        }
+
+        Start([.. _cluster.Machines]);
+        return [.. _cluster.Machines];
+    }
+
+    private void Start(params Machine[] machines)
+    {
+        Array.ForEach(machines, machine => machine.Start());
+        Array.ForEach(machines, machine => machine.Join(_cluster.Machines));
+        _cluster.Run(10);
+    }
+
+    private void Stop(params Machine[] machines)
+    {
+        foreach (Machine machine in machines)
+        {
+            machine.Leave();
+            _cluster.RunUntil(() => machine.Agent is null ? null : "it does not stop");
+        }
+
+        _cluster.Run(5);
+    }
+
+    private OnceResult Call(Machine machine, string key)
+    {
+        List<OnceResult> results = machine.Call(key);
+        _cluster.Run(16);
+        return Assert.Single(results);
+    }
+}
