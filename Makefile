@@ -74,7 +74,7 @@ aot: out/serf ## build the program and check that it is static, within the size 
 	@sh build/check-binary.sh out/serf $(SIZE_MAX)
 	@sh build/check-order.sh build/order.txt artifacts/bin/Serf/release_linux-$(PROCESSOR)/native/serf.dbg
 
-model: ## check the model of the voters of serf once with spin
+model: ## check the models of the voters of serf once with spin
 	@sh build/prerequisites.sh model
 	sh tests/models/check.sh
 

@@ -1,13 +1,22 @@
 /*
  * One key of `serf once` while its voters change (docs/protocol/once.md#changing-the-voters).
- * The sets are {0 1 2}, {0 1 2 3} and {1 2 3}. A step that a process may skip stands for a lost message.
+ * The sets are {0 1 2}, {0 1 2 3} and {1 2 3}. A step that a process may skip stands for a lost message,
+ * or for a node that is down.
  *
+ *   -DREPLACE      the sets are {0 1 2}, {1 2} and {1 2 3}: a voter that has stopped is replaced
+ *   -DRETURN       the sets are {0 1 2}, {1 2} and {0 1 2}: it is added again, with its old votes
  *   -DNO_HANDOVER  a voter is ready as soon as it knows the new set
  *   -DNO_SEAL      a voter hands over its votes while it still votes in the previous set
  */
 #define NODES 4
 #define EPOCHS 3
+#if defined(REPLACE)
+#define SET(e) ((e) == 1 -> 7 : ((e) == 2 -> 6 : 14))
+#elif defined(RETURN)
+#define SET(e) ((e) == 2 -> 6 : 7)
+#else
 #define SET(e) ((e) == 1 -> 7 : ((e) == 2 -> 15 : 14))
+#endif
 #define HAS(nodes, n) (((nodes) >> (n)) & 1)
 #define COUNT(nodes) (HAS(nodes, 0) + HAS(nodes, 1) + HAS(nodes, 2) + HAS(nodes, 3))
 #define IS_MAJORITY(nodes, e) (2 * COUNT(nodes) > COUNT(SET(e)))
