@@ -156,10 +156,11 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         Read<List<KeyValuePair<string, Tags>>>(Call(RpcCommands.Stats), RpcCodec.ReadStats);
 
     /// <returns>The agent's node name; null if the agent does not report it.</returns>
-    public string? OwnName() =>
-        Stats().Find(static section => section.Key == "agent").Value?["name"u8] is { Length: > 0 } name
-            ? name.ToString()
-            : null;
+    public string? OwnName() => Stat("agent", "name"u8);
+
+    /// <returns>One value of <see cref="Stats"/>; null if the agent does not report it.</returns>
+    public string? Stat(string section, ReadOnlySpan<byte> key) =>
+        Stats().Find(one => one.Key == section).Value?[key] is { Length: > 0 } value ? value.ToString() : null;
 
     /// <param name="lines">The steps that were done.</param>
     /// <returns>Null, or why the rotation is not finished.</returns>

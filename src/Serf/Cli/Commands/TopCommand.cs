@@ -137,6 +137,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         return new TopState(_node, members, handlers?.Handlers, rate)
         {
             NotReadyReason = notReadyReason,
+            MissingVoters = client.Stat("once", "missing_voters"u8),
             Queues = _hasQueues ? client.Queues() : default,
         };
     }
@@ -148,6 +149,11 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         if (state.NotReadyReason is { } notReadyReason)
         {
             json.Text("not_ready"u8, notReadyReason);
+        }
+
+        if (state.MissingVoters is { } missingVoters)
+        {
+            json.Text("missing_voters"u8, missingVoters);
         }
 
         json.Key("members"u8).BeginObject();

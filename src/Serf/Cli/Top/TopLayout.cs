@@ -25,6 +25,9 @@ internal sealed record TopState(
     /// <summary>Why the node is not ready; null if it is, or if the agent does not report it.</summary>
     public string? NotReadyReason { get; init; }
 
+    /// <summary>The voters whose absence blocks <c>serf once</c>; null if it is not blocked.</summary>
+    public string? MissingVoters { get; init; }
+
     /// <summary>The work queues; the default if the agent does not report them.</summary>
     public QueueList Queues { get; init; }
 
@@ -82,7 +85,7 @@ internal static class TopLayout
         TopState state, long now, string filter = "", int fieldWidth = int.MaxValue)
     {
         List<RpcMember> gone = state.Gone;
-        bool isBad = state.NotReadyReason is not null
+        bool isBad = state.NotReadyReason is not null || state.MissingVoters is not null
             || gone.Exists(static member => member.Status == "failed");
         string summary = $"{VisibleText.Of(state.Node)}: {Summary(state)}{JobSummary(state.Queues)}";
         List<ScreenRow> rows = [new(summary, isBad ? Colour.Bad : Colour.Good)];
@@ -91,6 +94,12 @@ internal static class TopLayout
         {
             table.Add(Colour.Bad, state.NotReadyReason);
             table.End("NOT JOINED");
+        }
+
+        if (state.MissingVoters is not null)
+        {
+            table.Add(Colour.Bad, "missing voters: " + state.MissingVoters);
+            table.End("ONCE IS BLOCKED");
         }
 
         foreach (RpcMember member in gone)

@@ -143,6 +143,18 @@ public sealed class TopCommandTests
     }
 
     [Fact]
+    public void Voters_that_block_once_are_named_as_text()
+    {
+        TopState state = new("web1", [Member("web1", "alive")], null, null) { MissingVoters = "db1, db\e2" };
+
+        List<ScreenRow> rows = TopLayout.Draw(state, Now);
+
+        Assert.Equal((Colour.Bad, "ONCE IS BLOCKED"), (rows[0].Colour, rows[2].Text));
+        Assert.StartsWith("missing voters: db1, db", rows[3].Text, StringComparison.Ordinal);
+        Assert.DoesNotContain('\e', rows[3].Text);
+    }
+
+    [Fact]
     public void A_pipe_gets_the_state_once()
     {
         using CliServer server = new();
