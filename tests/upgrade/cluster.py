@@ -90,6 +90,11 @@ class Node:
             else:
                 path.unlink(missing_ok=True)
 
+    def delete_later_settings(self) -> None:
+        """What the manual says to do before a rollback to 1.18."""
+        subprocess.run(["sed", "-i", "-e", '/"returns_after_stop"/d', "-e", '/"ephemeral"/d',
+                        self.directory / "00-cluster.json"], check=True)
+
     def releases(self) -> dict[str, str]:
         """Of the members that this node lists as alive."""
         members = json.loads(self.require("members", "-detailed", "-format=json", "-status=alive"))["members"]

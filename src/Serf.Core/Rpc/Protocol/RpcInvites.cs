@@ -11,10 +11,14 @@ namespace Serf.Rpc.Protocol;
 /// <param name="Cancel">The ID of an invite.</param>
 internal record struct InviteRequest(int Uses, TimeSpan Expires, string Address, string Cancel) : IRecord
 {
+    /// <summary>The nodes that join with the new invite are ephemeral.</summary>
+    public bool IsEphemeral { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Address = fields.Text(2, "Address"u8, Address);
         Cancel = fields.Text(3, "Cancel"u8, Cancel);
+        IsEphemeral = fields.Flag(4, "Ephemeral"u8, IsEphemeral);
         Expires = fields.Duration(1, "Expires"u8, Expires);
         Uses = fields.Number(0, "Uses"u8, Uses);
     }
@@ -39,9 +43,12 @@ internal record struct InviteState(
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
 
+    public bool IsEphemeral { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Admitted = fields.Texts(4, "Admitted"u8, Admitted);
+        IsEphemeral = fields.Flag(5, "Ephemeral"u8, IsEphemeral);
         ExpiresAt = fields.Number(2, "ExpiresAt"u8, ExpiresAt);
         Id = fields.Text(0, "ID"u8, Id);
         State = fields.Text(1, "State"u8, State);

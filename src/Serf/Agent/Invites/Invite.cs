@@ -20,6 +20,9 @@ internal sealed class Invite(byte[] key, byte[] inviterSeed, long expiresAt, int
 
     public int Uses => uses;
 
+    /// <summary>The nodes that it admits are ephemeral.</summary>
+    public bool IsEphemeral { get; init; }
+
     public bool IsCanceled { get; set; }
 
     public List<InviteUse> Admitted { get; } = [];
@@ -33,7 +36,10 @@ internal sealed class Invite(byte[] key, byte[] inviterSeed, long expiresAt, int
         IsCanceled ? "canceled" : Admitted.Count >= uses ? "used" : now >= expiresAt ? "expired" : "open",
         expiresAt,
         uses,
-        Admitted.ConvertAll(static use => use.Request.Name));
+        Admitted.ConvertAll(static use => use.Request.Name))
+    {
+        IsEphemeral = IsEphemeral,
+    };
 }
 
 /// <summary>A node that an invite has admitted.</summary>

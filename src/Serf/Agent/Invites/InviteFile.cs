@@ -29,10 +29,14 @@ internal sealed class InviteFile(string path, string node, Action<Action<Instant
 
     private static ReadOnlySpan<byte> Magic => "serf-invites-1\n"u8;
 
+    // Written only if needed, because release 1.18 does not read it.
+    private static ReadOnlySpan<byte> EphemeralMagic => "serf-invites-2\n"u8;
+
     public static byte[] Encode(string node, List<Invite> invites)
     {
         using ByteBuffer output = new();
-        output.Write(Magic);
+        bool hasEphemeral = invites.Exists(static invite => invite.IsEphemeral);
+        output.Write(hasEphemeral ? EphemeralMagic : Magic);
         Varint.WriteText(ByteText.ToBytes(node), output);
         foreach (Invite invite in invites)
         {
@@ -41,6 +45,11 @@ internal sealed class InviteFile(string path, string node, Action<Action<Instant
             Varint.Write((ulong)invite.ExpiresAt, output);
             Varint.Write((ulong)invite.Uses, output);
             Varint.Write(invite.IsCanceled ? 1UL : 0, output);
+            if (hasEphemeral)
+            {
+                Varint.Write(invite.IsEphemeral ? 1UL : 0, output);
+            }
+
             Varint.Write((ulong)invite.Admitted.Count, output);
             foreach (InviteUse use in invite.Admitted)
             {
@@ -56,7 +65,8 @@ internal sealed class InviteFile(string path, string node, Action<Action<Instant
     /// <returns>Null if the content is damaged, of another version, or of another node.</returns>
     public static List<Invite>? Decode(string node, ReadOnlySpan<byte> content)
     {
-        if (!content.StartsWith(Magic) || content.Length < Magic.Length + ChecksumSize
+        bool hasEphemeral = content.StartsWith(EphemeralMagic);
+        if (!(hasEphemeral || content.StartsWith(Magic)) || content.Length < Magic.Length + ChecksumSize
             || !content.EndsWith(Crc32.Hash(content[..^ChecksumSize])))
         {
             return null;
@@ -76,6 +86,7 @@ internal sealed class InviteFile(string path, string node, Action<Action<Instant
                 (int)reader.Number(Invite.UsesMax))
             {
                 IsCanceled = reader.Number(1) == 1,
+                IsEphemeral = hasEphemeral && reader.Number(1) == 1,
             };
             for (ulong count = reader.Number(Invite.UsesMax); count > 0; count--)
             {

@@ -107,6 +107,9 @@ internal sealed record AdmissionResponse(string Refusal)
     /// <summary>Those of its entries that were sent and that this release understands, as <c>NAME:KEY</c>.</summary>
     public List<string> Signers { get; init; } = [];
 
+    /// <summary>The invite is for ephemeral nodes. It is sent after the signers.</summary>
+    public bool IsEphemeral { get; set; }
+
     /// <param name="nonce">The nonce of the request.</param>
     /// <returns>Null if the content is damaged, or belongs to another request.</returns>
     public static AdmissionResponse? Read(ReadOnlySpan<byte> content, ReadOnlySpan<byte> nonce)
@@ -127,6 +130,7 @@ internal sealed record AdmissionResponse(string Refusal)
             return null;
         }
 
+        response.IsEphemeral = !reader.Rest.IsEmpty && reader.Number() == 1;
         foreach (ByteString text in signers)
         {
             if (Signer.Parse(ByteText.FromBytes(text.Span), out _, out string bare) is not null)
@@ -163,6 +167,10 @@ internal sealed record AdmissionResponse(string Refusal)
         {
             Varint.Write((ulong)SignerCount, output);
             WriteList(Signers.ConvertAll(ByteString.FromText), output);
+            if (IsEphemeral)
+            {
+                Varint.Write(1, output);
+            }
         }
 
         return output.Written.ToArray();

@@ -116,7 +116,7 @@ internal sealed class InviteRegistry(
         file!.Save((error, end) => respond(
             error is not null ? new($"the inviting node cannot record the join: {error}. Fix that, and try again")
             : invite.IsCanceled ? new("the token was canceled")
-            : NewAdmission(),
+            : NewAdmission(invite),
             end));
     }
 
@@ -168,7 +168,10 @@ internal sealed class InviteRegistry(
         long now = router.WallTime;
         byte[] seed = BoxKey.NewSeed();
         Invite invite = new(
-            new BoxKey(seed).Public, BoxKey.NewSeed(), now + (long)request.Expires.TotalMilliseconds, request.Uses);
+            new BoxKey(seed).Public, BoxKey.NewSeed(), now + (long)request.Expires.TotalMilliseconds, request.Uses)
+        {
+            IsEphemeral = request.IsEphemeral,
+        };
         string address = request.Address is { Length: > 0 } given
             ? AddressOf(given)!
             : router.Node.Swim.Address.Canonical().ToString();
@@ -238,7 +241,7 @@ internal sealed class InviteRegistry(
             : null;
     }
 
-    private AdmissionResponse NewAdmission()
+    private AdmissionResponse NewAdmission(Invite invite)
     {
         List<ByteString> keys = [];
         for (int index = 0; index < keyring!.Count; index++)
@@ -258,6 +261,7 @@ internal sealed class InviteRegistry(
                 .ConvertAll(static member => ByteString.FromText(member.Address.Canonical().ToString())),
             SignerCount = people.Count,
             Signers = people.Count <= AdmissionResponse.SignerCountMax ? people : [],
+            IsEphemeral = invite.IsEphemeral,
         };
     }
 

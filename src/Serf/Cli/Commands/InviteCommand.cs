@@ -20,6 +20,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<string> _address = flags.AddText("address");
     private readonly Flag<string> _cancel = flags.AddText("cancel");
     private readonly Flag<string> _directory = flags.AddText("dir");
+    private readonly Flag<bool> _ephemeral = flags.AddBool("ephemeral");
     private readonly Flag<TimeSpan> _expires = flags.AddDuration("expires", TimeSpan.FromMinutes(15));
     private readonly Flag<bool> _list = flags.AddBool("list");
     private readonly Flag<long> _uses = flags.AddInt("uses", 1);
@@ -38,6 +39,8 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
           -cancel=ID                Cancel an invite of this node. Default: none.
           -dir=DIR                  The directory given to "serf init" or "serf join".
                                     Default: none.
+          -ephemeral                The new nodes are short-lived: once one stops,
+                                    nobody waits for it. Default: false.
           -expires=TIME             How long the token is valid. Default: 15m.
           -list                     List this node's invites. Default: false.
           -uses=NUMBER              Number of nodes that may join. Default: 1.
@@ -48,8 +51,8 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
           Add a server:
             $ ssh web1 sudo serf invite | ssh web2 sudo serf join -
 
-          Let twenty machines join at their first boot:
-            $ serf invite -uses=20 -expires=2h
+          Let twenty autoscaled machines join at their first boot:
+            $ serf invite -ephemeral -uses=20 -expires=2h
         """;
 
     protected override string? DefaultAddress =>
@@ -58,7 +61,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
     protected override int Run(CliContext context)
     {
         int modeCount = (_list.Value ? 1 : 0) + (_cancel.IsSet ? 1 : 0)
-            + (_uses.IsSet || _expires.IsSet || _address.IsSet ? 1 : 0);
+            + (_uses.IsSet || _expires.IsSet || _address.IsSet || _ephemeral.IsSet ? 1 : 0);
         string? misuse = !Flags.Arguments.IsEmpty ? "This command takes no arguments."
             : modeCount > 1 ? "-list and -cancel cannot be combined with other options."
             : _cancel is { IsSet: true, Value: "" } ? "-cancel needs an ID from -list."
@@ -92,6 +95,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
             : invite.State;
         List<string> names = new List<ByteString>(invite.Admitted).ConvertAll(static name => name.ToString());
         string users = names.Count == 0 ? "" : " by " + string.Join(", ", names);
+        state += invite.IsEphemeral ? "  ephemeral" : "";
         return VisibleText.Of($"{invite.Id}  {state}  {names.Count} of {invite.Uses} used{users}", hasLines: false);
     }
 
@@ -116,7 +120,14 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
     {
         using RpcClient client = AwaitAgent(context);
         int uses = _list.Value || _cancel.IsSet ? 0 : (int)_uses.Value;
-        InviteReply reply = client.Invite(new InviteRequest(uses, _expires.Value, _address.Value, _cancel.Value));
+        InviteReply reply = client.Invite(
+            new InviteRequest(uses, _expires.Value, _address.Value, _cancel.Value) { IsEphemeral = _ephemeral.Value });
+        if (_ephemeral.Value && reply.Invites is [{ IsEphemeral: false } made])
+        {
+            _ = client.Invite(new InviteRequest(0, default, "", made.Id));
+            throw new SerfException("this agent is too old for -ephemeral. Upgrade it, or use 'serf join -ephemeral'");
+        }
+
         if (uses == 0)
         {
             List<InviteState> invites = [.. reply.Invites];

@@ -114,6 +114,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             {
                 files.Adopt(Settings.Label, admission.ClusterLabel);
                 files.Adopt(Settings.Profile, admission.Profile);
+                files.Config.Add(Settings.Ephemeral, admission.IsEphemeral);
                 files.Config.Add(
                     Settings.RetryJoin, [inviter, .. admission.Members.ConvertAll(static one => one.ToString())]);
 

@@ -13,6 +13,10 @@ public sealed class InviteFormatTests
         + "010101200202020202020202020202020202020202020202020202020202020202020202e8070200012d2003030303030303"
         + "030303030303030303030303030303030303030303030303030477656232040a0000028a3e840701f9d93e78";
 
+    private const string Version2 =
+        "736572662d696e76697465732d320a0477656231200101010101010101010101010101010101010101010101010101010101"
+        + "010101200202020202020202020202020202020202020202020202020202020202020202e80702000100cf7de2e6";
+
     private static readonly byte[] _first = [.. Enumerable.Repeat((byte)1, 32)];
     private static readonly byte[] _second = [.. Enumerable.Repeat((byte)2, 32)];
     private static readonly string _token = new InviteToken(_first, _second, "10.0.0.1:7946").Text;
@@ -105,6 +109,27 @@ public sealed class InviteFormatTests
         Assert.Null(invite.Open(response, inviter.Public));
         Assert.Null(joiner.Open(invite.Seal("keys"u8, joiner.Public), inviter.Public));
         Assert.Null(inviter.Seal("keys"u8, new byte[32]));
+    }
+
+    [Fact]
+    public void An_ephemeral_invite_only_appends_to_the_response()
+    {
+        AdmissionResponse plain = new("") { Keys = [ByteString.Copy(_first)], SignerCount = 0 };
+        byte[] ephemeral = (plain with { IsEphemeral = true }).ToBytes([7]);
+
+        Assert.Equal([.. plain.ToBytes([7]), 1], ephemeral);
+        Assert.True(AdmissionResponse.Read(ephemeral, [7])!.IsEphemeral);
+        Assert.False(AdmissionResponse.Read(plain.ToBytes([7]), [7])!.IsEphemeral);
+    }
+
+    [Fact]
+    public void A_file_of_version_2_has_ephemeral_invites()
+    {
+        byte[] file = Convert.FromHexString(Version2);
+        Invite invite = Assert.Single(InviteFile.Decode("web1", file)!);
+
+        Assert.Equal((true, false, 2), (invite.IsEphemeral, invite.IsCanceled, invite.Uses));
+        Assert.Equal(file, InviteFile.Encode("web1", [invite]));
     }
 
     [Fact]
