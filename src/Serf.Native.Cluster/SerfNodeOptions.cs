@@ -30,7 +30,7 @@ public sealed class SerfNodeOptions
     /// <summary>The pause between two attempts to join. The default is 5 seconds.</summary>
     public TimeSpan RetryInterval { get; set; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The tags at the start: at most 507 bytes when encoded.</summary>
+    /// <summary>The tags at the start: at most 507 bytes when encoded, less 24 with a <see cref="Lifetime"/>.</summary>
     public IDictionary<string, string> Tags { get; } = new Dictionary<string, string>();
 
     /// <summary>
@@ -54,11 +54,30 @@ public sealed class SerfNodeOptions
     /// <summary>The timings of gossip and failure detection. Use the same on all members.</summary>
     public NetworkProfile Profile { get; set; }
 
+    /// <summary>Whether other members expect this node back when it is absent.</summary>
+    public MemberLifetime Lifetime { get; set; }
+
     /// <summary>The bytes of an encoded event that this node sends: 512 by default, and at most 9,216.</summary>
     public int EventSizeLimit { get; set; } = 512;
 
     /// <summary>The bytes of an encoded query that this node sends: 1,024 by default, and at most a packet.</summary>
     public int QuerySizeLimit { get; set; } = 1024;
+}
+
+/// <summary>What the absence of a node means to the other members.</summary>
+public enum MemberLifetime
+{
+    /// <summary>It is expected back after a failure, but not after its disposal.</summary>
+    Unspecified,
+
+    /// <summary>
+    /// It is expected back after its disposal too, as with the agent's <c>returns_after_stop</c>. To retire it, call
+    /// <see cref="ISerfCluster.ForceLeaveAsync"/> on another member.
+    /// </summary>
+    Lasting,
+
+    /// <summary>It is never expected back, as with the agent's <c>ephemeral</c>.</summary>
+    Ephemeral,
 }
 
 /// <summary>Timings for a kind of network, as the agent's <c>-profile</c>.</summary>

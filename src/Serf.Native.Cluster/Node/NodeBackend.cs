@@ -130,7 +130,7 @@ internal abstract class NodeBackend : IClusterBackend
         List<KeyValuePair<ByteString, ByteString>> kept = [.. Runner.Node.Tags.Entries];
         kept.RemoveAll(tag => gone.Contains(tag.Key));
         Tags tags = Tags.From([.. kept, .. set.Entries]);
-        if (NodeSettings.TagsError(tags) is { } tooLarge)
+        if (NodeSettings.TagsError(tags, Runner.Node.Options.Lifetime) is { } tooLarge)
         {
             call.End(tooLarge);
         }

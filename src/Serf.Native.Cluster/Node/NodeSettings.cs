@@ -38,6 +38,7 @@ internal sealed class NodeSettings
             : label.Length > Label.SizeMax ? $"Label has {label.Length} bytes, and the limit is {Label.SizeMax} bytes."
             : options.RetryInterval <= TimeSpan.Zero ? "RetryInterval must be above 0."
             : !Enum.IsDefined(options.Profile) ? $"There is no profile {options.Profile}."
+            : !Enum.IsDefined(options.Lifetime) ? $"There is no lifetime {options.Lifetime}."
             : SizeError(nameof(options.EventSizeLimit), options.EventSizeLimit)
                 ?? SizeError(nameof(options.QuerySizeLimit), options.QuerySizeLimit) ?? AddressError(Join.Addresses));
         if (error is not null)
@@ -46,9 +47,14 @@ internal sealed class NodeSettings
         }
 
         Tags tags = CallArguments.ToTags(options.Tags);
+        NodeLifetime lifetime = options.Lifetime == MemberLifetime.Lasting ? NodeLifetime.Lasting
+            : options.Lifetime == MemberLifetime.Ephemeral ? NodeLifetime.Ephemeral
+            : NodeLifetime.Unspecified;
         Cluster = new SerfOptions
         {
-            Tags = TagsError(tags) is { } tooLarge ? throw tooLarge : tags,
+            Tags = TagsError(tags, lifetime) is { } tooLarge ? throw tooLarge : tags,
+            Lifetime = lifetime,
+            RejoinsAfterLeave = lifetime == NodeLifetime.Lasting,
             CoalescePeriod = TimeSpan.Zero,
             UserEventSizeMax = options.EventSizeLimit,
             QuerySizeMax = options.QuerySizeLimit,
@@ -75,8 +81,9 @@ internal sealed class NodeSettings
     /// <summary>Without the name, the addresses and the keys.</summary>
     public SwimOptions Swim { get; }
 
-    public static ArgumentException? TagsError(Tags tags) =>
-        TagsCodec.Encode(tags, SerfOptions.ProtocolVersionMax).Length is > TagsSizeMax and int size
+    public static ArgumentException? TagsError(Tags tags, NodeLifetime lifetime) =>
+        TagsCodec.Encode(LifetimeTag.AddTo(tags, lifetime), SerfOptions.ProtocolVersionMax).Length
+            is > TagsSizeMax and int size
             ? ClusterErrors.TagsTooLarge(size, TagsSizeMax)
             : null;
 
