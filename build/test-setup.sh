@@ -94,7 +94,7 @@ host=web1
 inside 'systemctl reboot' || :
 halted web1
 host=web2
-check 'a deploy misses the first server' 'serf event -wait -expect=2 deploy v2'
+check 'a deploy misses the first server' '! serf event -wait=10s deploy v2 >/root/out 2>&1 && grep web1 /root/out'
 boot web1 10.0.0.1
 await 'it rejoins and catches up' 'grep -x v2 /run/myapp'
 deploy v3 web1 web2 web3
@@ -138,7 +138,8 @@ host=web1
 await 'it has left' 'serf members -status=left | grep web3'
 follow remove
 host=web3
-check 'it is started again' 'systemctl start serf'
+check 'its service does not undo the retirement' '! systemctl start serf && [ "$(systemctl show -P SubState serf)" = failed ]'
+check 'it is started again on purpose' 'rm /var/lib/serf/snapshot.retired && systemctl start serf'
 await 'it stays out' 'journalctl -u serf | grep "no installed keys"'
 deploy v5 web4 web1 web2 web5
 

@@ -16,7 +16,7 @@ namespace Serf.Blackbox.Docs;
 public sealed partial class SetupPageTests : BlackboxTest
 {
     private const string Systemctl = """
-        stop() { [ ! -e pid ] || { kill -INT "$(cat pid)"; flock running true; rm pid; }; }
+        stop() { [ ! -e pid ] || { kill -INT "$(cat pid)" || :; flock running true; rm pid; }; }
         case $* in
         'disable --now serf') stop ;;
         'restart serf')
@@ -76,7 +76,7 @@ public sealed partial class SetupPageTests : BlackboxTest
 
         On(3, _setup["retire"]);
         On(1, $"until serf members -status=left | grep -q web3; do sleep 0.1; done\n{_setup["remove"]}");
-        On(3, "systemctl restart serf; until grep -q 'no installed keys' serf.log; do sleep 0.1; done");
+        On(3, "rm etc/serf/snapshot.retired; systemctl restart serf; until grep -q 'no installed keys' serf.log; do sleep 0.1; done");
         Assert.Equal("web1\nweb2\nweb4\n", On(1, "serf members -status=alive | cut -d' ' -f1"));
 
         // The queue's own timeout applies, not that of serf.json.

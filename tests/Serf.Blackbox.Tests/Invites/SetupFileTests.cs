@@ -51,7 +51,7 @@ public sealed class SetupFileTests : InviteTest
 
         web3.Start().Run("wait", "-ready", "-name=web1");
 
-        web1.Run("leave");
+        web1.Process.Send(Signal.Terminate);
         web1.Process.WaitForExit(Patience);
         web1.Start().Run("wait", "-name=web3");
     }

@@ -1,6 +1,7 @@
 using System;
 using System.IO;
 using System.Linq;
+using System.Threading;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -75,10 +76,10 @@ public sealed class SignalTests : BlackboxTest
     }
 
     [Theory]
-    [InlineData(Signal.Interrupt)]
-    [InlineData(Signal.Terminate)]
-    [InlineData(Signal.Hangup)]
-    public void A_second_signal_cuts_the_leave_short(Signal second)
+    [InlineData(Signal.Interrupt, true)]
+    [InlineData(Signal.Terminate, false)]
+    [InlineData(Signal.Hangup, false)]
+    public void A_second_signal_keeps_the_exit_code_and_only_an_interrupt_cuts_the_leave_short(Signal second, bool isCut)
     {
         // With other members in the profile "wan" a leave takes three seconds. The signal comes within them.
         Eventually.InTime(TimeSpan.FromSeconds(2.9), watch =>
@@ -94,10 +95,46 @@ public sealed class SignalTests : BlackboxTest
             agent.Process.Send(second);
             watch.Stop();
 
-            // A complete leave would end with status 0 and without the warning.
-            Assert.Equal(1, agent.Process.WaitForExit());
-            Assert.Contains(NoLeave, agent.Process.Output, StringComparison.Ordinal);
+            Assert.Equal(0, agent.Process.WaitForExit());
+            Assert.Equal(isCut, agent.Process.Output.Contains(NoLeave, StringComparison.Ordinal));
         });
+    }
+
+    [Fact]
+    public void A_termination_during_a_leave_by_command_changes_neither_the_leave_nor_the_exit_code()
+    {
+        Agent agent = Start(
+            "n1",
+            $"-event-store={PathOf("events")}",
+            $"-event-handler=one:work=cd '{Folder}'; echo x >> begun; until [ -e go ]; do sleep 0.1; done");
+        agent.Run("event", "work");
+        AwaitRecorded("begun", 1);
+        using RpcConnection connection = agent.Connect();
+        connection.Send("leave");
+        agent.Process.WaitForOutput("for running jobs");
+
+        agent.Process.Send(Signal.Terminate);
+        agent.Process.WaitForOutput("Caught signal: terminated");
+        Write("go", "");
+
+        Assert.Equal(string.Empty, connection.Receive(hasBody: false).Error);
+        Assert.Equal(0, agent.Process.WaitForExit());
+        Assert.DoesNotContain(NoLeave, agent.Process.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Signals_until_the_very_end_do_not_change_the_exit_code()
+    {
+        Agent agent = Start("n1");
+        agent.Process.WaitForOutput("Received event: member-join");
+        agent.Process.Send(Signal.Interrupt);
+        agent.Process.WaitForOutput("Gracefully shutting down");
+
+        Assert.True(SpinWait.SpinUntil(
+            () => agent.Process.HasExited || !SerfProcess.TrySend(agent.Process.Id, Signal.Terminate),
+            TimeSpan.FromMinutes(1)));
+
+        Assert.Equal(0, agent.Process.WaitForExit());
     }
 
     [Fact]

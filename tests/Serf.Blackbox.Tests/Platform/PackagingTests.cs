@@ -296,6 +296,12 @@ public sealed partial class PackagingTests : BlackboxTest
         example["snapshot_path"] = PathOf("snapshot");
         example["keyring_file"] = Write("keyring.json", $"[\"{Keys.First}\"]");
         example["retry_join"] = new JsonArray($"{NextAddress()}:{Agent.GossipPort}");
+        if (binary != Binaries.Ours)
+        {
+            // As for a rollback.
+            example.AsObject().Remove("returns_after_stop");
+        }
+
         SerfProcess agent = Keep(new SerfProcess(
             binary, ["agent", $"-config-file={Write("serf.json", example.ToJsonString())}"]));
         agent.WaitForOutput("==> Log data will now stream in as it occurs:");

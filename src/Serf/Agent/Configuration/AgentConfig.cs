@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Json;
+using Serf.Cluster.Members;
 using Serf.Primitives.Text;
 
 namespace Serf.Agent.Configuration;
@@ -17,6 +18,11 @@ internal sealed class AgentConfig
 
     /// <summary>Whether the node looks for other nodes by itself.</summary>
     public bool FindsPeers => Has(Settings.StartJoin) || Has(Settings.RetryJoin) || Has(Settings.Discover);
+
+    public NodeLifetime Lifetime =>
+        Has(Settings.Ephemeral) ? NodeLifetime.Ephemeral
+        : Has(Settings.ReturnsAfterStop) ? NodeLifetime.Lasting
+        : NodeLifetime.Unspecified;
 
     /// <returns>The value, or the default if the setting is not set.</returns>
     public T Get<T>(Setting<T> setting)

@@ -65,10 +65,7 @@ internal sealed record AgentOptions
     public bool AllowsPlaintext =>
         !Get(Settings.EncryptVerifyIncoming) || !Get(Settings.EncryptVerifyOutgoing);
 
-    public NodeLifetime Lifetime =>
-        Get(Settings.Ephemeral) ? NodeLifetime.Ephemeral
-        : Get(Settings.ReturnsAfterStop) ? NodeLifetime.Lasting
-        : NodeLifetime.Unspecified;
+    public NodeLifetime Lifetime => Config.Lifetime;
 
     public bool LeavesOnTerminate => Get(Settings.LeaveOnTerminate) || Lifetime != NodeLifetime.Unspecified;
 

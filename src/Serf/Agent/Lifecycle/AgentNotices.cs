@@ -14,6 +14,9 @@ internal enum AgentNoticeKind : byte
     /// <summary>A client has asked for a reload.</summary>
     Reload,
 
+    /// <summary>A client has asked for a leave. <see cref="Shutdown"/> follows.</summary>
+    Retiring,
+
     /// <summary>The node has been shut down, through RPC or by itself.</summary>
     Shutdown,
 
@@ -38,13 +41,16 @@ internal enum AgentNoticeKind : byte
 /// <summary>One event for the main thread of the agent.</summary>
 internal readonly record struct AgentNotice(AgentNoticeKind Kind, string Text = "")
 {
+    /// <summary>It is SIGINT or SIGTERM, and one of these has come before.</summary>
+    public bool IsRepeatedStop { get; init; }
+
     public bool IsSignal => Kind <= AgentNoticeKind.Hangup;
 }
 
 /// <summary>The queue of the main thread: signals, shutdown, the end of a leave.</summary>
 internal sealed class AgentNotices
 {
-    /// <summary>Signals waiting for the main thread; the third one already ends the process.</summary>
+    /// <summary>Signals waiting for the main thread.</summary>
     public const int SignalCountMax = 16;
 
     private readonly ThreadQueue<AgentNotice> _waiting = new();

@@ -70,6 +70,7 @@ internal static class AgentSetup
         StartStep.Http.Run(() => HttpServer.Check(loaded, log));
         WarnOfLateErrors(options, log);
         List<AgentWarning> review = SettingReview.Of(options.Config, keys.Exist);
+        review.AddRange(LifetimeReview.Of(options));
         review.AddRange(SignerReview.Of(options).ConvertAll(static text => new AgentWarning(text)));
         return options with { Warnings = [.. options.Warnings, .. log.Warnings, .. review] };
     }

@@ -43,7 +43,12 @@ internal sealed class GracefulLeave(
     public void LeaveAndEnd(CallCompleted onCompleted, Instant now)
     {
         // A signal may begin the leave first, while the jobs still run.
-        _isRetiring = true;
+        if (!_isRetiring && node.State == LifecycleState.Alive)
+        {
+            _isRetiring = true;
+            notices.Post(new AgentNotice(AgentNoticeKind.Retiring));
+        }
+
         FinishJobs(_storedEndTime, Instant.Never, finished => EndAfterLeave(onCompleted, finished), now);
     }
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
+using System.Threading;
 using Serf.Linux.Interop;
 using Serf.Linux.Runtime;
 
@@ -9,7 +10,7 @@ namespace Serf.Agent.Lifecycle;
 /// <summary>
 /// The effect of signals on the agent (docs/operations.md#stop-an-agent). Between <see cref="Deliver"/> and
 /// <see cref="Withdraw"/>, SIGINT, SIGTERM and SIGHUP are notices for the main thread, and SIGQUIT ends the
-/// process with exit code 2. Before and after that all of them end it.
+/// process with exit code 2. Before and after that all of them end it, except after <see cref="Settle"/>.
 /// </summary>
 /// <remarks>
 /// The kernel drops signals for process 1 that it has no handler for. Process 1 therefore has handlers from
@@ -19,6 +20,7 @@ internal sealed class Signals : IDisposable
 {
     private const int CrashStatus = 2;
     private const int SignalStatusBase = 128;
+    private const int Unsettled = -1;
 
     // Fatal by default, but without effect on the original, whose runtime handles all signals.
     private static readonly int[] _ignored =
@@ -27,9 +29,14 @@ internal sealed class Signals : IDisposable
         Libc.SignalVirtualAlarm, Libc.SignalProfile, Libc.SignalInputOutput, Libc.SignalPower,
     ];
 
+    // The registrations of a settled agent must not be finalized before the process has exited.
+    private static readonly List<Signals> _settled = [];
+
     private readonly bool _isFirst;
     private readonly List<PosixSignalRegistration> _registrations = [];
     private volatile AgentNotices? _notices;
+    private volatile int _exitCode = Unsettled;
+    private int _stopCount;
 
     /// <param name="isFirst">Whether this is process 1.</param>
     public Signals(bool isFirst = false)
@@ -74,17 +81,34 @@ internal sealed class Signals : IDisposable
         }
     }
 
-    /// <summary>From now on signals end the process again.</summary>
+    /// <summary>
+    /// The agent is ending. Until the process has exited, only a repeated stop signal ends it sooner, and with the
+    /// same exit code.
+    /// </summary>
+    public void Settle(int exitCode)
+    {
+        _exitCode = exitCode;
+        _settled.Add(this);
+    }
+
+    /// <summary>From now on signals are no notices.</summary>
     public void Withdraw()
     {
         _notices = null;
         if (!_isFirst)
         {
-            Unregister();
+            Dispose();
         }
     }
 
-    public void Dispose() => Unregister();
+    public void Dispose()
+    {
+        if (_exitCode == Unsettled)
+        {
+            _registrations.ForEach(static registration => registration.Dispose());
+            _registrations.Clear();
+        }
+    }
 
     private static void Quit(PosixSignalContext context)
     {
@@ -103,12 +127,6 @@ internal sealed class Signals : IDisposable
         _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGHUP, Receive));
     }
 
-    private void Unregister()
-    {
-        _registrations.ForEach(static registration => registration.Dispose());
-        _registrations.Clear();
-    }
-
     private void Receive(PosixSignalContext context)
     {
         // Otherwise the runtime ends the process after this call.
@@ -119,6 +137,7 @@ internal sealed class Signals : IDisposable
             PosixSignal.SIGHUP => (AgentNoticeKind.Hangup, Libc.SignalHangup),
             _ => (AgentNoticeKind.Terminate, Libc.SignalTerminate),
         };
+        bool isRepeatedStop = kind != AgentNoticeKind.Hangup && Interlocked.Increment(ref _stopCount) > 1;
         if (_notices is { } notices)
         {
             if (kind != AgentNoticeKind.Hangup)
@@ -126,11 +145,15 @@ internal sealed class Signals : IDisposable
                 Grace?.Begin();
             }
 
-            notices.Post(new AgentNotice(kind));
+            notices.Post(new AgentNotice(kind) { IsRepeatedStop = isRepeatedStop });
         }
-        else
+        else if (_exitCode == Unsettled)
         {
             Libc.EndProcess(SignalStatusBase + number);
+        }
+        else if (isRepeatedStop)
+        {
+            Libc.EndProcess(_exitCode);
         }
     }
 }

@@ -5,6 +5,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
+using Serf.Agent.State;
 using Serf.Agent.Telemetry;
 using Serf.Host;
 using Serf.Hosts;
@@ -36,10 +37,18 @@ internal sealed class AgentLifecycle(
     // Startup is considered complete after this long without a notice.
     private static readonly TimeSpan _settleTime = TimeSpan.FromSeconds(1);
 
+    // How long jobs may take to end after a repeated signal. They get SIGKILL after two seconds.
+    private static readonly TimeSpan _hurriedJobEndTime = TimeSpan.FromSeconds(3);
+
     private readonly AgentNotices _notices = new();
     private readonly ServiceNotifier? _manager = ServiceNotifier.FromEnvironment(context.Environment, log);
     private readonly GracePeriod _grace = new(log);
+    private RetirementFile? _retirement;
     private bool _isSettled;
+    private bool _isRetiring;
+
+    // A repeated stop signal has asked not to wait for handlers.
+    private bool _isHurried;
     private Instant _handlersEndAt = Instant.Never;
 
     /// <returns>The exit code.</returns>
@@ -69,6 +78,14 @@ internal sealed class AgentLifecycle(
         log.Console.IsJson = LogFormats.IsJson(options.Get(Settings.LogFormat));
         PrintWarnings(options);
         log.Level = AgentSetup.CheckLog(options);
+        _retirement = new RetirementFile(options.Config);
+        if (_retirement.Refusal is { } refusal)
+        {
+            log.Console.Error(refusal);
+            _manager?.Status(refusal);
+            return RetirementFile.ExitCode;
+        }
+
         using SyslogWriter? syslog = options.Get(Settings.EnableSyslog)
             ? StartStep.Syslog.Run(() =>
                 new SyslogWriter(options.Get(Settings.SyslogFacility), SyslogWriter.Paths))
@@ -89,6 +106,7 @@ internal sealed class AgentLifecycle(
         SerfAgent agent = StartStep.Node.Run(() =>
             new SerfAgent(options, network, keys, log, telemetry.Metrics, _notices));
         agent.Start();
+        _retirement.Remove();
         try
         {
             StartStep.Discovery.Run(agent.StartDiscovery);
@@ -108,7 +126,9 @@ internal sealed class AgentLifecycle(
             log.Console.ReleaseLog();
             agent.StartRetryJoin();
             agent.StartWatchdog(_manager);
-            return WaitForEnd(agent, options);
+            int exitCode = WaitForEnd(agent, options);
+            signals.Settle(exitCode);
+            return exitCode;
         }
         finally
         {
@@ -159,6 +179,7 @@ internal sealed class AgentLifecycle(
         while (true)
         {
             AgentNotice notice = Take();
+            Observe(notice);
             if (notice.IsSignal)
             {
                 log.Console.Output("Caught signal: " + Signals.NameOf(notice.Kind));
@@ -168,10 +189,7 @@ internal sealed class AgentLifecycle(
             {
                 agent.ReloadRequests.Close();
                 agent.Handlers.LeaveStored();
-                if (!TryFinishJobs(agent))
-                {
-                    return Failure;
-                }
+                FinishJobs(agent);
             }
 
             switch (notice.Kind)
@@ -179,7 +197,7 @@ internal sealed class AgentLifecycle(
                 case AgentNoticeKind.Shutdown:
                     StopAndDrain(agent);
                     return 0;
-                case AgentNoticeKind.JoinGivenUp:
+                case AgentNoticeKind.JoinGivenUp when !_isRetiring:
                     return Failure;
                 case AgentNoticeKind.Hangup:
                 case AgentNoticeKind.Reload when !agent.ReloadRequests.IsEmpty:
@@ -188,6 +206,7 @@ internal sealed class AgentLifecycle(
                     _grace.Configure(options.Get(Settings.GracePeriod));
                     ReportReady(agent, options);
                     break;
+                case AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate when _isRetiring:
                 case AgentNoticeKind.Interrupt when !options.Get(Settings.SkipLeaveOnInterrupt):
                 case AgentNoticeKind.Terminate when options.LeavesOnTerminate || _grace.HasBegun:
                     return Leave(agent, options.Get(Settings.LeaveTimeout));
@@ -207,13 +226,16 @@ internal sealed class AgentLifecycle(
     {
         log.Console.Output("Gracefully shutting down agent...");
         _manager?.Stopping("Leaving the cluster");
-        Instant end = Instant.Min(MonotonicClock.Now + limit, _grace.WaitsEnd);
+
+        // The leave of a client always finishes.
+        Instant end = _isRetiring ? _grace.WaitsEnd : Instant.Min(MonotonicClock.Now + limit, _grace.WaitsEnd);
         agent.BeginLeave();
         while (TryTakeUntil(end, out AgentNotice notice))
         {
-            if (notice.IsSignal)
+            // Only a person repeats an interrupt. A supervisor that follows up with SIGTERM gets a complete leave.
+            if (notice is { Kind: AgentNoticeKind.Interrupt, IsRepeatedStop: true })
             {
-                return Failure;
+                return 0;
             }
 
             if (notice.Kind is AgentNoticeKind.LeaveFinished or AgentNoticeKind.Shutdown)
@@ -241,7 +263,7 @@ internal sealed class AgentLifecycle(
     /// <summary>
     /// Stops the node and passes the events it has already received to their handlers. HashiCorp Serf drops
     /// them. Later events are not in the snapshot, so other members resend them after the next start. A
-    /// signal ends the wait without changing the exit code.
+    /// repeated stop signal ends the wait.
     /// </summary>
     private void StopAndDrain(SerfAgent agent)
     {
@@ -256,29 +278,28 @@ internal sealed class AgentLifecycle(
         // As in HashiCorp Serf, handlers outlive the agent, unless it is PID 1. With an event store, wait for
         // them: an unfinished run would be repeated after the next start.
         bool isAwaited = agent.Handlers.BeginDrain(toTheEnd: agent.HasStore || isFirst || _grace.HasBegun);
-        while (isAwaited && TryTakeUntil(end, out AgentNotice notice))
+        while (isAwaited && !_isHurried && TryTakeUntil(end, out AgentNotice notice))
         {
-            isAwaited = !notice.IsSignal && notice.Kind != AgentNoticeKind.HandlersDrained;
+            isAwaited = notice.Kind != AgentNoticeKind.HandlersDrained;
         }
     }
 
     /// <summary>
     /// Waits for running <c>one:</c> handlers while the node is still a member. Once it has left, other nodes
-    /// would restart their jobs.
+    /// would restart their jobs. A repeated stop signal ends the jobs.
     /// </summary>
-    /// <returns>False if another signal has ended the wait.</returns>
-    private bool TryFinishJobs(SerfAgent agent)
+    private void FinishJobs(SerfAgent agent)
     {
         if (!agent.HasStore)
         {
-            return true;
+            return;
         }
 
         _handlersEndAt = MonotonicClock.Now + HandlerEndTime(agent);
         agent.FinishJobs(HandlerEndTime(agent), _grace.JobsEnd);
-        while (MonotonicClock.Now < _grace.HandlersEnd)
+        for (Instant last = _grace.HandlersEnd; MonotonicClock.Now < last;)
         {
-            Instant end = Instant.Min(MonotonicClock.Now + ServiceNotifier.ExtensionPeriod, _grace.HandlersEnd);
+            Instant end = Instant.Min(MonotonicClock.Now + ServiceNotifier.ExtensionPeriod, last);
             if (!TryTakeUntil(end, out AgentNotice notice))
             {
                 _manager?.Stopping("Waiting for running jobs");
@@ -289,15 +310,14 @@ internal sealed class AgentLifecycle(
             switch (notice.Kind)
             {
                 case AgentNoticeKind.JobsFinished or AgentNoticeKind.Shutdown:
-                    return true;
+                    return;
                 case AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate:
                     // Other workers will start these jobs again.
                     agent.Handlers.EndJobs();
-                    return false;
+                    last = Instant.Min(last, MonotonicClock.Now + _hurriedJobEndTime);
+                    break;
             }
         }
-
-        return true;
     }
 
     // By default, container engines kill PID 1 and every other process after ten seconds. Without grace_period,
@@ -335,6 +355,25 @@ internal sealed class AgentLifecycle(
         return notice;
     }
 
-    private bool TryTakeUntil(Instant end, out AgentNotice notice) =>
-        _notices.TryTake(end - MonotonicClock.Now, out notice);
+    private bool TryTakeUntil(Instant end, out AgentNotice notice)
+    {
+        if (!_notices.TryTake(end == Instant.Never ? TimeSpan.MaxValue : end - MonotonicClock.Now, out notice))
+        {
+            return false;
+        }
+
+        Observe(notice);
+        return true;
+    }
+
+    // These notices count in whichever step of a shutdown they arrive.
+    private void Observe(AgentNotice notice)
+    {
+        _isHurried |= notice.IsRepeatedStop;
+        if (notice.Kind == AgentNoticeKind.Retiring)
+        {
+            _isRetiring = true;
+            _retirement!.Write(log);
+        }
+    }
 }

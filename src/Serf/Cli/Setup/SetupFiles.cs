@@ -6,6 +6,7 @@ using Serf.Agent.Files;
 using Serf.Agent.Invites;
 using Serf.Agent.Json;
 using Serf.Agent.Lifecycle;
+using Serf.Agent.State;
 using Serf.Cluster.Signing;
 using Serf.Hosts;
 using Serf.Linux.Interop;
@@ -82,7 +83,9 @@ internal sealed class SetupFiles : IDisposable
         Setting[] joins = [Settings.RetryJoin, Settings.StartJoin, Settings.Discover];
         if (Array.Find(keys, _existing.Has) is { } key)
         {
-            throw new SerfException($"this node already has the key of a cluster{_existing.PlaceOf(key)}{Unchanged}");
+            string retired = new RetirementFile(_existing).Refusal is { } refusal ? ". " + refusal : "";
+            throw new SerfException(
+                $"this node already has the key of a cluster{_existing.PlaceOf(key)}{Unchanged}{retired}");
         }
 
         if (Array.Find(joins, _existing.Has) is { } join)
@@ -155,6 +158,8 @@ internal sealed class SetupFiles : IDisposable
         // The tokens of an earlier cluster would get the keys of this one.
         Libc.RemoveFile(_place.KeyringPath + InviteFile.Suffix);
         WriteKeys(keyring);
+        planned.Merge(_existing);
+        new RetirementFile(planned).Remove();
         try
         {
             Write(_place.ConfigPath, ByteText.ToBytes(json.EndObject() + "\n"), Readable);

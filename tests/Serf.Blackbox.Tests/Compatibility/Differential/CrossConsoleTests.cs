@@ -79,9 +79,6 @@ public sealed class CrossConsoleTests : CrossTest
         StartEverywhere(corners, "other");
         CrossCase[] script =
         [
-            new("two interrupts", corner => Twice(corner, Signal.Interrupt)),
-            new("an interrupt and a termination", corner => Twice(corner, Signal.Terminate)),
-            new("an interrupt and a hangup", corner => Twice(corner, Signal.Hangup)),
             Reload("leave on terminate", "{\"leave_on_terminate\": true}", null, Signal.Terminate),
             Reload("no leave on interrupt", "{\"skip_leave_on_interrupt\": true}", null, Signal.Interrupt),
             Reload("nothing new", "{}", "{}", Signal.Terminate),
@@ -200,27 +197,6 @@ public sealed class CrossConsoleTests : CrossTest
     }
 
     private static void Signals(Corner corner, Signal signal) => corner.Agents[1].Process.Send(signal);
-
-    /// <summary>Sends an interrupt, and another signal within the second that the leave then waits.</summary>
-    private CliResult Twice(Corner corner, Signal second)
-    {
-        CliResult? life = null;
-        Eventually.InTime(TimeSpan.FromSeconds(0.9), watch =>
-        {
-            life = LiveOnce(corner, [], corner =>
-            {
-                SerfProcess process = corner.Agents[1].Process;
-                process.Send(Signal.Interrupt);
-
-                // This is the last line before the wait.
-                process.WaitForOutput("serf: EventMemberLeave");
-                process.Send(second);
-                watch.Stop();
-            }, watch);
-            Assert.Equal(1, life.ExitCode);
-        });
-        return life!;
-    }
 
     private static string Write(Corner corner, string name, string text)
     {
