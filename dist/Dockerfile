@@ -18,6 +18,8 @@ COPY --chown=65532:65532 --chmod=777 dist/container/writable /
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 ENV SERF_EVENT_STORE=/data/events
 ENV SERF_AGENT_SNAPSHOT_PATH=/data/snapshot
+# Nobody waits for a stopped container, which may never start again. For a lasting server, add
+# SERF_AGENT_RETURNS_AFTER_STOP=true.
 ENV SERF_AGENT_REJOIN_AFTER_LEAVE=true
 ENV SERF_AGENT_LEAVE_ON_TERMINATE=true
 # A node with join addresses is not ready until it has seen another member.

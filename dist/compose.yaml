@@ -17,8 +17,8 @@ services:
       SERF_AGENT_RETRY_JOIN: serf
       # Replace this command with your own.
       SERF_AGENT_EVENT_HANDLERS: user:deploy=tee /data/version
-      # A replaced container has a new name, so forget the old one soon.
-      SERF_AGENT_RECONNECT_TIMEOUT: 30s
+      # Containers are scaled down and replaced, so no deploy waits for one that is gone.
+      SERF_AGENT_EPHEMERAL: "true"
       SERF_AGENT_TOMBSTONE_TIMEOUT: 10m
     # Keep SERF_AGENT_GRACE_PERIOD equal to this. Without it, some versions of podman kill the agent at once.
     stop_grace_period: 10s

@@ -50,6 +50,7 @@ spec:
                 secretKeyRef: {name: serf, key: key}
             - {name: SERF_AGENT_RETRY_JOIN, value: serf}
             - {name: SERF_AGENT_GRACE_PERIOD, value: 30s}
+            # A pod cannot tell a restart from scaling down, so returns_after_stop is not set.
             # Forget pods that are gone for good. Each member does that by itself, so all need these settings.
             - {name: SERF_AGENT_RECONNECT_TIMEOUT, value: 30s}
             - {name: SERF_AGENT_TOMBSTONE_TIMEOUT, value: 10m}

@@ -62,6 +62,8 @@ spec:
                 secretKeyRef: {name: serf, key: key}
             - {name: SERF_AGENT_RETRY_JOIN, value: serf}
             - {name: SERF_AGENT_GRACE_PERIOD, value: 30s}
+            # No deploy waits for a pod that is gone, and the agents of cluster.yaml are the voters of `serf once`.
+            - {name: SERF_AGENT_EPHEMERAL, value: "true"}
             # Forget pods that are gone for good. Each member does that by itself, so all need these settings.
             - {name: SERF_AGENT_RECONNECT_TIMEOUT, value: 30s}
             - {name: SERF_AGENT_TOMBSTONE_TIMEOUT, value: 10m}

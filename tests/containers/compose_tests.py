@@ -45,7 +45,7 @@ def compose() -> None:
         podman("rm", "-fv", killed)
         wait_for("the killed node has failed", lambda: killed in members(survivor, "failed"))
         names = scale(2)
-        deploy(survivor, "v5", "2 of 3 nodes succeeded", code=1)
+        deploy(survivor, "v5", "2 of 2 nodes succeeded")
         seconds = wait_for("it is forgotten", lambda: not any(members(name, "failed") for name in names))
         print(f"  the killed node was forgotten {seconds:.0f} s later")
         deploy_to(names, "v6")
