@@ -100,7 +100,7 @@ internal static class Settings
     {
         Flag = "advertise=ADDRESS",
         ComputedDefault = "the bind address",
-        Help = "Address that other nodes use to reach this node, for example behind NAT. The default port "
+        Help = "Address for other nodes. Set it for example behind NAT. The default port "
             + "is 7946. If the bind address is 0.0.0.0, the default is an address of the host.",
         WrongNames = ["advertise_addr", "advertise_port"],
     };
@@ -443,8 +443,8 @@ internal static class Settings
     public static readonly BoolSetting Ephemeral = new("ephemeral", Leaving)
     {
         Flag = "ephemeral",
-        Help = "This node is short-lived: once it stops or fails, nobody waits for it. Use it for autoscaling and CI "
-            + "runners. Implies `leave_on_terminate`, and overrides `returns_after_stop`.",
+        Help = "Nobody waits for this node once it stops or fails. Use it for short-lived machines, as in "
+            + "autoscaling and CI. Implies `leave_on_terminate`, and overrides `returns_after_stop`.",
     };
 
     public static readonly DurationSetting LeaveTimeout = new("leave_timeout", Leaving)
