@@ -50,6 +50,7 @@ internal sealed partial class SerfNode
     private readonly KeyOperations _keys;
     private readonly ReconnectParts _reconnect;
     private readonly OperationParts _operations;
+    private readonly NameSuccession _succession;
     private readonly WorkQueueCoordinator _workQueue;
     private readonly ResultRouter _router;
     private readonly OutputExchange _outputs;
@@ -90,6 +91,9 @@ internal sealed partial class SerfNode
         _keys = new KeyOperations(_node, _members, _queries.Sender);
         _reconnect = new ReconnectParts(_node, _members, _membership, gossip.Peers);
         _operations = new OperationParts(_node, _members, _membership.Intents, gossip);
+        _succession = new NameSuccession(
+            _node, _members, Absent, _membership.Persisted, gossip.Peers, _operations,
+            store?.Store.FormerNode ?? default);
         _workQueue = new WorkQueueCoordinator(_node, _eventState, _members, gossip.Peers, store?.Store, _events.Stored);
         Files = new FileExchange(_node, _members, gossip.Peers, _workQueue.FilesOfJobs);
         _storeEnd = store?.Store.End ?? 0;
@@ -104,15 +108,13 @@ internal sealed partial class SerfNode
             _operations.Leave, _membership.Tracker, _membership.Intents, .. _reconnect.Parts, _broadcasts,
             .. _events.Parts, _dispatcher, gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
             .. _queries.Parts, _results, _once, _workQueue, _membership.Persisted, .. _events.Stored?.Parts ?? [],
-            Files, _outputs,
+            Files, _outputs, _succession,
         ];
         SetClocks(memberClock, snapshot);
     }
 
-    /// <summary>
-    /// The node is still in its first round of attempts to reach the peers from its last run.
-    /// </summary>
-    public bool IsRejoining => _reconnect.Rejoiner.IsFirstRound;
+    /// <summary>The node is alone, and has not finished its first attempts to reach its last peers.</summary>
+    public bool IsRejoining => _reconnect.Rejoiner.IsFirstRound || _succession.IsOnlyObstacle;
 
     /// <inheritdoc cref="ResultCollector.HasRoomForReader"/>
     public bool HasRoomForRunReader => _results.HasRoomForReader;
@@ -232,6 +234,7 @@ internal sealed partial class SerfNode
         _events.Stored?.CatchUp.Start(now);
         _workQueue.Start(now);
         Files.Start(_storeEnd, now);
+        _succession.Start(now);
         _reconnect.Start(_node.Snapshot?.KnownPeers, now);
     }
 

@@ -43,8 +43,15 @@ internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, 
 
     public Instant NextDeadline { get; private set; }
 
+    /// <summary>The level for the error of the attempt that is ending.</summary>
+    public LogLevel ErrorLevel => !IsSpare ? LogLevel.Warn : _attemptCount == 0 ? LogLevel.Info : LogLevel.Debug;
+
     // The first node of a cluster may stay alone for years. Only its first attempt is logged at INFO.
-    private LogLevel Level => _hasMetItself ? LogLevel.Debug : LogLevel.Info;
+    private LogLevel Level => _hasMetItself || (IsSpare && _attemptCount > 0) ? LogLevel.Debug : LogLevel.Info;
+
+    // The node has found its cluster in another way, and the addresses may be dead for good. With a limit, each
+    // failure still matters.
+    private bool IsSpare => !host.IsAlone && options.CountMax <= 0;
 
     /// <summary>The line at the beginning of a join.</summary>
     public static string BeginText(bool replay) =>
@@ -112,6 +119,7 @@ internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, 
             return;
         }
 
+        LogLevel level = ErrorLevel;
         _attemptCount++;
         if (options.CountMax is > 0 and int countMax && _attemptCount > countMax)
         {
@@ -127,7 +135,7 @@ internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, 
         }
 
         NextDeadline = now + interval;
-        host.Log.WriteLines(LogLevel.Warn, $"agent: Join failed: {error}, retrying in {pause}");
+        host.Log.WriteLines(level, $"agent: Join failed: {error}, retrying in {pause}");
     }
 }
 

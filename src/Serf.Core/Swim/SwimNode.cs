@@ -294,6 +294,8 @@ internal sealed class SwimNode : IGossipNode
         _streams.Connected(stream, local, now);
     }
 
+    public bool IsConnected(StreamId stream) => _streams.IsConnected(stream);
+
     public void StreamReceived(StreamId stream, ReadOnlySpan<byte> bytes, Instant now)
     {
         _node.Now = now;

@@ -18,13 +18,14 @@ internal sealed class NodeJoins : JoinRetry.IHost
     private readonly StartupLookups _lookups;
     private bool _isResolvingSeeds;
     private bool _wasUnanswered;
+    private bool _hasNoAddress;
 
     public NodeJoins(SerfNode node, INodeHost host, RetryJoinOptions options, ILog log)
     {
         (_node, _host, _addresses, Log) = (node, host, options.Addresses, log);
         _retry = _addresses.Count == 0 ? null : new JoinRetry(this, options, isOptional: true);
         _lookups = new StartupLookups(node, () => _addresses, host.Resolve);
-        HasJoined = _retry is null;
+        _hasNoAddress = _retry is null;
     }
 
     public ILog Log { get; }
@@ -33,8 +34,8 @@ internal sealed class NodeJoins : JoinRetry.IHost
 
     public bool IsAlone => _node.Swim.AliveCount <= 1;
 
-    /// <summary>The node has met another one, or has no address but its own.</summary>
-    public bool HasJoined { get => field |= !IsAlone; private set; }
+    /// <summary>The node has met another one, or has no address but its own and has tried its last peers.</summary>
+    public bool HasJoined => field |= !IsAlone || (_hasNoAddress && !_node.IsRejoining);
 
     public Instant NextDeadline => Instant.Min(_retry?.NextDeadline ?? Instant.Never, _lookups.NextDeadline);
 
@@ -70,7 +71,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
         _wasUnanswered = false;
         Begin(options.Addresses, (error, count, now) =>
         {
-            HasJoined |= error is null && !_wasUnanswered;
+            _hasNoAddress |= error is null && !_wasUnanswered;
             retry.Ended(error, count, now);
         });
     }

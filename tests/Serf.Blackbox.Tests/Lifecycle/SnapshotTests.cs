@@ -79,6 +79,24 @@ public sealed class SnapshotTests : MixedTest
         again.AwaitStatuses("main=alive other=alive", Patience);
     }
 
+    [Fact]
+    public void A_lasting_node_is_not_ready_and_reports_no_success_while_the_peers_of_a_plain_snapshot_are_missing()
+    {
+        File.WriteAllText(PathOf("s.snap"), $"alive: other {NextAddress()}:17946\n");
+        File.WriteAllText(PathOf("serf.json"), """{ "returns_after_stop": true }""");
+        Agent agent = Start("main", $"-snapshot={PathOf("s.snap")}", $"-config-file={PathOf("serf.json")}", "-event-handler=user:deploy=true");
+        agent.Process.WaitForOutput("Failed to re-join any previously known node");
+
+        CliResult ready = agent.Cli("wait", "-ready", "-timeout=1s");
+        CliResult deploy = agent.Cli("event", "-wait=3s", "deploy");
+
+        Assert.Contains("none of its previous members answers: other.", ready.Output + ready.Error, StringComparison.Ordinal);
+        Assert.Contains("1 of 2 nodes succeeded", deploy.Output + deploy.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain(0, (int[])[ready.ExitCode, deploy.ExitCode]);
+        agent.Run("force-leave", "-prune", "other");
+        agent.Run("wait", "-ready");
+    }
+
     [Theory]
     [InlineData(Signal.Kill)]
     [InlineData(Signal.Terminate)]

@@ -91,6 +91,43 @@ public sealed class OnceTests : BlackboxTest
     }
 
     [Fact]
+    public void Voters_that_are_all_renamed_keep_their_keys_and_leave_no_old_name()
+    {
+        Agent first = Voter("n0");
+        Agent[] old = [first, Voter("n1", first), Voter("n2", first)];
+        Array.ForEach(old, agent => AwaitVoters(agent, "n0, n1, n2"));
+        Assert.Equal(0, first.Cli("once", "key", "--", "true").ExitCode);
+        Array.ForEach(old, agent => agent.Process.Send(Signal.Stop));
+        Array.ForEach(old, Kill);
+
+        Agent renamed = Start("r0", $"-event-store={PathOf("n0")}");
+        Start("r1", $"-event-store={PathOf("n1")}", $"-join={renamed.Gossip}");
+        Start("r2", $"-event-store={PathOf("n2")}", $"-join={renamed.Gossip}");
+
+        AwaitVoters(renamed, "r0, r1, r2");
+        renamed.AwaitStatuses("r0=alive r1=alive r2=alive");
+        Assert.Equal((0, 3), (renamed.Cli("once", "new", "--", "true").ExitCode, renamed.Cli("once", "key", "--", "true").ExitCode));
+    }
+
+    [Fact]
+    public void A_copy_of_a_running_voter_is_a_voter_of_its_own()
+    {
+        Agent first = Voter("n0");
+        Agent second = Voter("n1", first);
+        AwaitVoters(second, "n0, n1");
+        Assert.Equal(0, first.Cli("once", "key", "--", "true").ExitCode);
+        Directory.CreateDirectory(PathOf("n2"));
+        Array.ForEach(["head", "members", "votes"], file => File.Copy(PathOf($"n0/{file}"), PathOf($"n2/{file}")));
+
+        Agent clone = Voter("n2", second);
+
+        clone.Process.WaitForOutput("This node's data is a copy of that of n0, which is still running");
+        AwaitVoters(first, "n0, n1, n2");
+        second.AwaitStatuses("n0=alive n1=alive n2=alive");
+        Assert.Equal(3, clone.Cli("once", "key", "--", "true").ExitCode);
+    }
+
+    [Fact]
     public void A_run_holds_back_later_periods_even_after_the_restart_of_its_agent_and_is_in_the_history()
     {
         Agent agent = Voter("n0");

@@ -84,7 +84,8 @@ internal sealed class ClusterWorld(ulong seed)
         SwimOptions? swim = null,
         NodeAddress address = default,
         SnapshotLog? snapshot = null,
-        MemoryDirectory? store = null)
+        MemoryDirectory? store = null,
+        Action<SerfNode>? prepare = null)
     {
         int number = ++_lastNumber;
         SerfHost host = new(
@@ -98,6 +99,7 @@ internal sealed class ClusterWorld(ulong seed)
             store);
         Hosts.Add(host);
         Net.Attach(host);
+        prepare?.Invoke(host.Serf);
         host.Serf.Start(Now);
         return host;
     }

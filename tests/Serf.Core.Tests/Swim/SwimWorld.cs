@@ -25,6 +25,9 @@ internal sealed class SwimWorld
     /// <summary>Asked before a stream is opened.</summary>
     public Func<WorldHost, WorldHost, bool> StreamPasses { get; set; } = (_, _) => true;
 
+    /// <summary>The addresses at which a dial is neither accepted nor refused.</summary>
+    public Predicate<NodeAddress> IgnoresDials { get; set; } = _ => false;
+
     public double Loss { get; set; }
 
     /// <summary>One way.</summary>

@@ -84,6 +84,11 @@ internal abstract class WorldHost(SwimWorld world, NodeAddress address) : ISwimE
         NodeAddress dialled = target;
         world.Schedule(world.Latency, () =>
         {
+            if (world.IgnoresDials(dialled))
+            {
+                return;
+            }
+
             WorldHost? host = world.At(dialled);
             if (host is null || host.Stopped)
             {

@@ -34,9 +34,13 @@ internal sealed class Machine
 
     public int Slot { get; }
 
-    public string Name => SimHost.NameOf(Slot).ToString();
+    public string Name { get => field ?? SimHost.NameOf(Slot).ToString(); set; }
 
-    public NodeAddress Address => NodeAddress.FromIPv4(0x0A000001 + (uint)Slot, 7946);
+    public NodeAddress Address
+    {
+        get => field.IsNone ? NodeAddress.FromIPv4(0x0A000001 + (uint)Slot, 7946) : field;
+        set;
+    }
 
     public ProgramRelease Release { get; set; } = ProgramRelease.Current;
 
@@ -79,7 +83,7 @@ internal sealed class Machine
     /// <summary>Null without an event store.</summary>
     public StoreDisk? Store { get; set; }
 
-    public SimDisk? Snapshot { get; }
+    public SimDisk? Snapshot { get; private set; }
 
     public FileDisk Files { get; }
 
@@ -181,6 +185,10 @@ internal sealed class Machine
         (Store, Checkpoints) = (new StoreDisk(Cluster.Random), NoCheckpoints());
         (Votes.Content, Signatures, Members) = ([], [], []);
     }
+
+    /// <summary>Before the first start: takes copies of another machine's snapshot, members and votes.</summary>
+    public void CopyStateOf(Machine original) => (Snapshot, Members, Votes.Content) =
+        (original.Snapshot?.Copy(), original.Members, original.Votes.Content);
 
     /// <summary>All processes end, and what was not synced may be lost.</summary>
     public void LosePower()

@@ -35,7 +35,8 @@ internal sealed class SimAgent : IHandlerLinkHost
         Results = new AgentResults(this);
         FileHost = machine.Store is null ? null : new SimFileHost(this);
         Host = new SimHost(
-            World, machine.Slot, machine.Address, machine.Tags, World.Random.Seed(), machine.Snapshot, agent: this);
+            World, machine.Slot, machine.Address, machine.Tags, World.Random.Seed(), machine.Snapshot,
+            ByteString.FromText(machine.Name), agent: this);
         _inbox = Lane.ToThread(World, Host);
         Handlers = new AgentHandlers(this);
         Link = new HandlerLink(Host.Serf, this, Handlers, Store, Gate, Store?.Events.End ?? 0);

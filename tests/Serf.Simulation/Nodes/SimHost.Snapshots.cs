@@ -57,14 +57,6 @@ internal sealed partial class SimHost
         }
     }
 
-    private void Rejoin()
-    {
-        if (_snapshot is { KnownPeers: { Count: > 0 } peers })
-        {
-            Serf.BeginRejoin(peers, _world.Now);
-        }
-    }
-
     private void CheckFloor(string what, ulong time, ulong floor) => Require(
         floor == 0 || time > floor ? null : $"{what} of time {time} was delivered again, {floor} was recorded");
 }

@@ -115,7 +115,6 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     {
         Serf.Start(_world.Now);
         _world.Queries.NoteTags(this);
-        Rejoin();
     });
 
     public void Join(IReadOnlyList<JoinTarget> targets) => Enter(() =>

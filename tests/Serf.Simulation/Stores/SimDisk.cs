@@ -32,6 +32,8 @@ internal sealed class SimDisk(SimWorld world, byte[]? content = null) : ISnapsho
     /// <summary>Nothing can be written before this.</summary>
     public void Fill(Instant until) => _fullUntil = until;
 
+    public SimDisk Copy() => new(world, [.. _bytes]);
+
     /// <summary>A life begins with what is left of the one before.</summary>
     public SnapshotLog Open(SimHost owner, bool rejoinAfterLeave)
     {

@@ -23,6 +23,9 @@ internal enum Presence : byte
 /// </summary>
 internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members)
 {
+    /// <summary>There are several only if the node is renamed again before it has met its cluster.</summary>
+    public const int FormerNameCountMax = 16;
+
     /// <summary>
     /// A short-lived member is reaped after this time. Until then, a node that is alone expects a failed one back,
     /// because it may itself be cut off.
@@ -48,6 +51,15 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
 
     /// <summary>This node had peers in its last run, and has not met any member since its start.</summary>
     public bool IsRejoining => _lastPeers.Count > 0;
+
+    /// <summary>The peers of the last run, while <see cref="IsRejoining"/>.</summary>
+    public List<ByteString> LastPeers => [.. _lastPeers];
+
+    /// <summary>The file of members has named all last peers, so the snapshot is not asked.</summary>
+    public bool AreLastPeersStored { get; set; }
+
+    /// <summary>Names under which this node's data was used, until they are removed or turn out to be alive.</summary>
+    public List<ByteString> FormerNames { get; } = [];
 
     public void Start(Instant now) => _startedAt = now;
 
@@ -128,6 +140,16 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
         if (name != node.Name && !name.IsEmpty)
         {
             _lastPeers.Add(name);
+        }
+    }
+
+    /// <summary>Before the start: this node's data was used under the name.</summary>
+    public void RecallOwnName(ByteString name)
+    {
+        if (name != node.Name && name.Length is > 0 and <= Limits.NameSizeMax && !FormerNames.Contains(name)
+            && FormerNames.Count < FormerNameCountMax)
+        {
+            FormerNames.Add(name);
         }
     }
 

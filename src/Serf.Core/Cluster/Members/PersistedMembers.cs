@@ -53,6 +53,9 @@ internal sealed class PersistedMembers(
         }
     }
 
+    // A node that leaves without the intention to rejoin does not expect to meet the live members again.
+    private bool KeepsPeers => Node.State == LifecycleState.Alive || Node.Options.RejoinsAfterLeave;
+
     /// <summary>Reads up to the first damaged entry, and treats each member as if a peer listed it.</summary>
     public void Load(ReadOnlySpan<byte> content, MemberFileWrite write, Instant now)
     {
@@ -78,6 +81,12 @@ internal sealed class PersistedMembers(
             absent.RecallAbsence(name, (NodeLifetime)parts.Number((ulong)NodeLifetime.Ephemeral), since);
         }
 
+        absent.AreLastPeersStored = hasAppendix && parts.Number(1) == 1;
+        for (ulong left = hasAppendix ? parts.Number(AbsentMembers.FormerNameCountMax + 1) : 0; left > 0; left--)
+        {
+            absent.RecallOwnName(ByteString.Copy(parts.Text()));
+        }
+
         bool hasRemovals = hasAppendix && !parts.IsDamaged;
         foreach (Removal removal in absent.Removals.Read(hasRemovals ? parts.Rest : default, AgeOf(writtenAt), now))
         {
@@ -98,6 +107,9 @@ internal sealed class PersistedMembers(
         _delayEnd = now + (_delayPerMember * members.Count);
         _isWriting = true;
         _write!(Encode(now), () => _isWriting = false);
+
+        // Only the snapshot has the members' addresses, which must survive a power failure as well.
+        Node.Snapshot?.Secure(now);
     }
 
     /// <returns>Whether the appendix follows.</returns>
@@ -172,12 +184,10 @@ internal sealed class PersistedMembers(
             return entries;
         }
 
-        // A node that leaves without the intention to rejoin does not expect to meet the live members again.
-        bool keepsPeers = Node.State == LifecycleState.Alive || Node.Options.RejoinsAfterLeave;
         foreach (ClusterMember member in members.All)
         {
             bool isAlive = member.Status == MemberStatus.Alive;
-            if (member.Name != Node.Name && (isAlive ? keepsPeers : member.IsExpected))
+            if (member.Name != Node.Name && (isAlive ? KeepsPeers : member.IsExpected))
             {
                 long at = isAlive || member.Status == MemberStatus.Leaving ? 0 : member.Since;
                 entries.Add(new Entry(member.Name, GoneMember.Of(member), at, member.StatusTime, member.HasStopped));
@@ -231,6 +241,13 @@ internal sealed class PersistedMembers(
             Varint.Write((ulong)peer.Lifetime, content);
         }
 
+        // A last peer that only the snapshot names has no entry.
+        bool hasLastPeers = Node.IsRetiring || (KeepsPeers && absent.LastPeers.TrueForAll(
+            name => absent.DescriptionOf(name) is not null || absent.FormerNames.Contains(name)));
+        Varint.Write(hasLastPeers ? 1UL : 0, content);
+        Varint.Write((ulong)absent.FormerNames.Count + 1, content);
+        Varint.WriteText(Node.Name.Span, content);
+        absent.FormerNames.ForEach(name => Varint.WriteText(name.Span, content));
         absent.Removals.Write(content, now);
         return content.Written.ToArray();
     }

@@ -34,6 +34,7 @@ internal sealed class OnceCoordinator : NodePart
 
     // Null without an event store. The node then only says so, and records the runs of others.
     private readonly Voting? _voting;
+    private readonly VoterSuccession? _succession;
     private readonly NodePart[] _parts;
     private Instant _savedAt;
 
@@ -56,6 +57,8 @@ internal sealed class OnceCoordinator : NodePart
         MissingVoters missing = new(node, store, _peers, legacy, absent);
         PaxosProposer proposer = new(node, store, _peers, gossip, legacy, missing, _runs);
         VoterRoster roster = new(node, store, _peers, members, absent);
+        VoterBootstrap bootstrap = new(node, store, _peers, gossip, legacy, members);
+        _succession = new VoterSuccession(node, store, _peers, gossip, bootstrap, absent);
         _voting = new Voting(
             store,
             legacy,
@@ -63,15 +66,15 @@ internal sealed class OnceCoordinator : NodePart
             proposer,
             new PaxosAcceptor(node, store, _peers, gossip, legacy, proposer, _sender),
             new VoteTransfer(node, store, _peers, gossip, legacy, OnVoterSetChanged),
-            new VoterBootstrap(node, store, _peers, gossip, legacy, members),
+            bootstrap,
             roster,
             new VoterReconfiguration(node, store, _peers, gossip, roster, proposer),
             new VoterHandover(node, store, _peers, gossip, roster),
             missing);
         _parts =
         [
-            legacy, gossip, _voting.Bootstrap, _voting.Transfer, _voting.Handover, _voting.Reconfiguration, proposer,
-            _runs,
+            legacy, gossip, bootstrap, _succession, _voting.Transfer, _voting.Handover, _voting.Reconfiguration,
+            proposer, _runs,
         ];
     }
 
@@ -140,6 +143,7 @@ internal sealed class OnceCoordinator : NodePart
         _voting.Transfer.Wake(now);
         _voting.Proposer.Wake();
         _voting.Bootstrap.OnMemberChanged(now);
+        _succession!.Wake(now);
         if (member.Name != Node.Name)
         {
             _voting.Roster.OnMemberChanged(now);
@@ -322,6 +326,7 @@ internal sealed class OnceCoordinator : NodePart
     {
         _voting!.Transfer.Wake(now);
         _voting.Reconfiguration.Reconsider(now);
+        _succession!.Wake(now);
         _voting.Proposer.Wake();
     }
 

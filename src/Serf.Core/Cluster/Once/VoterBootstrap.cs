@@ -153,7 +153,8 @@ internal sealed class VoterBootstrap(
         Found([], store.Set?.Generation ?? 0, now);
     }
 
-    private void Found(List<ClusterMember> others, ulong generation, Instant now)
+    /// <summary>Begins a lineage with this node and other members, whose statuses it knows.</summary>
+    public void Found(List<ClusterMember> others, ulong generation, Instant now)
     {
         List<Voter> voters = others
             .FindAll(member => member.Name.Length <= WinnerSizeMax

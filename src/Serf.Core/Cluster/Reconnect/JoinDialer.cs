@@ -14,7 +14,7 @@ namespace Serf.Cluster.Reconnect;
 /// </summary>
 internal sealed class JoinDialer(NodeContext node, PeerClient peers, MembershipTracker members, IntentTracker intents)
 {
-    private readonly List<(DialKind Kind, NodeAddress Address)> _open = [];
+    private readonly List<Attempt> _open = [];
 
     /// <param name="mayBeMember">The node at the address may be a member already. This node announces itself
     /// only if the join brings a new one.</param>
@@ -25,9 +25,9 @@ internal sealed class JoinDialer(NodeContext node, PeerClient peers, MembershipT
         DialKind kind, in NodeAddress address, Instant now, Action<string?, bool, Instant>? onCompleted = null,
         bool mayBeMember = false)
     {
-        (DialKind, NodeAddress) attempt = (kind, address);
+        Attempt attempt = new(kind, address);
         long joinCount = members.JoinCount;
-        StreamId exchange = peers.Join(address, now, (outcome, at) =>
+        attempt.Exchange = peers.Join(address, now, (outcome, at) =>
         {
             _open.Remove(attempt);
             bool isNew = members.JoinCount > joinCount;
@@ -37,7 +37,7 @@ internal sealed class JoinDialer(NodeContext node, PeerClient peers, MembershipT
                 intents.RepeatJoin(at);
             }
         });
-        if (exchange != StreamId.None)
+        if (attempt.Exchange != StreamId.None)
         {
             _open.Add(attempt);
         }
@@ -45,7 +45,20 @@ internal sealed class JoinDialer(NodeContext node, PeerClient peers, MembershipT
 
     public int CountOf(DialKind kind) => _open.FindAll(attempt => attempt.Kind == kind).Count;
 
+    /// <summary>The attempts whose connection the peer has accepted.</summary>
+    public int ConnectedCountOf(DialKind kind) =>
+        _open.FindAll(attempt => attempt.Kind == kind && node.Swim.IsConnected(attempt.Exchange)).Count;
+
     public bool IsDialling(NodeAddress address) => _open.Exists(attempt => attempt.Address == address);
+
+    private sealed class Attempt(DialKind kind, NodeAddress address)
+    {
+        public DialKind Kind => kind;
+
+        public NodeAddress Address => address;
+
+        public StreamId Exchange { get; set; }
+    }
 }
 
 /// <summary>The reason for an attempt. Each kind has its own limit.</summary>

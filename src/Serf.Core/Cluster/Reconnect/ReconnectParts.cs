@@ -14,7 +14,7 @@ internal sealed class ReconnectParts
     {
         JoinDialer dialer = new(node, peers, membership.Tracker, membership.Intents);
         _reconnector = new Reconnector(node, members, membership.Absent.Lost, dialer, peers);
-        Rejoiner = new SnapshotRejoiner(node, members, membership.Absent, dialer);
+        Rejoiner = new SnapshotRejoiner(node, members, membership.Absent, dialer, peers);
         Seeds = new SeedReconnector(node, members, dialer);
         Parts = [_reconnector, new FailedMemberPinger(node, members, _reconnector, dialer, peers), Rejoiner, Seeds];
     }

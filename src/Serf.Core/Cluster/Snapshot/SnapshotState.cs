@@ -52,7 +52,7 @@ internal sealed class SnapshotState
         : LeftStay;
 
     /// <summary>
-    /// The nodes to join again: first those that were alive, then the most recently failed.
+    /// The nodes to join again: first those that were alive, then the failed ones, oldest first.
     /// </summary>
     public IReadOnlyList<KnownPeer> KnownPeers()
     {
@@ -61,7 +61,7 @@ internal sealed class SnapshotState
         {
             if (peer.TryGetAddress(out NodeAddress address))
             {
-                known.Add(new KnownPeer(peer.Name, address));
+                known.Add(new KnownPeer(peer.Name, address, peer.HasFailed));
             }
         }
 

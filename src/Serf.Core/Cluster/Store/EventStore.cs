@@ -99,6 +99,9 @@ internal sealed partial class EventStore
     /// <summary>Earlier events are not accepted: they may have been dropped already.</summary>
     public ulong Floor => _head.Floor;
 
+    /// <inheritdoc cref="StoreHeader.FormerNode"/>
+    public ByteString FormerNode => _head.FormerNode;
+
     public IReadOnlyList<StoreLineage> Lineages => _head.Lineages;
 
     /// <summary>Sums of all events, for comparison with other stores.</summary>

@@ -35,6 +35,9 @@ internal interface IClientAgent
     /// <summary>Why the node does not know the members of its cluster yet; null if it does.</summary>
     string? NotReadyReason => null;
 
+    /// <summary>The same for health checks. They also fail while a restarted node reaches no member.</summary>
+    string? UnhealthyReason => NotReadyReason;
+
     /// <summary>The token that clients must send; empty for none.</summary>
     ByteString AuthKey { get; }
 

@@ -45,7 +45,7 @@ internal sealed partial class RpcSession
         {
             RpcCommands.Ready,
             static session =>
-                session.Reply(session._agent.NotReadyReason is { } reason ? RpcNames.NotReady + reason : "")
+                session.Reply(session._agent.UnhealthyReason is { } reason ? RpcNames.NotReady + reason : "")
         },
         { RpcCommands.Respond, static (session, request) => session.Respond(request) },
         { RpcCommands.Stats, static session => session.Reply("", new StatsReply(session._agent.Stats())) },

@@ -83,6 +83,8 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
         }
     }
 
+    public bool IsConnected(StreamId id) => _all.TryGetValue(id.Value, out SwimStream? stream) && stream.IsConnected;
+
     public void Received(StreamId id, ReadOnlySpan<byte> bytes, Instant now)
     {
         if (!_all.TryGetValue(id.Value, out SwimStream? stream) || bytes.IsEmpty)

@@ -50,6 +50,8 @@ internal sealed class ClientApi(
 
     string? IClientAgent.NotReadyReason => router.Joins.NotReadyReason;
 
+    string? IClientAgent.UnhealthyReason => router.Joins.NotReadyReason ?? router.Joins.IsolationReason;
+
     IJobQueues IClientAgent.Jobs => _node.Jobs;
 
     FileUploads IClientAgent.Uploads => _node.Files.Uploads;

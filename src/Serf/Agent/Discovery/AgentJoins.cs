@@ -11,6 +11,7 @@ using Serf.Net.Dns;
 using Serf.Net.Mdns;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Agent.Discovery;
@@ -32,7 +33,6 @@ internal sealed class AgentJoins(
 {
     private readonly AgentOptions _options = options;
     private readonly Resolver _resolver = new(text => log.Write(LogLevel.Debug, text));
-    private readonly Instant _rejoinEnd = MonotonicClock.Now + TimeSpan.FromSeconds(30);
 
     // The options of the last reload, or of the start.
     private AgentOptions _current = options;
@@ -63,6 +63,27 @@ internal sealed class AgentJoins(
                 + (JoinNotReadyReason is { } reason ? "; " + reason : "")
         : JoinNotReadyReason;
 
+    /// <summary>
+    /// Why a lasting node is not back in its cluster, although it has tried all its last peers; null if it is. Its
+    /// results count them as down. Other nodes are ready then, because their peers may start only after them.
+    /// </summary>
+    public string? IsolationReason
+    {
+        get
+        {
+            Instant now = MonotonicClock.Now;
+            List<ByteString> missing = node.Options.Lifetime == NodeLifetime.Lasting
+                ? node.Absent.LastPeers.FindAll(name => node.Absent.Of(name, now) == Presence.Expected)
+                : [];
+            return missing is [{ } first, ..]
+                ? VisibleText.Of(
+                    $"none of its previous members answers: {first}"
+                    + (missing.Count > 1 ? $" and {missing.Count - 1} more" : "")
+                    + ". Remove those that are gone for good with 'serf force-leave -prune NAME'")
+                : null;
+        }
+    }
+
     public ILog Log { get; } = log;
 
     public bool IsAlone => !node.Members().Exists(
@@ -77,10 +98,7 @@ internal sealed class AgentJoins(
 
     private string? JoinNotReadyReason => !IsAlone ? null : _notReadyReason ?? RejoinNotReadyReason;
 
-    // All members from the last run may be gone for good, and each unresponsive one costs seconds.
-    private string? RejoinNotReadyReason => node.IsRejoining && MonotonicClock.Now < _rejoinEnd
-        ? "rejoining the previously known members"
-        : null;
+    private string? RejoinNotReadyReason => node.IsRejoining ? "rejoining the previously known members" : null;
 
     /// <summary>Main thread, before the loop starts.</summary>
     public void Start() => loop.Add(this);
@@ -128,8 +146,10 @@ internal sealed class AgentJoins(
         });
     }
 
+    /// <param name="retry">Decides the level of an error; null if the join is not retried.</param>
     public void Begin(
-        IReadOnlyList<string> texts, bool replay, CallCompleted onCompleted, LogLevel level = LogLevel.Info)
+        IReadOnlyList<string> texts, bool replay, CallCompleted onCompleted, LogLevel level = LogLevel.Info,
+        JoinRetry? retry = null)
     {
         IReadOnlyList<string> addresses = JoinList.Split(texts);
         string replayText = replay ? "true" : "false";
@@ -142,12 +162,12 @@ internal sealed class AgentJoins(
                     + (_unanswered is null ? "" : $"; {_unanswered}"));
             }
 
-            End(error, count, end, onCompleted);
+            End(error, count, end, onCompleted, retry);
         }
 
         if (!TryResolve(addresses, (targets, now) => node.BeginJoin(targets, !replay, EndJoin, now)))
         {
-            End("too many joins wait for their names", 0, MonotonicClock.Now, onCompleted);
+            End("too many joins wait for their names", 0, MonotonicClock.Now, onCompleted, retry);
         }
     }
 
@@ -251,7 +271,8 @@ internal sealed class AgentJoins(
                     _notReadyReason = retry is { IsActive: true, IsOptional: false } ? _unanswered : null;
                 }
             },
-            level);
+            level,
+            retry);
 
     void JoinRetry.IHost.GiveUp() => notices.Post(new AgentNotice(AgentNoticeKind.JoinGivenUp));
 
@@ -294,7 +315,7 @@ internal sealed class AgentJoins(
         }
     }
 
-    private void End(string? error, int count, Instant now, CallCompleted onCompleted)
+    private void End(string? error, int count, Instant now, CallCompleted onCompleted, JoinRetry? retry)
     {
         if (count > 0)
         {
@@ -303,7 +324,7 @@ internal sealed class AgentJoins(
 
         if (error is not null)
         {
-            Log.WriteLines(LogLevel.Warn, "agent: error joining: " + error);
+            Log.WriteLines(retry?.ErrorLevel ?? LogLevel.Warn, "agent: error joining: " + error);
         }
 
         onCompleted(error, count, now);

@@ -21,7 +21,7 @@ public sealed class RemovalsTests
 
     // Written at the start of a world. n2 is alive, and in the appendix it has the status time 7, and n3 is removed.
     private const string FileOf118 = "01" + "80A0F1C2B134" + "00" + "00026E320000";
-    private const string FileOf119 = FileOf118 + "00000000" + "01" + "0700" + "00" + "026E33093C01";
+    private const string FileOf119 = FileOf118 + "00000000" + "01" + "0700" + "00" + "01" + "01026E30" + "026E33093C01";
 
     private static readonly ByteString _old = SimHost.NameOf(Old);
     private static readonly TimeSpan _memory = TimeSpan.FromMinutes(30);

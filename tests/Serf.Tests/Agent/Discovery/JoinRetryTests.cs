@@ -104,6 +104,28 @@ public sealed class JoinRetryTests
         Assert.False(_host.HasGivenUp);
     }
 
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(9, 5)]
+    public void A_node_that_has_found_its_cluster_warns_of_dead_addresses_only_with_a_limit(int limit, int warnings)
+    {
+        JoinRetry retry = New(limit);
+        _host.IsAlone = false;
+        for (int attempt = 0; attempt < 5; attempt++)
+        {
+            retry.Advance(retry.NextDeadline);
+            retry.Ended("no", 0, default);
+        }
+
+        Assert.Equal(warnings, _host.Lines.FindAll(line => line.StartsWith("Warn ", StringComparison.Ordinal)).Count);
+        Assert.Equal(limit == 0 ? 8 : 0, _host.Lines.FindAll(line => line.StartsWith("Debug ", StringComparison.Ordinal)).Count);
+
+        _host.IsAlone = true;
+        retry.Advance(retry.NextDeadline);
+        retry.Ended("no", 0, default);
+        Assert.StartsWith("Warn ", _host.Lines[^1], StringComparison.Ordinal);
+    }
+
     [Fact]
     public void One_that_is_replaced_hears_no_more_of_its_join()
     {

@@ -32,6 +32,9 @@ internal sealed class StoreHeader
 
     public ByteString Node { get; set; }
 
+    /// <summary>The node that the file named at this start, if that was another one. It is not written.</summary>
+    public ByteString FormerNode { get; set; }
+
     public ulong Floor { get; set; }
 
     /// <summary>The position of the oldest event. Earlier segments were dropped.</summary>

@@ -85,7 +85,7 @@ internal static class StoreLoader
                 $"serf: The event store belonged to node {head.Node}. Node {options.Node} takes it over");
             uint former = EventOrigin.HashOf(head.Node.Span);
             head.Unsent = head.Unsent is { } unsent ? unsent with { Former = former } : null;
-            head.Node = options.Node;
+            (head.FormerNode, head.Node) = (head.Node, options.Node);
             _ = head.Write(directory);
             return head;
         }

@@ -121,7 +121,7 @@ internal sealed class HttpRouter(
         [
             new("GET /", HttpRight.None, request => request.Parameters.Rest() ?? RespondPage(request.Session)),
             new("GET /healthz", HttpRight.None, static request => RespondText(request, 200, "ok")),
-            new("GET /readyz", HttpRight.None, request => agent.NotReadyReason is { } reason
+            new("GET /readyz", HttpRight.None, request => agent.UnhealthyReason is { } reason
                 ? RespondText(request, 503, reason)
                 : RespondText(request, 200, "ready")),
             new("GET /metrics", HttpRight.Read, request =>

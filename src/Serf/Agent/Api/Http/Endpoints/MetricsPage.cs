@@ -63,7 +63,7 @@ internal sealed class MetricsPage(
         Begin("serf_build_info", Gauge, "Build information for this agent.");
         Add("serf_build_info", 1, ("node", node.ToString()), ("version", ProgramVersion.Text));
         Begin("serf_ready", Gauge, "1 if the node is ready, as reported by /readyz.");
-        Add("serf_ready", agent.NotReadyReason is null ? 1 : 0);
+        Add("serf_ready", agent.UnhealthyReason is null ? 1 : 0);
         SortedDictionary<string, int> counts = new(StringComparer.Ordinal)
         {
             [MemberStatus.Alive.Label()] = 0,

@@ -1,0 +1,92 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.Once;
+
+/// <summary>
+/// Hands the votes of renamed voters over to their new names, if the others are too few to decide that change
+/// (<c>docs/protocol/once.md#renamed-voters</c>). No node ever votes under another's name.
+/// </summary>
+internal sealed class VoterSuccession(
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, VoterBootstrap bootstrap,
+    AbsentMembers absent)
+    : NodePart(node)
+{
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _statusLifetime = TimeSpan.FromSeconds(2);
+
+    /// <summary>The set or a member has changed.</summary>
+    public void Wake(Instant now) =>
+        DueAt = DueAt == Instant.Never && IsSuccessor(Node.Name, store.Id) ? now : DueAt;
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        VoterSet set = store.Set!;
+        int majority = VoterSet.MajorityOf(set.Voters.Length);
+        Voter[] missing = Array.FindAll(set.Voters, voter => !OncePeers.IsLive(peers.Find(voter.Name)));
+        if (!Node.IsAlive || !IsSuccessor(Node.Name, store.Id) || set.Voters.Length - missing.Length >= majority)
+        {
+            return;
+        }
+
+        // This node may be a clone. A voter that is merely out of reach could be deciding keys with the original.
+        DueAt = now + _interval;
+        if (!Array.TrueForAll(missing, voter => absent.IsRetired(voter.Name)))
+        {
+            return;
+        }
+
+        List<ClusterMember> holders = [];
+        HashSet<ulong> ids = [store.Id];
+        bool isFirst = true;
+        foreach (ClusterMember member in peers.Live)
+        {
+            if (peers.StatusOf(member.Name, now + -_statusLifetime) is not { } status
+                || status.Set?.Stamp != set.Stamp || !status.Has(VoterTraits.Fit))
+            {
+                continue;
+            }
+
+            bool isSuccessor = IsSuccessor(member.Name, status.Id);
+            isFirst &= !isSuccessor || Node.Name < member.Name;
+            if ((isSuccessor || set.Has(new Voter(member.Name, status.Id))) && ids.Add(status.Id))
+            {
+                holders.Add(member);
+            }
+        }
+
+        // The stores of a majority have every key that was decided, and one of them would know a later set. A node
+        // that is alone becomes a voter only at a call.
+        if (isFirst && gossip.IsFit && peers.Live.Count > 0 && ids.Count >= majority)
+        {
+            Node.Log.Write(LogLevel.Info, $"serf: Once: taking over from the voters {set}, who have other names now");
+            bootstrap.Found(holders, set.Generation + 1, now);
+            return;
+        }
+
+        gossip.Ask(peers.Live.FindAll(member => MayHoldVotes(member.Name, set)), now);
+    }
+
+    private bool MayHoldVotes(ByteString name, VoterSet set) =>
+        peers.StatusOf(name) is not { } status || Array.Exists(set.Voters, voter => voter.Id == status.Id);
+
+    private bool IsSuccessor(ByteString name, ulong id)
+    {
+        bool hasId = false;
+        foreach (Voter voter in store.Set?.Voters ?? [])
+        {
+            if (voter.Name == name)
+            {
+                return false;
+            }
+
+            hasId |= voter.Id == id;
+        }
+
+        return hasId;
+    }
+}

@@ -1,0 +1,263 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Members;
+using Serf.Cluster.Once;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Once;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Operations;
+
+/// <summary>Nodes that start with data that was last used under another name.</summary>
+public sealed class NameSuccessionTests
+{
+    private SimCluster _cluster = NewCluster(1);
+
+    public enum Ending
+    {
+        Stop,
+        Kill,
+        PowerLoss,
+    }
+
+    public static TheoryData<int, int, Ending, bool> Renames()
+    {
+        TheoryData<int, int, Ending, bool> cases = [];
+        foreach ((int size, int renamed) in ((int, int)[])[(1, 1), (2, 1), (3, 1), (3, 2), (3, 3), (7, 7)])
+        {
+            foreach (Ending ending in Enum.GetValues<Ending>())
+            {
+                cases.Add(size, renamed, ending, false);
+
+                // Without DNS, a node must find some peer at its former address.
+                if (renamed < size || size == 1)
+                {
+                    cases.Add(size, renamed, ending, true);
+                }
+            }
+        }
+
+        return cases;
+    }
+
+    [Theory]
+    [MemberData(nameof(Renames))]
+    public void No_member_or_voter_of_the_old_name_remains_and_keys_stay_taken(
+        int size, int renamedCount, Ending ending, bool moves)
+    {
+        for (ulong seed = 1; seed <= 3; seed++)
+        {
+            _cluster = NewCluster(seed);
+            Machine[] all = Form(size);
+            End(all[..renamedCount], ending);
+            foreach (Machine machine in _cluster.Random.Shuffled([.. all[..renamedCount]]))
+            {
+                machine.Name = "new-" + machine.Name;
+                machine.Address = moves ? NodeAddress.FromIPv4(0x0A000101 + (uint)machine.Slot, 7946) : default;
+                machine.Start(expectsPeers: false);
+                _cluster.Run(_cluster.Random.Between(0, 1.5));
+            }
+
+            _cluster.Run(30);
+
+            AssertClusterIs(all);
+        }
+    }
+
+    [Theory]
+    [InlineData(NodeLifetime.Unspecified)]
+    [InlineData(NodeLifetime.Ephemeral)]
+    internal void Nodes_that_have_left_one_after_the_other_come_back_under_new_names(NodeLifetime lifetime)
+    {
+        Machine[] all = Form(3, lifetime);
+        Array.ForEach(all, machine => End([machine], Ending.Stop));
+
+        foreach (Machine machine in all)
+        {
+            machine.Name = "new-" + machine.Name;
+            machine.Start(expectsPeers: true);
+            machine.Join(all[..1]);
+        }
+
+        _cluster.Run(30);
+        AssertClusterIs(all);
+    }
+
+    [Fact]
+    public void A_node_that_is_renamed_twice_while_it_is_cut_off_removes_both_names_later()
+    {
+        Machine[] all = Form(3);
+        _cluster.Isolate(all[0]);
+        foreach (string name in (string[])["second", "third"])
+        {
+            End([all[0]], Ending.Kill);
+            all[0].Name = name;
+            all[0].Start(expectsPeers: false);
+            _cluster.Run(20);
+        }
+
+        _cluster.World.Network.Heal();
+        _cluster.Run(60);
+
+        AssertClusterIs(all);
+    }
+
+    [Fact]
+    public void The_event_store_of_an_earlier_release_tells_the_old_name()
+    {
+        Machine[] all = Form(3);
+        End([all[0]], Ending.Kill);
+        (all[0].Name, all[0].Members) = ("new", []);
+
+        all[0].Start(expectsPeers: false);
+        _cluster.Run(30);
+
+        AssertClusterIs(all);
+    }
+
+    [Fact]
+    public void With_a_plain_snapshot_another_name_is_another_node()
+    {
+        Machine plain = _cluster.Add();
+        (plain.Store, plain.Lifetime) = (null, NodeLifetime.Unspecified);
+        Machine other = _cluster.Add();
+        plain.Start(expectsPeers: false);
+        other.Start(expectsPeers: true);
+        other.Join([plain]);
+        _cluster.Run(5);
+        End([plain], Ending.Kill);
+
+        plain.Name = "new";
+        plain.Start(expectsPeers: false);
+        _cluster.Run(60);
+
+        Assert.Equal(["n0=Failed", "n1=Alive", "new=Alive"], ViewOf(other));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(6)]
+    public void Clones_become_nodes_of_their_own_and_do_not_disturb_the_original(int size)
+    {
+        Machine[] all = Form(size);
+        Machine[] clones = [CloneOf(all[0]), CloneOf(all[0])];
+
+        Array.ForEach(clones, clone => clone.Start(expectsPeers: false));
+        for (int step = 0; step < 600; step++)
+        {
+            _cluster.Run(0.05);
+            Assert.All(all, machine => Assert.Contains("n0=Alive", ViewOf(machine)));
+            Assert.True(all[0].Set!.Has(new Voter(ByteString.FromText("n0"), all[0].Agent!.Votes!.Id)));
+        }
+
+        AssertClusterIs([.. all, .. clones]);
+
+        // The decision is stored: the original's next absence changes nothing.
+        End([all[0], .. clones], Ending.Stop);
+        Array.ForEach(clones, clone => clone.Start(expectsPeers: false));
+        _cluster.Run(30);
+        Assert.False(clones[0].Agent!.Host.Serf.Absent.IsRetired(ByteString.FromText("n0")));
+    }
+
+    [Fact]
+    public void A_clone_gives_a_minority_no_majority_and_the_original_keeps_its_name()
+    {
+        Machine[] all = Form(3);
+        Machine clone = CloneOf(all[0]);
+        _cluster.Isolate(all[2], clone);
+        Assert.Equal(OnceOutcome.Won, Call(all[0], "apart"));
+
+        clone.Start(expectsPeers: false);
+        _cluster.Run(60);
+        Assert.Contains($"{clone.Name}=Alive", ViewOf(all[2]));
+        Assert.Equal(OnceOutcome.NoMajority, Call(clone, "apart"));
+
+        _cluster.World.Network.Heal();
+        _cluster.Run(120);
+        AssertClusterIs([.. all, clone]);
+        Assert.Equal(OnceOutcome.Taken, Call(clone, "apart"));
+    }
+
+    [Fact]
+    public void An_original_that_was_down_when_its_clone_started_comes_back_under_its_name()
+    {
+        Machine[] all = Form(3);
+        End([all[0]], Ending.Stop);
+        Machine clone = CloneOf(all[0]);
+        clone.Start(expectsPeers: false);
+        _cluster.Run(30);
+
+        all[0].Start(expectsPeers: false);
+        _cluster.Run(30);
+
+        AssertClusterIs([.. all, clone]);
+    }
+
+    private static SimCluster NewCluster(ulong seed) => new(SimCluster.NewWorld(seed, machineCountMax: 10));
+
+    private Machine[] Form(int count, NodeLifetime lifetime = NodeLifetime.Lasting)
+    {
+        Machine[] all = [.. Enumerable.Range(0, count).Select(_ => _cluster.Add())];
+        Array.ForEach(all, machine => machine.Lifetime = lifetime);
+        Array.ForEach(all, machine => machine.Start(expectsPeers: count > 1));
+        Array.ForEach(all, machine => machine.Join(all[..1]));
+        _cluster.Run(10);
+        Assert.Equal(OnceOutcome.Won, Call(all[0], "before"));
+        return all;
+    }
+
+    private Machine CloneOf(Machine original)
+    {
+        Machine clone = _cluster.Add();
+        clone.CopyStateOf(original);
+        return clone;
+    }
+
+    private void End(Machine[] machines, Ending ending)
+    {
+        foreach (Machine machine in machines)
+        {
+            if (ending == Ending.Stop)
+            {
+                machine.Agent!.Terminate(leaves: true, static () => { });
+            }
+            else
+            {
+                machine.Agent!.Kill(isPowerLost: ending == Ending.PowerLoss);
+            }
+        }
+
+        _cluster.RunUntil(() => Array.Exists(machines, machine => machine.Agent is not null) ? "one runs" : null);
+    }
+
+    private string[] ViewOf(Machine machine) =>
+        [.. machine.Agent!.Host.Serf.MembersOfCluster(_cluster.World.Now)
+            .Where(member => member.Status != MemberStatus.Left || member.IsExpected
+                || machine.Agent.Host.Serf.Members().Exists(listed => listed.Name == member.Name))
+            .Select(member => $"{member.Name}={member.Status}").Order(StringComparer.Ordinal)];
+
+    private void AssertClusterIs(Machine[] all)
+    {
+        foreach (Machine machine in all)
+        {
+            Assert.Equal(all.Select(one => $"{one.Name}=Alive").Order(StringComparer.Ordinal), ViewOf(machine));
+        }
+
+        Assert.Equal((OnceOutcome.Taken, OnceOutcome.Won), (Call(all[^1], "before"), Call(all[0], "after")));
+        string[] voters = [.. all[0].Set!.Voters.Select(voter => $"{voter.Name}")];
+        Assert.Equal(Math.Min(all.Length, Limits.VoterCountMax), voters.Length);
+        Assert.Subset(all.Select(machine => machine.Name).ToHashSet(), voters.ToHashSet());
+    }
+
+    private OnceOutcome Call(Machine machine, string key)
+    {
+        List<OnceResult> results = machine.Call(key);
+        _cluster.RunUntil(() => results.Count == 0 ? "the call goes on" : null);
+        _cluster.Run(1);
+        return results[0].Outcome;
+    }
+}
