@@ -44,6 +44,30 @@ public sealed class LivePageTests : BlackboxTest
     }
 
     [Fact]
+    public void A_stopped_server_is_in_the_headline_until_it_is_removed_and_a_vanished_node_is_not()
+    {
+        Require.Browser();
+        Agent first = StartServing("first");
+        Agent server = Start("server", $"-join={first.Gossip}", "-config-file=" + Write("lasting.json", "{\"returns_after_stop\": true}"));
+        Agent runner = Start("runner", $"-join={first.Gossip}", "-ephemeral");
+        Browser browser = Open(first);
+        browser.AwaitText("#verdict", "All 3 members alive");
+        browser.AwaitText("#rows", "ephemeral");
+
+        runner.Process.Send(Signal.Kill);
+        browser.AwaitText("#rows", "vanished");
+        browser.AwaitText("#verdict.good", "All 2 members alive");
+
+        server.Process.Send(Signal.Terminate);
+        browser.AwaitText("#verdict.bad", "1 of 2 members stopped");
+        browser.AwaitText("#wall .square.stopped", "server");
+
+        first.Run("force-leave", "server");
+        browser.AwaitText("#verdict.good", "The only member is alive");
+        Assert.Empty(browser.Surprises);
+    }
+
+    [Fact]
     public void With_the_read_only_token_the_page_offers_no_action()
     {
         Require.Browser();

@@ -20,7 +20,7 @@ public sealed class LateCommandTests : CommandCluster
         AwaitStatus(webs[0], webs[1], "failed");
         AwaitStatus(webs[0], webs[2], "failed");
 
-        AssertEnds(1, "web2: down, not run\nweb3: down, not run\n1 of 3", RunAsAnna(webs[0], "-expires=1h", Mark));
+        AssertEnds(1, "web2: down, not run\nweb3: down, not run\n(Hint: .*\n)+1 of 3", RunAsAnna(webs[0], "-expires=1h", Mark));
         AssertEnds(0, "1 of 1", RunAsAnna(webs[0], "-expect=alive", "true"));
         webs[2].Process.Send(Signal.Continue);
         Agent again = Return("web2", webs[0]);

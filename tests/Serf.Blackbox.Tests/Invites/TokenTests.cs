@@ -4,8 +4,8 @@ using System.IO;
 using System.Linq;
 using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
-using Xunit;
 using static Serf.Blackbox.Invites.Machine;
+using Xunit;
 
 namespace Serf.Blackbox.Invites;
 
@@ -75,6 +75,22 @@ public sealed class TokenTests : InviteTest
             damaged => Fail(web2.Join(damaged), "copy it again"));
 
         Assert.False(Directory.Exists(web2.Folder));
+    }
+
+    [Fact]
+    public void Another_machine_takes_the_name_of_a_stopped_server_only_after_its_removal()
+    {
+        Machine web1 = First();
+        Machine web2 = Add("web2", web1);
+        web2.Process.Send(Signal.Terminate);
+        Eventually.True("web2 has stopped", Machine.Patience, () => web1.Run("members", "-status=left").Length > 1);
+        string token = web1.Invite();
+        Machine twin = Blank("web2", "twin");
+
+        Fail(twin.Join(token), "ago and is expected back", "force-leave");
+        web1.Run("force-leave", "web2");
+
+        Succeed(twin.Join(token));
     }
 
     [Fact]

@@ -218,7 +218,7 @@ public sealed class QueueCommandTests : QueueTest
         Eventually.True("n1 has failed", Patience, () => first.Statuses().Contains("n1=failed", StringComparison.Ordinal), DescribeAll);
 
         CliResult repeated = first.Cli(command);
-        Assert.Contains("failed members have not heard of this: n1.", repeated.Error, StringComparison.Ordinal);
+        Assert.Contains("missing members have not heard of this: n1.", repeated.Error, StringComparison.Ordinal);
         Assert.Equal(0, repeated.ExitCode);
         AssertFails(first, deletes ? "there is no queue" : "has ended already", command);
     }

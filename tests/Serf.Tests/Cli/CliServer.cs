@@ -100,7 +100,10 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
 
         MemberList.Add(new(
             ByteString.FromText(name), NodeAddress.FromIPv4(0x7F000001, port), Tags.From(pairs), status,
-            new NodeVersions(1, 5, 2, 2, 5, 5)));
+            new NodeVersions(1, 5, 2, 2, 5, 5))
+        {
+            IsExpected = status == MemberStatus.Failed,
+        });
     }
 
     public IReadOnlyList<MemberInfo> Members() => MemberList;

@@ -50,6 +50,7 @@ internal sealed class EventOutcome(Expectation expectation)
     // Nodes that are known to have been alive, and nodes that need not be there at all.
     private readonly HashSet<string> _present = [];
     private readonly HashSet<string> _optional = [];
+    private readonly HashSet<string> _ephemeral = [];
     private bool _isJob;
 
     public Expectation Expectation => expectation;
@@ -97,10 +98,14 @@ internal sealed class EventOutcome(Expectation expectation)
     /// <summary>The node counts only if the event reaches it, like a member that has left.</summary>
     public void MakeOptional(string node) => _optional.Add(node);
 
+    /// <summary>The node does not count while it is down, unless it was present.</summary>
+    public void MarkEphemeral(string node) => _ephemeral.Add(node);
+
     public NodeOutcome Of(string node)
     {
         EventReport report = _reports[node];
-        bool mayBeAway = _optional.Contains(node) || (expectation.IsOfLiving && !_present.Contains(node));
+        bool mayBeAway = _optional.Contains(node)
+            || ((expectation.IsOfLiving || _ephemeral.Contains(node)) && !_present.Contains(node));
         bool isExcused = report.State switch
         {
             RunState.Down or RunState.Unknown => mayBeAway,

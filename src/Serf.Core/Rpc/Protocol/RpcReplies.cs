@@ -61,6 +61,8 @@ internal struct MembersReply(IReadOnlyList<RpcMember> members) : IRecord
 internal record struct RpcMember(
     ByteString Name, NodeAddress Address, Tags Tags, string Status, NodeVersions Versions) : IRecord
 {
+    private bool _isExpected;
+
     internal RpcMember(MemberInfo member, bool isDetailed)
         : this(member.Name, member.Address, member.Tags, member.Status.Label(), member.Versions)
     {
@@ -71,6 +73,8 @@ internal record struct RpcMember(
             Since = member.Since;
             Reason = member.Reason;
             HasUnknownTags = member.HasUnknownTags;
+            Lifetime = member.Lifetime;
+            _isExpected = member.IsExpected;
         }
     }
 
@@ -89,6 +93,24 @@ internal record struct RpcMember(
     /// <inheritdoc cref="MemberInfo.HasUnknownTags"/>
     public bool HasUnknownTags { get; set; }
 
+    /// <summary>Earlier releases and the original report none.</summary>
+    public NodeLifetime Lifetime { get; set; }
+
+    /// <summary>It is absent and expected back. Without a lifetime, the status tells that.</summary>
+    public readonly bool IsExpected => Lifetime == NodeLifetime.Unspecified ? Status == "failed" : _isExpected;
+
+    /// <summary>Empty if the lifetime is unspecified.</summary>
+    public readonly string LifetimeLabel =>
+        Lifetime == NodeLifetime.Lasting ? "lasting" : Lifetime == NodeLifetime.Ephemeral ? "ephemeral" : "";
+
+    /// <summary>The status for people: <c>stopped</c> and <c>vanished</c> where it would mislead.</summary>
+    public readonly string Condition => Status switch
+    {
+        "left" when IsExpected => "stopped",
+        "failed" when !IsExpected => "vanished",
+        _ => Status,
+    };
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         byte[]? ip = fields.Bytes(1, "Addr"u8, IpOf(Address));
@@ -96,6 +118,17 @@ internal record struct RpcMember(
         byte delegateCur = fields.Number(10, "DelegateCur"u8, versions.DelegateCur);
         byte delegateMax = fields.Number(9, "DelegateMax"u8, versions.DelegateMax);
         byte delegateMin = fields.Number(8, "DelegateMin"u8, versions.DelegateMin);
+        if (fields.Includes(Lifetime != NodeLifetime.Unspecified))
+        {
+            _isExpected = fields.Flag(16, "Expected"u8, _isExpected);
+            Lifetime = fields.Text(15, "Lifetime"u8, LifetimeLabel) switch
+            {
+                "lasting" => NodeLifetime.Lasting,
+                "ephemeral" => NodeLifetime.Ephemeral,
+                _ => NodeLifetime.Unspecified,
+            };
+        }
+
         Name = fields.Text(0, "Name"u8, Name);
         ushort port = fields.Number(2, "Port"u8, (ushort)Address.Port);
         byte protocolCur = fields.Number(7, "ProtocolCur"u8, versions.ProtocolCur);

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -180,7 +181,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         agent.Audit(command.Name.ToString(), name, $"{detail}requested {client}");
 
     /// <summary>Ends a change of the whole cluster's table, when the disk and the live members have it.</summary>
-    /// <param name="cancelsJobs">The result names the failed members, which may still run them.</param>
+    /// <param name="cancelsJobs">The result names the members that are down, which may still run them.</param>
     private void Conclude(QueueResult result, Action<QueueResult> onCompleted, bool cancelsJobs = false)
     {
         if (result.IsRefused)
@@ -195,8 +196,17 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
             missing => onCompleted(new(result.Refusal, result.Change with
             {
                 Unconfirmed = missing ?? notJoined,
-                FailedMembers = cancelsJobs ? Jobs.FailedMembers : null,
+                FailedMembers = cancelsJobs ? Unreached() : null,
             })),
             agent.Clock);
+    }
+
+    // The queue knows which failed members take part in it, but none that it has not met since the start.
+    private List<ByteString> Unreached()
+    {
+        List<ByteString> failed = Jobs.FailedMembers;
+        List<MemberInfo> others = new List<MemberInfo>(agent.MembersOfCluster()).FindAll(member => member.IsExpected
+            && (member.Status != MemberStatus.Failed || member.Versions == default) && !failed.Contains(member.Name));
+        return [.. failed, .. others.ConvertAll(static member => member.Name)];
     }
 }

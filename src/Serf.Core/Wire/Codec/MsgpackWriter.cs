@@ -183,14 +183,29 @@ internal ref struct MsgpackWriter
 
     /// <summary>Changes the number of fields in the header of a map.</summary>
     /// <param name="header">The position of the header, which has one byte.</param>
-    /// <param name="count">At most 15.</param>
-    internal readonly void SetFieldCount(int header, int count)
+    internal void SetFieldCount(int header, int count)
     {
-        Invariant.Holds(count <= MsgpackCode.FixContainerMax);
-        if (!_measuring)
+        if (count > MsgpackCode.FixContainerMax)
+        {
+            WidenHeader(header, count);
+        }
+        else if (!_measuring)
         {
             _destination[header] = (byte)(MsgpackCode.FixMap + count);
         }
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void WidenHeader(int header, int count)
+    {
+        if (!_measuring)
+        {
+            _destination[(header + 1).._written].CopyTo(_destination[(header + 1 + sizeof(ushort))..]);
+            _destination[header] = MsgpackCode.Map16;
+            BinaryPrimitives.WriteUInt16BigEndian(_destination[(header + 1)..], checked((ushort)count));
+        }
+
+        _written += sizeof(ushort);
     }
 
     private void WriteContainerHeader(byte fix, byte code16, int? count)

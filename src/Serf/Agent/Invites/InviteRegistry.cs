@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Agent.Configuration;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
+using Serf.Host;
 using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -230,15 +231,28 @@ internal sealed class InviteRegistry(
     private string? RefusalOfName(AdmissionRequest request)
     {
         long now = router.WallTime;
-        bool isTaken = router.Node.Members().Exists(
-                member => member.Name == request.Name && member.Status is MemberStatus.Alive or MemberStatus.Leaving)
+        MemberInfo? owner = router.Node.MembersOfCluster(MonotonicClock.Now).Find(one => one.Name == request.Name);
+        bool isTaken = owner is { Status: MemberStatus.Alive or MemberStatus.Leaving }
             || _invites.Exists(invite => invite.Admitted.Exists(use => use.Request.Name == request.Name
                 && !use.HasJoined && now - use.At < NameMilliseconds && use.Request.Address != request.Address
                 && !use.Request.Key.AsSpan().SequenceEqual(request.Key)));
         return NodeName.Error(request.Name.Span, router.Node.Options.ValidateNodeNames) is { } error
             ? error + "; use -node"
             : isTaken ? $"{request.Name} already exists; use -node to choose another name. The token stays valid"
-            : null;
+            : RefusalOfReplacement(owner, request.Address, now);
+    }
+
+    // The server would find its name taken when it returns. At its own address, it has been set up anew.
+    private static string? RefusalOfReplacement(MemberInfo? owner, NodeAddress address, long now)
+    {
+        if (owner is not { IsExpected: true, Lifetime: NodeLifetime.Lasting } || owner.Address.HasSameIp(address))
+        {
+            return null;
+        }
+
+        string since = owner.Since > 0 ? " went down " + Ago(now - owner.Since) : " is down";
+        return $"{owner.Name}{since} and is expected back. To replace it, first remove it with 'serf force-leave' on a "
+            + "member; or use -node to choose another name. The token stays valid";
     }
 
     private AdmissionResponse NewAdmission(Invite invite)

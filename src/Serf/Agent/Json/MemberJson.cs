@@ -47,6 +47,16 @@ internal static class MemberJson
             json.Text("reason"u8, member.Reason);
         }
 
+        AddLifetime(member, json);
         return json;
+    }
+
+    /// <summary>Adds <c>lifetime</c> and <c>expected</c> to the object of a member that has a lifetime.</summary>
+    public static void AddLifetime(in RpcMember member, JsonWriter json)
+    {
+        if (member.LifetimeLabel.Length > 0)
+        {
+            json.Text("lifetime"u8, member.LifetimeLabel).Key("expected"u8).Bool(member.IsExpected);
+        }
     }
 }

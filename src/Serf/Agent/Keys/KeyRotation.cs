@@ -23,6 +23,8 @@ internal sealed class KeyRotation(
     // Answers can be lost, and every step may be repeated without harm.
     private const int TryCountMax = 3;
 
+    private const int MissingNameCountMax = 10;
+
     private readonly List<string> _lines = [];
 
     // Members that have saved the current step's change, and members that have not, with the reason.
@@ -82,7 +84,10 @@ internal sealed class KeyRotation(
             return;
         }
 
-        string away = NamesOf(member => member.Status is MemberStatus.Failed or MemberStatus.Left);
+        // Without a lifetime, a member that has left may only be rebooting.
+        List<MemberInfo> left = node.Members().FindAll(
+            static member => member is { Status: MemberStatus.Left, Lifetime: NodeLifetime.Unspecified });
+        string away = NamesOf([.. Missing(), .. left]);
         if (away.Length > 0)
         {
             _lines.Add($"These members are away and need the new key before they return: {away}");
@@ -131,19 +136,26 @@ internal sealed class KeyRotation(
     /// <param name="state">Output line about the keys that the members then have.</param>
     private bool EndsForAbsent(string state)
     {
-        string away = NamesOf(member => member.Status == MemberStatus.Failed);
-        if (away.Length == 0 || request.IsForced)
+        List<MemberInfo> missing = Missing();
+        if (missing.Count == 0 || request.IsForced)
         {
             return false;
         }
 
+        int moreCount = missing.Count - MissingNameCountMax;
+        string away = moreCount > 0
+            ? $"{NamesOf(missing[..MissingNameCountMax])} and {moreCount} more"
+            : NamesOf(missing);
         _lines.Add(state);
         End($"members are away: {away}. Run this again when they are back, or with -force");
         return true;
     }
 
-    private string NamesOf(Predicate<MemberInfo> isMeant) =>
-        string.Join(", ", node.Members().FindAll(isMeant).ConvertAll(member => member.Name.ToString()));
+    private List<MemberInfo> Missing() =>
+        node.MembersOfCluster(MonotonicClock.Now).FindAll(static member => member.IsExpected);
+
+    private static string NamesOf(List<MemberInfo> members) =>
+        string.Join(", ", members.ConvertAll(static member => member.Name.ToString()));
 
     /// <summary>Repeats a step while it is not done and saved on all living members, or gives up.</summary>
     /// <param name="whenUnsaved">Receives the error if members have done the step, but cannot save
@@ -221,7 +233,8 @@ internal sealed class KeyRotation(
     // The original reports success without a keyring file.
     private void WarnOfOriginals()
     {
-        string names = NamesOf(member => member.Status == MemberStatus.Alive && member.Release == default);
+        string names = NamesOf(
+            node.Members().FindAll(member => member.Status == MemberStatus.Alive && member.Release == default));
         if (names.Length > 0)
         {
             _lines.Add("These members run HashiCorp Serf, which does not report a missing keyring file. "

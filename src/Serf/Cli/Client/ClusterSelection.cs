@@ -105,13 +105,14 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
             {
                 Release = ProgramRelease.Parse(member.Release ?? ""),
                 HasUnknownTags = member.HasUnknownTags,
+                Lifetime = member.Lifetime,
+                IsExpected = member.IsExpected,
             };
         }
     }
 
     /// <summary>All nodes as the agent knows them now.</summary>
-    public List<RpcMember> All() =>
-        client.FilterMembers(new(Tags.Empty, default, default, Release: true, Unseen: true), out _);
+    public List<RpcMember> All() => client.MembersOfCluster();
 
     /// <summary>Says so if the agent still runs a release that knows only its own list.</summary>
     public void WarnOfOldAgent(List<RpcMember> members)
@@ -150,15 +151,21 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
         }
     }
 
-    /// <summary>Otherwise "2 of 2 nodes succeeded" would hide a third node that is shut down.</summary>
+    /// <summary>
+    /// Otherwise "2 of 2 nodes succeeded" would hide a third node that is shut down, and has no lifetime to tell that.
+    /// </summary>
     public void MentionLeft(List<RpcMember> members)
     {
-        if (members.FindAll(member => !IsRequired(member)) is { Count: > 0 } left)
+        if (members.FindAll(member => !IsRequired(member) && !IsGoneForGood(member)) is { Count: > 0 } left)
         {
             string list = VisibleText.Of(NameList.Of(left.ConvertAll(static member => member.Name)));
             Hint.Write(context, $"these members have left and are not counted: {list}");
         }
     }
+
+    /// <inheritdoc cref="MissingHints.Write(CliContext, RpcClient, List{string}, string)"/>
+    public void ExplainMissing(List<string> names, string? remedy) =>
+        MissingHints.Write(context, client, names, remedy);
 
     /// <summary>Names the members that a tag filter without anchors selects by only a part of the value.</summary>
     public void WarnOfPartialMatches(List<RpcMember> members)
@@ -196,7 +203,23 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     /// <summary>False if the member has answered that it has no handler.</summary>
     public bool MayHaveHandler(RpcMember member) => !NeedsHandlers || !_withoutHandler.Contains(member.Name);
 
-    /// <summary>A member that has left is no longer part of the cluster, unless the user names it.</summary>
-    public bool IsRequired(RpcMember member) =>
-        member.Status is "alive" or "failed" || target.Names(member.Name);
+    /// <summary>A member that nobody expects back does not count, unless the user names it.</summary>
+    public bool IsRequired(RpcMember member) => IsAlive(member) || member.IsExpected || target.Names(member.Name);
+
+    /// <summary>It has retired or vanished. A server that is only told to leave may still refute that.</summary>
+    public bool IsGoneForGood(RpcMember member) => !IsRequired(member)
+        && member is { Lifetime: NodeLifetime.Ephemeral } or { Lifetime: NodeLifetime.Lasting, Status: "left" };
+
+    /// <summary>Its absence fails nothing, as the user has not named it.</summary>
+    public bool MayVanish(RpcMember member) => member.Lifetime == NodeLifetime.Ephemeral && !target.Names(member.Name);
+
+    /// <summary>Which of these members, as they were listed earlier, have retired or vanished since.</summary>
+    /// <param name="current">From <see cref="All"/>.</param>
+    public List<RpcMember> GoneSince(List<RpcMember> earlier, List<RpcMember> current)
+    {
+        HashSet<ByteString> listed = new(ByteString.Comparer);
+        HashSet<ByteString> gone = new(ByteString.Comparer);
+        current.ForEach(member => (IsGoneForGood(member) ? gone : listed).Add(member.Name));
+        return earlier.FindAll(one => gone.Contains(one.Name) || (MayVanish(one) && !listed.Contains(one.Name)));
+    }
 }

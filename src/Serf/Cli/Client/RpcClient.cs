@@ -150,6 +150,10 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         return [.. reply.Members];
     }
 
+    /// <summary>The members in detail, with the nodes that only peers of the agent know.</summary>
+    public List<RpcMember> MembersOfCluster() =>
+        FilterMembers(new(Tags.Empty, default, default, Release: true, Unseen: true), out _);
+
     public List<RpcMember> Members() => [.. Read<MembersReply>(Call(RpcCommands.Members)).Members];
 
     public List<KeyValuePair<string, Tags>> Stats() =>

@@ -5,7 +5,6 @@ using Serf.Cli.Parsing;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
-using Serf.Wire.Messages;
 
 namespace Serf.Cli.Commands;
 
@@ -17,10 +16,10 @@ internal sealed class ForceLeaveCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf force-leave [options] NODE
 
-          Marks a failed member as "left", so that the cluster stops trying to reconnect
-          to it. Otherwise the cluster keeps trying until the reconnect timeout (24
-          hours by default) and then removes the member. If the node is actually alive,
-          it rejoins automatically.
+          Marks a failed or stopped member as "left" for good, so that the cluster stops
+          counting it and trying to reconnect to it. Otherwise that goes on until the
+          reconnect timeout (24 hours by default). If the node is actually alive, it
+          rejoins automatically.
 
         Options:
 
@@ -50,8 +49,7 @@ internal sealed class ForceLeaveCommand(FlagSet flags) : ClientCommand(flags)
         using RpcClient client = Connect(context, "Error force leaving: ");
 
         // Look the member up first: after pruning, it is no longer listed.
-        MembersFilteredRequest all = new(Tags.Empty, default, default, Release: true, Unseen: true);
-        string? hint = HintFor(client.FilterMembers(all, out _), node);
+        string? hint = HintFor(client.MembersOfCluster(), node);
         client.Call(RpcCommands.ForceLeave, new ForceLeaveRequest(node, _prune.Value));
         if (hint is not null)
         {

@@ -122,8 +122,11 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             {
                 UnknownTimeout = UnknownNanoseconds,
             };
-        ResultPrinter printer =
-            new(context, _isJson, isRetry: false, Expectation.All) { Output = new(context, _isJson) };
+        ResultPrinter printer = new(context, _isJson, isRetry: false, Expectation.All)
+        {
+            Output = new(context, _isJson),
+            HasExpectFlag = false,
+        };
         int status = printer.Run(client, request, name: null);
         if (printer.Misfit is { } misfit)
         {

@@ -126,23 +126,26 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
         if (isJson)
         {
             context.Output.Write(ReportJson.Rotation(new JsonWriter(isIndented: true), lines, error) + "\n");
-            return error is null ? 0 : 1;
         }
-
-        foreach (string line in lines)
+        else
         {
-            context.Output.Write($"==> {VisibleText.Of(line)}\n");
+            lines.ForEach(line => context.Output.Write($"==> {VisibleText.Of(line)}\n"));
+            context.Output.Write(error is null ? "" : $"Error rotating keys: {VisibleText.Of(error)}\n");
         }
 
-        context.Output.Write(error is null ? "" : $"Error rotating keys: {VisibleText.Of(error)}\n");
+        if (error is not null && !_force.Value)
+        {
+            const string Remedy = "use -force; a node that returns is then locked out until it gets the new key";
+            MissingHints.Write(context, client, static member => member.IsExpected, Remedy);
+        }
+
         return error is null ? 0 : 1;
     }
 
     // A member that is down may have no other key.
     private static void WarnOfRemoval(RpcClient client, CliContext context)
     {
-        List<RpcMember> away = (MemberHints.MembersOrNull(client) ?? [])
-            .FindAll(static member => member.Status == "failed");
+        List<RpcMember> away = (MemberHints.MembersOrNull(client) ?? []).FindAll(static member => member.IsExpected);
         if (away.Count > 0)
         {
             string names = string.Join(

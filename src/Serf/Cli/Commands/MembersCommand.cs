@@ -26,7 +26,8 @@ internal sealed class MembersCommand(FlagSet flags) : ClientCommand(flags)
           Lists the members of the cluster with their address, status and tags, sorted
           by name. The status is alive, leaving, left, failed or none. Filters are
           regular expressions and must match the whole value. Put alternatives in
-          parentheses: "(failed|left)".
+          parentheses: "(failed|left)". A server that has left and is expected back is
+          marked "(stopped)", and a short-lived member "(ephemeral)".
 
         Options:
 
@@ -75,7 +76,7 @@ internal sealed class MembersCommand(FlagSet flags) : ClientCommand(flags)
             Tags.From(tags),
             ByteString.FromText(_status.Value),
             ByteString.FromText(_name.Value),
-            _detailed.Value);
+            Release: true);
         using RpcClient client = Connect(context, "Error retrieving members: ");
         List<RpcMember> members;
         try
@@ -100,7 +101,7 @@ internal sealed class MembersCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         List<string> hints = members.Count == 0 ? MemberHints.OfList(request, client.Members()) : [];
-        context.Output.Write(MemberList.Format(members, IsJson(_format), _detailed.Value));
+        context.Output.Write(MemberList.Format(members, IsJson(_format), _detailed.Value, hasLifetimes: true));
         hints.ForEach(hint => Hint.Write(context, hint));
         return 0;
     }

@@ -159,7 +159,8 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
 
     // A share is a share of the cluster, so the members that are down count too.
     private static int CheckExpected(
-        CliContext context, QueryPrinter printer, Expectation expectation, List<RpcMember> selected)
+        CliContext context, RpcClient client, QueryRequest request, QueryPrinter printer, Expectation expectation,
+        List<RpcMember> selected)
     {
         if (expectation.IsShare && !printer.HasReports)
         {
@@ -176,6 +177,12 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             outcome.Add($"{member.Name}", new(isAlive ? RunState.Silent : RunState.Down, []));
         }
 
+        // An ephemeral node may have died just before the query.
+        ClusterSelection selection = new(context, client, new(request.FilterNodes, request.FilterTags));
+        List<RpcMember> silent = selected.FindAll(
+            one => selection.MayVanish(one) && outcome.Reports[$"{one.Name}"].State == RunState.Silent);
+        selection.GoneSince(silent, silent.Count > 0 ? selection.All() : [])
+            .ForEach(one => outcome.Remove($"{one.Name}"));
         if (outcome.Verdict == OutcomeVerdict.Success)
         {
             return 0;
@@ -183,6 +190,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
 
         List<string> down = outcome.Nodes(static one => one == NodeOutcome.Down);
         context.Error.Write(down.Count == 0 ? "" : $"Down: {VisibleText.Of(NameList.Of(down))}\n");
+        ExpectFlag.ExplainMissing(context, client, outcome);
         string all = printer.HasReports ? $" of {outcome.CountedCount}" : "";
         int needed = expectation.NeededOf(outcome.CountedCount);
         context.Error.Write($"Error: {outcome.SucceededCount}{all} nodes answered, expected {needed}\n");
@@ -204,7 +212,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         printer.PrintSilent();
-        return expectation is { } expected ? CheckExpected(context, printer, expected, selected) : 0;
+        return expectation is { } expected ? CheckExpected(context, client, request, printer, expected, selected) : 0;
     }
 
     /// <summary>Prints text for each record, or JSON at the end.</summary>

@@ -157,7 +157,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         json.Key("members"u8).BeginObject();
-        foreach ((string status, int count) in state.Counts)
+        foreach ((string status, int count) in state.Counts(isByCondition: false))
         {
             json.Number(ByteText.ToBytes(status), count);
         }
@@ -170,8 +170,9 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
                 .Text("addr"u8, member.Address.ToString())
                 .Text("status"u8, member.Status)
                 .Text("since"u8, member.Since == 0 ? "" : Timestamps.Text(member.Since))
-                .Text("reason"u8, member.Reason)
-                .EndObject();
+                .Text("reason"u8, member.Reason);
+            MemberJson.AddLifetime(member, json);
+            json.EndObject();
         }
 
         json.EndArray().Key("events_per_second"u8);

@@ -104,7 +104,30 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
         context.Error.Write(notReadyReason is null
             ? $"Error: {members.Count} of {wanted} members are alive after {time}\n"
             : $"Error: after {time}, {notReadyReason}\n");
+        if (members.Count < wanted)
+        {
+            poll.Dispose();
+            ExplainMissing(context, request, timeout);
+        }
+
         return 1;
+    }
+
+    private void ExplainMissing(CliContext context, MembersFilteredRequest request, TimeSpan timeout)
+    {
+        try
+        {
+            using RpcClient client = Connect(context, Failure, timeout);
+            List<string> names = client
+                .FilterMembers(request with { Status = default, Release = true, Unseen = true }, out _)
+                .FindAll(static member => member.IsExpected)
+                .ConvertAll(static member => member.Name.ToString());
+            MissingHints.Write(context, client, names, "lower -alive");
+        }
+        catch (RpcClientException)
+        {
+            // The timeout is the error, whatever has become of the agent since.
+        }
     }
 
     /// <returns>Null if the node is ready.</returns>

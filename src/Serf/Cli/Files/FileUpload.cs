@@ -53,8 +53,7 @@ internal sealed class FileUpload : IDisposable
 
             long? storeSize = StoreSizeOf(client);
             ThrowIfAbove(storeSize ?? long.MaxValue);
-            List<RpcMember> members =
-                client.FilterMembers(new(Tags.Empty, default, default, Release: true, Unseen: true), out _);
+            List<RpcMember> members = client.MembersOfCluster();
             _readers = new ManifestReaders(members, isAgentOld: storeSize is null, isCommand);
             bool omitsModes = _readers.OmitsModes(_files.ConvertAll(static file => EntryOf(file, omitsMode: false)));
             if (omitsModes && _files.Exists(static file => (file.Stat.Permissions & OwnerMayRun) != 0))

@@ -76,7 +76,7 @@ internal static class MemberHints
     {
         try
         {
-            return client.Members();
+            return client.MembersOfCluster();
         }
         catch (RpcClientException)
         {

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Json;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
@@ -13,7 +14,9 @@ internal static class MemberList
     /// <summary>One line per member, or a JSON object. Ends with a newline.</summary>
     /// <param name="members">Sorted in place.</param>
     /// <param name="isDetailed">Adds versions, and when and why a member failed or left.</param>
-    public static string Format(List<RpcMember> members, bool isJson, bool isDetailed = false)
+    /// <param name="hasLifetimes">Marks stopped and ephemeral members.</param>
+    public static string Format(
+        List<RpcMember> members, bool isJson, bool isDetailed = false, bool hasLifetimes = false)
     {
         members.Sort(static (left, right) => left.Name.CompareTo(right.Name));
         members = members.ConvertAll(member => member with
@@ -21,6 +24,7 @@ internal static class MemberList
             Release = isDetailed ? member.Release : "",
             Since = isDetailed && member.Reason.Length > 0 ? member.Since : 0,
             Reason = isDetailed ? member.Reason : "",
+            Lifetime = hasLifetimes ? member.Lifetime : NodeLifetime.Unspecified,
         });
         return isJson
             ? Json(members)
@@ -77,6 +81,12 @@ internal static class MemberList
         {
             row.Add($"Since: {Timestamps.Text(member.Since)}");
             row.Add("Reason: " + member.Reason);
+        }
+
+        // The mark comes last, so that the other columns keep their places.
+        if (member.Lifetime == NodeLifetime.Ephemeral || (member.IsExpected && member.Status != "failed"))
+        {
+            row.Add(member.Lifetime == NodeLifetime.Ephemeral ? "(ephemeral)" : "(stopped)");
         }
 
         return [.. row];

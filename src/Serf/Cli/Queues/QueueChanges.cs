@@ -112,8 +112,9 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
         if (failed.Count > 0)
         {
             context.Error.Write(
-                $"Warning: failed members have not heard of this: {VisibleText.Of(NameList.Of(failed))}. If one is "
+                $"Warning: missing members have not heard of this: {VisibleText.Of(NameList.Of(failed))}. If one is "
                 + "only cut off, it can run cancelled jobs until it is back, and it keeps jobs that only it has\n");
+            MissingHints.Write(context, client, failed.ConvertAll(static name => name.ToString()), remedy: null);
         }
 
         return exitCode;

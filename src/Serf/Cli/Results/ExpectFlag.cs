@@ -1,4 +1,6 @@
 using System.Collections.Generic;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cluster.Results;
 using Serf.Primitives.Text;
@@ -40,6 +42,20 @@ internal static class ExpectFlag
         context.Error.Write(error is null ? "" : $"Error: {VisibleText.Of(error)}\n");
         return verdict == OutcomeVerdict.Success ? 0 : 1;
     }
+
+    /// <summary>Explains the counted nodes that have no result because they are missing.</summary>
+    /// <param name="hasFlag">The command has <c>-expect</c>.</param>
+    public static void ExplainMissing(
+        CliContext context, RpcClient client, EventOutcome outcome, bool hasFlag = true) =>
+        MissingHints.Write(
+            context,
+            client,
+            outcome.Nodes(static one => one is NodeOutcome.Down or NodeOutcome.Unknown),
+            hasFlag ? RemedyOf(outcome.Expectation) : null);
+
+    /// <summary>How to succeed without the nodes that are down.</summary>
+    public static string RemedyOf(Expectation expectation) =>
+        !expectation.IsShare ? "lower -expect" : expectation.IsOfLiving ? "run this again" : "use -expect=alive";
 
     private static string NoHandler(EventOutcome outcome, string? name, bool isQuery)
     {

@@ -43,6 +43,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
 
     public ResultStyle Style { get; init; } = ResultStyle.OfEvents;
 
+    /// <summary>The command has <c>-expect</c>, so a hint may suggest it.</summary>
+    public bool HasExpectFlag { get; init; } = true;
+
     /// <summary>Nodes that should respond, for the progress line.</summary>
     public List<string> Expected { get; init; } = [];
 
@@ -73,6 +76,11 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         catch (RpcClientException) when (client.IsInterrupted && Style.ReportsAfterInterrupt)
         {
             isOver = false;
+        }
+
+        if (isOver && _outcome.Verdict is OutcomeVerdict.TooFew or OutcomeVerdict.NoHandler)
+        {
+            ExpectFlag.ExplainMissing(context, client, _outcome, HasExpectFlag);
         }
 
         string total = $"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded{Output?.Summary}";

@@ -35,7 +35,7 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
         selection.Check(selection.All());
         List<List<RpcMember>> batches = rollout?.Preview() ?? [Everywhere(selection)];
         string StatusOf(RpcMember member) =>
-            ClusterSelection.IsAlive(member) && !selection.MayHaveHandler(member) ? "no handler" : member.Status;
+            ClusterSelection.IsAlive(member) && !selection.MayHaveHandler(member) ? "no handler" : member.Condition;
 
         List<List<(string Name, string Status)>> plan =
             batches.ConvertAll(batch => batch.ConvertAll(member => (member.Name.ToString(), StatusOf(member))));

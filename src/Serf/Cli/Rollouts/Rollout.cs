@@ -33,6 +33,9 @@ internal sealed class Rollout(
     private readonly HashSet<string> _downAtStart = [];
     private readonly HashSet<string> _skipped = [];
 
+    // The nodes that may vanish, as they were listed at the start.
+    private List<RpcMember> _ephemeral = [];
+
     // The members that have not begun, and the last name of those that have.
     private List<RpcMember> _rest = [];
     private ByteString _after = flags.After;
@@ -66,6 +69,11 @@ internal sealed class Rollout(
         }
 
         sender.AwaitStops(_outcome);
+        if (!client.IsInterrupted && (error is not null || _outcome.Verdict != OutcomeVerdict.Success))
+        {
+            ExpectFlag.ExplainMissing(context, client, _outcome);
+        }
+
         PrintSummary();
         context.Error.Write(error is { Length: > 0 } ? $"Error: {VisibleText.Of(error)}\n" : "");
         int status = error is null ? ExpectFlag.Conclude(context, _outcome, sender.Name, sender.IsQuery) : 1;
@@ -86,6 +94,8 @@ internal sealed class Rollout(
     private bool CanRun(RpcMember one) =>
         ClusterSelection.IsAlive(one) && selection.MayHaveHandler(one);
 
+    private bool MayVanish(RpcMember one) => selection.MayVanish(one) && !flags.Also.Contains(NameOf(one));
+
     private void Plan(List<RpcMember> members)
     {
         _size = flags.BatchSizeOf(members.FindAll(CanRun).Count);
@@ -102,9 +112,11 @@ internal sealed class Rollout(
         }
 
         _rest = members.FindAll(member => member.Name > _after || flags.Also.Contains(NameOf(member)));
+        _rest.RemoveAll(member => selection.IsGoneForGood(member) && !flags.Also.Contains(NameOf(member)));
         _rest.Sort(static (one, other) => one.Name.CompareTo(other.Name));
         if (!_rest.Exists(ClusterSelection.IsAlive))
         {
+            selection.ExplainMissing(_rest.FindAll(selection.IsRequired).ConvertAll(NameOf), remedy: null);
             throw new CommandException("Error: no live member matches the filters");
         }
 
@@ -113,7 +125,10 @@ internal sealed class Rollout(
         List<RpcMember> left =
             down.FindAll(member => !selection.IsRequired(member) && !flags.Also.Contains(NameOf(member)));
         left.ForEach(member => _outcome.MakeOptional(NameOf(member)));
-        _rest.FindAll(ClusterSelection.IsAlive).ForEach(member => _outcome.RecordAlive(NameOf(member)));
+        _ephemeral = _rest.FindAll(member => ClusterSelection.IsAlive(member) && MayVanish(member));
+        _ephemeral.ForEach(member => _outcome.MarkEphemeral(NameOf(member)));
+        _rest.FindAll(member => ClusterSelection.IsAlive(member) && !MayVanish(member))
+            .ForEach(member => _outcome.RecordAlive(NameOf(member)));
         _downAtStart.UnionWith(down.ConvertAll(NameOf));
         _nodes.UnionWith(_rest.ConvertAll(NameOf));
         CheckDown(down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf), _rest.FindAll(CanRun).Count);
@@ -143,10 +158,10 @@ internal sealed class Rollout(
         _failureCountMax = flags.FailureCountMaxOf(aliveCount) ?? Math.Max(spare, 0);
         if (down.Count > _size && spare < 0)
         {
+            selection.ExplainMissing(down, ExpectFlag.RemedyOf(expectation) + ", or leave them out with -tag");
             throw new CommandException(VisibleText.Of(
                 $"Error: {down.Count} of {counted} nodes are down, more than one batch: {NameList.Of(down)}. "
-                + "Nothing was sent. Leave them out with -tag, remove them with 'serf force-leave', or add "
-                + "-expect=alive to start anyway"));
+                + "Nothing was sent"));
         }
     }
 
@@ -157,6 +172,12 @@ internal sealed class Rollout(
         {
             // A node that has returned refuses this transfer, and fetches the files with its batch.
             if (IsCommand && _downAtStart.Contains(node))
+            {
+                continue;
+            }
+
+            // It has not begun its handler, and is dropped before its batch if it has vanished.
+            if (report.State == RunState.Down && _ephemeral.Exists(member => NameOf(member) == node))
             {
                 continue;
             }
@@ -176,7 +197,8 @@ internal sealed class Rollout(
     private string? RunBatches()
     {
         // A command excludes the members that are down at its signing, which a transfer may have delayed.
-        List<RpcMember> current = IsCommand ? Update(selection.All()) : selection.All();
+        List<RpcMember> current = Survey();
+        current = IsCommand ? Update(current) : current;
         for (int number = 1; _rest.Count > 0; number++)
         {
             if (FailureCount() > _failureCountMax)
@@ -199,13 +221,47 @@ internal sealed class Rollout(
             string names = VisibleText.Of(NameList.Of(batches[0].Members.ConvertAll(NameOf)));
             context.Error.Write($"Batch {number} of {number + batches.Count - 1}: {names}\n");
             RunBatch(batches[0].Members);
-            current = _rest.Count > 0 && FailureCount() <= _failureCountMax ? Update(selection.All()) : current;
+            current = _rest.Count > 0 || _ephemeral.Count > 0 ? Survey() : current;
+            current = _rest.Count > 0 && FailureCount() <= _failureCountMax ? Update(current) : current;
         }
 
         // A node that was slow or down in its batch may have finished since.
         List<string> last = _outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down);
         sender.Refresh(last, waits: false, _outcome);
         return FindConflict();
+    }
+
+    /// <summary>Stops counting nodes that retired before their batch, or vanished before they began.</summary>
+    /// <returns>All members.</returns>
+    private List<RpcMember> Survey()
+    {
+        List<RpcMember> current = selection.All();
+        HashSet<string> gone = [.. selection.GoneSince([.. _rest, .. _ephemeral], current).ConvertAll(NameOf)];
+        gone.ExceptWith(flags.Also);
+        List<string> dropped = _rest.ConvertAll(NameOf).FindAll(gone.Contains);
+        _rest.RemoveAll(member => gone.Contains(NameOf(member)));
+        foreach (string node in _ephemeral.ConvertAll(NameOf).FindAll(_outcome.Reports.ContainsKey))
+        {
+            RunState state = _outcome.Reports[node].State;
+            if (gone.Contains(node) && (state == RunState.Silent
+                || (state == RunState.Down && _outcome.Of(node) == NodeOutcome.Excused)))
+            {
+                dropped.Add(node);
+            }
+            else if (state == RunState.Down)
+            {
+                // It is back, or this node is alone and may itself be cut off.
+                _outcome.RecordAlive(node);
+            }
+        }
+
+        dropped.ForEach(_outcome.Remove);
+        if (dropped.Count > 0)
+        {
+            Warn("these members are gone for good, and are not counted", dropped);
+        }
+
+        return current;
     }
 
     private string? FindConflict()

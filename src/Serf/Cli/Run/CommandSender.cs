@@ -138,10 +138,11 @@ internal sealed class CommandSender : IDisposable
         .FilterMembers(new(Tags.Empty, ByteString.FromText("left"), default, Pruned: true), out _)
         .FindAll(member => target.Nodes.Count == 0 || target.Names(member.Name));
 
-    // Failed members come first: one that has left has usually ended its agent, which is enough.
+    // Failed members come first: one that has left or stopped has usually ended its agent, which is enough.
+    // Those that have vanished come next, and must not keep the command from being sent.
     private string KeysOfDown(List<RpcMember> members, int room)
     {
-        List<RpcMember> down = members.FindAll(static member => member.Status == "failed");
+        List<RpcMember> down = members.FindAll(static member => member.Status == "failed" && member.IsExpected);
         int countMax = Math.Max(room - ",x".Length, 0) / RemoteCommand.KeySize;
         if (down.Count > countMax && room >= 0)
         {
@@ -151,6 +152,7 @@ internal sealed class CommandSender : IDisposable
                 $"Error: {risk}. Shorten it with -file, use -batch, or accept that by setting -expires"));
         }
 
+        down.AddRange(members.FindAll(static member => member.Status == "failed" && !member.IsExpected));
         down.AddRange(members.FindAll(static member => member.Status == "left"));
         HashSet<string> taken = down.Count == 0
             ? []

@@ -5,6 +5,7 @@ using System.Text;
 using Serf.Agent.Results;
 using Serf.Cli.Formatting;
 using Serf.Cli.Queues;
+using Serf.Cluster.Members;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -46,18 +47,17 @@ internal sealed record TopState(
     }
 
     /// <summary>Member counts by status. Zero counts are omitted, except for alive.</summary>
-    public SortedDictionary<string, int> Counts
+    /// <param name="isByCondition">Counts stopped and vanished members apart.</param>
+    public SortedDictionary<string, int> Counts(bool isByCondition)
     {
-        get
+        SortedDictionary<string, int> counts = new(StringComparer.Ordinal) { ["alive"] = 0 };
+        foreach (RpcMember member in Members)
         {
-            SortedDictionary<string, int> counts = new(StringComparer.Ordinal) { ["alive"] = 0 };
-            foreach (RpcMember member in Members)
-            {
-                counts[member.Status] = counts.GetValueOrDefault(member.Status) + 1;
-            }
-
-            return counts;
+            string status = isByCondition ? member.Condition : member.Status;
+            counts[status] = counts.GetValueOrDefault(status) + 1;
         }
+
+        return counts;
     }
 
     public List<RpcMember> Alive => Members.FindAll(static member => member.Status == "alive");
@@ -86,7 +86,7 @@ internal static class TopLayout
     {
         List<RpcMember> gone = state.Gone;
         bool isBad = state.NotReadyReason is not null || state.MissingVoters is not null
-            || gone.Exists(static member => member.Status == "failed");
+            || gone.Exists(static member => member.IsExpected);
         string summary = $"{VisibleText.Of(state.Node)}: {Summary(state)}{JobSummary(state.Queues)}";
         List<ScreenRow> rows = [new(summary, isBad ? Colour.Bad : Colour.Good)];
         Table table = new(rows, filter, fieldWidth);
@@ -105,7 +105,7 @@ internal static class TopLayout
         foreach (RpcMember member in gone)
         {
             table.Add(
-                member.Status == "failed" ? Colour.Bad : Colour.Faint, member.Name.ToString(), member.Status,
+                member.IsExpected ? Colour.Bad : Colour.Faint, member.Name.ToString(), member.Condition,
                 Age(member.Since, now), member.Address.ToString(),
                 member.Reason.Length > 0 ? member.Reason : "-");
         }
@@ -134,7 +134,7 @@ internal static class TopLayout
         {
             table.Add(
                 Colour.None, member.Name.ToString(), member.Address.ToString(),
-                MemberList.TextOf(member.Tags));
+                MemberList.TextOf(member.Tags) + (member.Lifetime == NodeLifetime.Ephemeral ? " (ephemeral)" : ""));
         }
 
         table.End("ALIVE", "ADDRESS", "TAGS");
@@ -198,7 +198,7 @@ internal static class TopLayout
             RpcNames.Leaving => "leaving the cluster",
             _ => "not joined",
         });
-        foreach ((string status, int count) in state.Counts)
+        foreach ((string status, int count) in state.Counts(isByCondition: true))
         {
             text.Append(text.Length == 0 ? "" : ", ");
             text.Append(CultureInfo.InvariantCulture, $"{count} {status}");

@@ -7,10 +7,12 @@ using Serf.Cli.Client;
 using Serf.Cli.Top;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Members;
 using Serf.Cluster.WorkQueue;
 using Serf.Core.Tests.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Tests.Cli.Commands;
@@ -118,6 +120,20 @@ public sealed class QueueCommandTests : IDisposable
 
         Assert.Equal((0, cancels), (run.Status, run.Error.Contains(@"not heard of this: w4, w\x1b5.", StringComparison.Ordinal)));
         Assert.Equal(cancels, Run("queue -format=json " + flags).Output.Contains("\"w4\"", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_deletion_names_a_stopped_server_that_the_queue_does_not_know()
+    {
+        AddFailed(1, []);
+        _server.MemberList.Add(new(Name("w6"), default, Tags.Empty, MemberStatus.Left, default)
+        {
+            Lifetime = NodeLifetime.Lasting,
+            IsExpected = true,
+            Since = 1000,
+        });
+
+        Assert.Matches(@"not heard of this: w6\..*\nHint: w6 has been missing since 1970", Run("queue -delete job").Error);
     }
 
     [Fact]

@@ -37,6 +37,14 @@ public sealed class WaitCommandTests : IDisposable
     }
 
     [Fact]
+    public void It_explains_the_missing_members_that_match()
+    {
+        Assert.Contains(
+            "Hint: db3 is missing", CliRun.Of(_server, "wait", "-alive=3", "-tag=role=db", "-timeout=1ms").Error,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Without_an_agent_it_says_so_when_the_time_is_over() => Assert.Equal(
         (1, "Error connecting to Serf agent: dial tcp 127.0.0.1:1: connect: connection refused\n"),
         CliRun.Of(null, "wait", "-rpc-addr=127.0.0.1:1", "-timeout=300ms").Result);

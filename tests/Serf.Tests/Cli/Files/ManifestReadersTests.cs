@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cli.Files;
 using Serf.Cluster;
 using Serf.Cluster.Files;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
@@ -55,6 +56,17 @@ public sealed class ManifestReadersTests
 
         Assert.True(readers.OmitsModes([new("app.tar", 0, FileModes.All)]));
         Assert.Matches("on the agent", readers.Refusal(Manifest(new ManifestEntry("key", 0, FileModes.Private)), _all)!.Value.Reason);
+    }
+
+    [Fact]
+    public void A_member_with_a_lifetime_is_not_old_although_its_release_is_unknown()
+    {
+        RpcMember unseen = Member("web", "", "left");
+        bool OmitsModes(RpcMember member) =>
+            new ManifestReaders([member], isAgentOld: false, isCommand: false).OmitsModes([new("a", 0, FileModes.All)]);
+
+        Assert.True(OmitsModes(unseen));
+        Assert.False(OmitsModes(unseen with { Lifetime = NodeLifetime.Lasting }));
     }
 
     private static RpcMember Member(string name, string release, string status = "alive") =>

@@ -80,7 +80,10 @@ internal sealed class HttpFixture
             Tags.From([.. tags.Select(tag => tag.Split('=')).Select(
                 pair => KeyValuePair.Create(ByteString.FromText(pair[0]), ByteString.FromText(pair[1])))]),
             status,
-            new(1, 5, 2, 2, 5, 4));
+            new(1, 5, 2, 2, 5, 4))
+        {
+            IsExpected = status == MemberStatus.Failed,
+        };
         Agent.MemberList.RemoveAll(old => old.Name == member.Name);
         Agent.MemberList.Add(member);
         Feeds.Publish(SerfEventKind.MemberUpdate, member);

@@ -55,12 +55,17 @@ public sealed class MetricsPageTests
         for (int number = 1; number <= 100; number++)
         {
             MemberStatus status = number == 100 ? MemberStatus.Left : MemberStatus.Failed;
-            _bed.Agent.MemberList.Add(new(ByteString.FromText($"n{number}"), default, Tags.Empty, status, default) { Since = number });
+            _bed.Agent.MemberList.Add(new(ByteString.FromText($"n{number}"), default, Tags.Empty, status, default)
+            {
+                Since = number,
+                IsExpected = true,
+            });
         }
 
         Assert.Equal(
             Enumerable.Range(80, 20).Reverse().Select(number => $"{{member=\"n{number}\"}} 1"), Series("serf_member_failed"));
         Assert.Contains("{status=\"failed\"} 99", Series("serf_members"));
+        Assert.Equal(["{member=\"n100\"} 1"], Series("serf_member_stopped"));
     }
 
     [Fact]

@@ -30,7 +30,7 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
     public HttpError? ForceLeave(HttpRequest request)
     {
         bool prune = false;
-        MemberInfo? member = MemberEndpoints.Find(agent, request.Name);
+        MemberInfo? member = new List<MemberInfo>(agent.MembersOfCluster()).Find(one => one.Name == request.Name);
         HttpError? error = request.Parameters.Take("prune", ref prune) ?? request.Parameters.Rest()
             ?? (member is null ? MemberEndpoints.Unknown(404, request.Name)
                 : prune ? gate.CheckControl("prune")

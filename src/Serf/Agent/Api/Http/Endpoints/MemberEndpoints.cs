@@ -33,8 +33,7 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
         ByteString near = parameters.Take("near");
         string version = parameters.Take("version").ToString();
         HttpError? rejection = parameters.Take("wait", ref wait);
-        HttpError? invalid =
-            Select(parameters, "", out MembersFilteredRequest filter, out List<MemberInfo> found);
+        HttpError? invalid = Select(parameters, out MembersFilteredRequest filter, out List<MemberInfo> found);
         rejection ??= invalid ?? (near.IsEmpty || Find(agent, near) is not null ? null : Unknown(400, near));
         if (rejection is not null)
         {
@@ -92,8 +91,10 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
         int port = 0;
         HttpError? error = request.Parameters.Take("port", ushort.MaxValue, ref port);
 
-        // A failed member stays a target: otherwise no alert could detect that it is down.
-        HttpError? invalid = Select(request.Parameters, "(alive|failed)", out _, out List<MemberInfo> found);
+        // A member that is expected back stays a target: otherwise no alert could detect that it is down.
+        HttpError? invalid = Select(request.Parameters, out MembersFilteredRequest filter, out List<MemberInfo> found);
+        found.RemoveAll(member => member.Address.IsNone
+            || (filter.Status.IsEmpty && member.Status != MemberStatus.Alive && !member.IsExpected));
 
         // After an error Prometheus keeps its targets. An agent that is not ready knows only itself.
         error ??= invalid ?? (port == 0 ? new HttpError(400, "the parameter port is missing")
@@ -167,15 +168,12 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
     }
 
     /// <summary>Consumes the remaining parameters, which select members.</summary>
-    /// <param name="usual">The status if the client names none.</param>
-    private HttpError? Select(
-        HttpParameters parameters, string usual, out MembersFilteredRequest filter,
-        out List<MemberInfo> found)
+    private HttpError? Select(HttpParameters parameters, out MembersFilteredRequest filter, out List<MemberInfo> found)
     {
         found = [];
         HttpError? rejection = parameters.Take("tag", out Tags tags);
         ByteString status = parameters.Take("status");
-        filter = new(tags, status.IsEmpty ? ByteString.FromText(usual) : status, parameters.Take("name"));
+        filter = new(tags, status, parameters.Take("name"));
         rejection ??= parameters.Rest();
         string? error = rejection is not null
             ? null

@@ -72,11 +72,12 @@ internal sealed class MetricsPage(
             [MemberStatus.Left.Label()] = 0,
         };
         List<MemberInfo> failed = [];
+        List<MemberInfo> stopped = [];
         foreach (MemberInfo member in agent.Members())
         {
-            if (member.Status == MemberStatus.Failed)
+            if (member.IsExpected)
             {
-                failed.Add(member);
+                (member.Status == MemberStatus.Failed ? failed : stopped).Add(member);
             }
 
             string status = member.Status.Label();
@@ -89,23 +90,26 @@ internal sealed class MetricsPage(
             Add("serf_members", count, ("status", status));
         }
 
-        WriteFailed(failed);
+        Begin("serf_members_missing", Gauge, "Members that have failed or stopped, and are expected back.");
+        Add("serf_members_missing", failed.Count + stopped.Count);
+        WriteMissing("serf_member_failed", "1 for each of the most recently failed members.", failed);
+        WriteMissing("serf_member_stopped", "1 for each of the most recently stopped members.", stopped);
     }
 
-    // The most recent failures, so that a new failure raises an alert however many old ones there are.
-    private void WriteFailed(List<MemberInfo> failed)
+    // The most recent ones, so that a new one raises an alert however many old ones there are.
+    private void WriteMissing(string metric, string help, List<MemberInfo> missing)
     {
-        failed.Sort(static (left, right) =>
+        missing.Sort(static (left, right) =>
             left.Since == right.Since ? left.Name.CompareTo(right.Name) : right.Since.CompareTo(left.Since));
-        Begin("serf_member_failed", Gauge, "1 for each of the most recently failed members.");
+        Begin(metric, Gauge, help);
         HashSet<string> names = [];
-        for (int index = 0; index < failed.Count && names.Count < MemberCountMax; index++)
+        for (int index = 0; index < missing.Count && names.Count < MemberCountMax; index++)
         {
             // Two names may look alike.
-            string name = VisibleText.Of(failed[index].Name.ToString());
+            string name = VisibleText.Of(missing[index].Name.ToString());
             if (names.Add(name))
             {
-                Add("serf_member_failed", 1, ("member", name));
+                Add(metric, 1, ("member", name));
             }
         }
     }
