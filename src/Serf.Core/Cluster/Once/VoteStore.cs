@@ -27,6 +27,7 @@ internal sealed class VoteStore
     private const byte ClockKind = 5;
     private const byte StandingKind = 6;
     private const byte EarlierVoterKind = 7;
+    private const byte VoterIdKind = 8;
 
     // Another voter's time limit is rounded. A smaller difference is not worth a write.
     private const int RoundingSeconds = 2;
@@ -34,6 +35,7 @@ internal sealed class VoteStore
     private readonly VoteTable _votes = new();
     private readonly HashSet<ByteString> _voters = new(ByteString.Comparer);
     private readonly HashSet<ByteString> _earlierVoters = new(ByteString.Comparer);
+    private readonly Dictionary<ByteString, ulong> _ids = new(ByteString.Comparer);
     private readonly VoteJournal _journal;
     private readonly Func<long> _wallTime;
     private readonly Func<long> _steadyTime;
@@ -111,8 +113,27 @@ internal sealed class VoteStore
             isVoter ? _voters.Count < Limits.OnceVoterCountMax && _voters.Add(name) : _voters.Remove(name);
         isNew |=
             isEarlier && _voters.Contains(name) ? _earlierVoters.Add(name) : _earlierVoters.Remove(name);
+        if (!isVoter)
+        {
+            _ids.Remove(name);
+        }
+
         if (isNew)
         {
+            WriteVoter(name, _journal.Unwritten);
+            _journal.Flush();
+        }
+    }
+
+    /// <returns>The last known <see cref="Voter.Id"/> of one of the <see cref="Voters"/>; 0 for none.</returns>
+    public ulong IdOf(ByteString name) => _ids.TryGetValue(name, out ulong id) ? id : 0;
+
+    /// <summary>Lets a server be added to the set while it is down.</summary>
+    public void RecordId(ByteString name, ulong id)
+    {
+        if (_voters.Contains(name) && IdOf(name) != id)
+        {
+            _ids[name] = id;
             WriteVoter(name, _journal.Unwritten);
             _journal.Flush();
         }
@@ -297,6 +318,13 @@ internal sealed class VoteStore
         {
             WriteRecord(EarlierVoterKind, name.Span, output);
         }
+
+        if (IdOf(name) is not 0 and ulong id)
+        {
+            int start = StoreRecord.Begin(VoterIdKind, output);
+            new Voter(name, id).Write(output);
+            StoreRecord.End(start, output);
+        }
     }
 
     private void WriteStanding(ByteBuffer output)
@@ -346,7 +374,12 @@ internal sealed class VoteStore
             case EarlierVoterKind:
                 _earlierVoters.Add(ByteString.Copy(record.Body));
                 break;
+            case VoterIdKind:
+                Voter voter = Voter.Read(ref parts);
+                _ids[voter.Name] = voter.Id;
+                break;
             case NoVoterKind:
+                _ids.Remove(ByteString.Copy(record.Body));
                 _voters.Remove(ByteString.Copy(record.Body));
                 _earlierVoters.Remove(ByteString.Copy(record.Body));
                 break;

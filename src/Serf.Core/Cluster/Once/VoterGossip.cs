@@ -16,6 +16,7 @@ internal sealed class VoterGossip(
     : NodePart(node)
 {
     private const int SampleCount = 3;
+    private const int SmallClusterSize = 32;
     private const int StatusRequestCountMax = 8;
 
     /// <summary>How long a node offers the voters the keys that were decided without them.</summary>
@@ -40,6 +41,9 @@ internal sealed class VoterGossip(
     public override Instant Deadline =>
         Instant.Min(_sampleAt, Earliest(_statusRequests, static one => one.RepeatAt));
 
+    // The servers of a small cluster keep each other's IDs, because it may lack a live one for a free place.
+    private bool IsSmall => store.Voters.Count <= SmallClusterSize;
+
     public VoterStatus Status(Instant now, bool wantsReply = false) => new(
         store.Id,
         store.ReadyEpoch,
@@ -54,7 +58,7 @@ internal sealed class VoterGossip(
     public void RecordAlive(ByteString name, Instant now)
     {
         _sampleAt = Instant.Min(_sampleAt, now + _interval);
-        if (store.Set is { } set && (set.Has(name) || set.Has(Node.Name)))
+        if (store.Set is { } set && (set.Has(name) || set.Has(Node.Name) || (IsLasting(name) && IsSmall)))
         {
             Greet(name, now);
         }
@@ -83,6 +87,12 @@ internal sealed class VoterGossip(
         if (status.Set is { } set && IsPreferred(set))
         {
             Adopt(set, isAnnounced: false, now);
+        }
+
+        if (IsLasting(from.Name) && IsSmall && from.Name.Length <= VoterBootstrap.WinnerSizeMax
+            && status.Set is { } known && known.Lineage == store.Set?.Lineage)
+        {
+            store.RecordId(from.Name, status.Id);
         }
 
         // Two nodes may each prefer their own lineage, and must not answer each other for ever.
@@ -175,6 +185,8 @@ internal sealed class VoterGossip(
     // New nodes may make a set just before they meet the minority of their cluster, and must then yield.
     private bool IsEstablished(VoterSet set) => set.Voters.Length > 1
         && (ulong)Math.Max(Node.Effects.WallTime - _establishedTime.TotalMilliseconds, 0) > set.FoundedAt;
+
+    private bool IsLasting(ByteString name) => peers.Find(name)?.Lifetime == NodeLifetime.Lasting;
 
     private void Greet(ByteString name, Instant now)
     {

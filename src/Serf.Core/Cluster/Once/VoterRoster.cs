@@ -88,18 +88,15 @@ internal sealed class VoterRoster(
         }
 
         if (IsFull && successors.Count > 0 && With(VoterStanding.Expected, now) is [_, ..] expected
-            && (successors.Count >= SpareCountMin || HasAbsentSpare(now) || LosesMajorityByDeparture(now)))
+            && (successors.Count >= SpareCountMin || AbsentSpares(now).Count > 0 || LosesMajorityByDeparture(now)))
         {
             changes.AddRange(expected);
         }
 
         // A server that is down votes when it is back, perhaps as a part of the only majority.
-        foreach (ClusterMember member in !IsFull && successors.Count == 0 && hasServer ? AbsentSpares() : [])
+        if (!IsFull && successors.Count == 0 && hasServer)
         {
-            if (peers.StatusOf(member.Name) is { } status && status.Set?.Lineage == Set.Lineage)
-            {
-                changes.Add(new Voter(member.Name, status.Id));
-            }
+            changes.AddRange(AbsentSpares(now).FindAll(static spare => spare.Id != 0));
         }
 
         return changes;
@@ -125,12 +122,17 @@ internal sealed class VoterRoster(
     private bool HasServer(VoterStanding standing, Instant now) =>
         With(standing, now).Exists(voter => LifetimeOf(voter, now) != NodeLifetime.Ephemeral);
 
-    private List<ClusterMember> AbsentSpares() => members.FindOthers(member =>
-        member is { Lifetime: NodeLifetime.Lasting, AgreesOnVoters: true } && absent.Of(member) == Presence.Expected
-        && peers.MayVote(member) && MayJoin(member));
-
-    private bool HasAbsentSpare(Instant now) => AbsentSpares().Count > 0
-        || absent.Unseen(now).Exists(name => !Set.Has(name) && LifetimeOf(name, now) == NodeLifetime.Lasting);
+    // The ID is 0 if it is unknown.
+    private List<Voter> AbsentSpares(Instant now)
+    {
+        List<ByteString> names = absent.Unseen(now);
+        members.FindOthers(member => absent.Of(member) == Presence.Expected && peers.MayVote(member))
+            .ForEach(member => names.Add(member.Name));
+        List<Voter> spares = [];
+        names.FindAll(name => !Set.Has(name) && LifetimeOf(name, now) == NodeLifetime.Lasting)
+            .ForEach(name => spares.Add(new Voter(name, store.IdOf(name))));
+        return spares;
+    }
 
     private bool LosesMajorityByDeparture(Instant now) => Departing(now).Count > 0
         && With(VoterStanding.Alive, now).Count < VoterSet.MajorityOf(Set.Voters.Length - 1);

@@ -88,11 +88,12 @@ public sealed class VoterLifetimeTests
     }
 
     [Fact]
-    public void A_stopped_server_takes_the_place_of_one_that_retires()
+    public void A_stopped_server_takes_the_place_of_one_that_retires_also_after_a_restart_of_the_others()
     {
         _ = Form(5);
         Machine[] servers = Form(1);
-        Stop(servers[5]);
+        Stop([servers[5], .. servers[..5]]);
+        Start(servers[..5]);
         servers[4].Retire();
         _cluster.Run(10);
         Stop(servers[..4]);
