@@ -19,7 +19,7 @@ PEER ?= /usr/bin/serf
 PEERS ?= 100
 
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
-  balancer eviction containers bench compare crowd ssh
+  balancer eviction containers bench compare crowd ssh restart
 
 ##@ Simulator and fuzzer
 
@@ -136,6 +136,9 @@ crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cl
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
 	  -binary=out/serf -peer='$(PEER)' -rounds=1 -nodes=$(NODES) -peers=$(PEERS) -report=artifacts/crowd.md
+
+restart: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## measure the memory for a restart in an old cluster, which is kept in artifacts/aged
+	sh build/isolated.sh python3 bench/restart.py '$(or $(SERF_BINARY),out/serf)' artifacts/aged
 
 ssh: NODES := 8,1000
 ssh: prerequisites-test prerequisites-partition out/serf ## measure `serf run` beside pssh and clush: NODES=8,1000 ROUNDS=3 FILTER=ssh,true,lines,bytes,yes

@@ -146,6 +146,9 @@ internal sealed class SwimNode : IGossipNode
     /// <summary>The peer's state of the layer above, while this node writes its answer.</summary>
     public ReadOnlySpan<byte> AnsweredState => _exchange.ServedUserState;
 
+    /// <inheritdoc cref="PushPullExchange.DialledPeer"/>
+    public NodeAddress? DialledPeer => _exchange.DialledPeer;
+
     /// <summary>When <see cref="Advance"/> next has work; <see cref="Instant.Never"/> when idle.</summary>
     public Instant NextDeadline
     {

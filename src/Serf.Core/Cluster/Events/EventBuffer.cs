@@ -87,8 +87,9 @@ internal sealed class EventBuffer(int timeCount, (ulong First, ulong Second) key
     /// <summary>
     /// Adds the events from a time on, oldest first. A peer accepts them in the order of the list.
     /// </summary>
-    public void CopyTo(List<EventBucket?> destination, ulong from, ulong clock) =>
-        _events.CopyTo(destination, ulong.Max(from, Floor(clock)), ulong.MaxValue);
+    /// <param name="end">The first time whose events are left out.</param>
+    public void CopyTo(List<EventBucket?> destination, ulong from, ulong clock, ulong end = ulong.MaxValue) =>
+        _events.CopyTo(destination, ulong.Max(from, Floor(clock)), end);
 
     /// <summary>Adds the events of one time, if there are any.</summary>
     public void CopyTo(List<EventBucket?> destination, ulong time) =>

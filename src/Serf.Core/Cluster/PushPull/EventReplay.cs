@@ -36,6 +36,10 @@ internal sealed class EventReplay(
         && LamportClock.Believed(view.EventTime) <= eventState.Clock.Time
         && CountOthers(view.Statuses) is { } others && (others <= 1 || view.EventTime <= 1);
 
+    /// <summary>This node has an event store, and contacts a member that had one at their last exchange.</summary>
+    private bool DialsStore => stored is not null && node.Swim.DialledPeer is { } address
+        && members.FindOthers(member => member.KeepsEvents && member.Address == address).Count > 0;
+
     /// <summary>Adds only the events of these times.</summary>
     public void AddOnly(ref SerfPushPull state, List<ulong> times)
     {
@@ -75,7 +79,8 @@ internal sealed class EventReplay(
             gaps.AddRequest(sent, from);
         }
 
-        eventState.Buffer.CopyTo(sent, mayHealPartition ? 0 : from, eventState.Clock.Time);
+        eventState.Buffer.CopyTo(
+            sent, mayHealPartition && !DialsStore ? 0 : from, eventState.Clock.Time, FetchedByPeerFrom());
         Add(sent, ref state);
     }
 
@@ -177,6 +182,16 @@ internal sealed class EventReplay(
 
         return false;
     }
+
+    /// <returns>
+    /// The time from which the peer that this node answers fetches the events from this node's store, and ignores
+    /// those in the state: see <see cref="MergeFromStore"/>. The highest number if it does not.
+    /// </returns>
+    private ulong FetchedByPeerFrom() =>
+        stored is not null && WireCodec.TryReadState(node.Swim.AnsweredState, out SerfPushPullView view)
+        && StoreDigest.Read(view.Store) is not null
+            ? StoreDigest.WholeFromOf(stored.Writer.Lineages, stored.Writer.Floor)
+            : ulong.MaxValue;
 
     private void Add(List<EventBucket?> sent, ref SerfPushPull state)
     {

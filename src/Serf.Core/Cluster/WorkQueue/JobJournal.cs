@@ -279,8 +279,11 @@ internal sealed class JobJournal(
             .ConvertAll(block => (block, table.Completions.KeysOf(block)));
         _records.Clear();
         FileSize = 0;
-        writer.Run((store, _) =>
+        int neededSize = (int)NeededSize;
+        writer.Run((store, wallTime) =>
         {
+            // A buffer that doubles would take several times the size of the file.
+            _ = output.GetSpan(neededSize);
             tombstones.ForEach(block => JobRecord.WriteTombstones(block.Block, block.Keys, output));
             packed.ForEach(records => output.Write(records.Span));
             jobs.ForEach(job => job.Write(output));

@@ -16,12 +16,18 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
     /// <summary>The journal of a table that holds twice its room, just before it is compacted.</summary>
     private const int SizeMax = 8 * Limits.JobRoomMax;
 
+    /// <summary>The file may be much larger than its table, so it is read in pieces.</summary>
+    private const int PieceSize = 192 * 1024;
+
     private UserEvent? _lastEvent;
 
     public JournalProgress Progress { get; } = new() { Position = store.Start };
 
     /// <summary>The store has no journal: it is new, or a release before 1.18 has written it.</summary>
     public bool IsMissing { get; private set; }
+
+    /// <summary>Records before the end of the file are lost.</summary>
+    public bool IsDamaged { get; private set; }
 
     /// <returns>The size of the file; null if it must be written anew.</returns>
     /// <exception cref="SerfException">A later release has written the file.</exception>
@@ -59,35 +65,46 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
 
     private long? Read(StoreFile file)
     {
-        using ByteBuffer content = new();
-        int size = (int)Math.Min(file.Size, SizeMax);
-        if (store.Directory.Read(file.Name, 0, size, content) is not null)
+        using ByteBuffer window = new();
+        long size = Math.Min(file.Size, SizeMax);
+        (long intactSize, long lastEnd) = (0, 0);
+        for (long offset = 0; offset < size;)
         {
-            content.Clear();
-            StoreSalvage.Read(store.Directory, file, content);
-        }
+            int count = (int)Math.Min(size - offset, PieceSize);
+            StoreSalvage.Read(store.Directory, file.Name, offset, count, window);
+            offset += count;
 
-        ReadOnlySpan<byte> rest = content.Written;
-        long damagedSize = file.Size - content.Length;
-        int restSize = rest.Length;
-        while (StoreSalvage.TryFind(ref rest, out StoreRecord record))
-        {
-            damagedSize += restSize - rest.Length - record.Whole.Length;
-            restSize = rest.Length;
-            Load(record);
+            // A record that begins in the last bytes may continue in the next piece.
+            int reserve = offset < size ? StoreRecord.HeaderSize + StoreRecord.BodySizeMax : 0;
+            ReadOnlySpan<byte> rest = window.Written;
+            while (rest.Length > reserve)
+            {
+                if (StoreRecord.TryRead(ref rest, out StoreRecord record))
+                {
+                    (intactSize, lastEnd) = (intactSize + record.Whole.Length, offset - rest.Length);
+                    Load(record);
+                }
+                else
+                {
+                    rest = rest[1..];
+                }
+            }
+
+            window.Consume(window.Length - rest.Length);
         }
 
         // A crash may leave part of a record at the end. Any other damage may have taken jobs.
+        long damagedSize = lastEnd - intactSize + (file.Size - size);
         if (damagedSize > 0)
         {
             log.Write(
                 LogLevel.Err,
                 $"serf: Event store: {damagedSize} bytes of the jobs file are damaged. "
                 + "The jobs are restored from the stored events and from other members");
-            Progress.Position = store.Start;
+            (Progress.Position, IsDamaged) = (store.Start, true);
         }
 
-        return damagedSize > 0 || restSize > 0 ? null : file.Size;
+        return intactSize < file.Size ? null : file.Size;
     }
 
     private void Load(in StoreRecord record)

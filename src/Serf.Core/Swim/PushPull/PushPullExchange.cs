@@ -26,6 +26,9 @@ internal sealed class PushPullExchange(
     /// <summary>The node is merging the state of a peer that it joins.</summary>
     public bool IsJoining { get; private set; }
 
+    /// <summary>The peer that this node has dialled, while it writes its state for it.</summary>
+    public NodeAddress? DialledPeer { get; private set; }
+
     /// <summary>The peer's state of the layer above, while this node writes its answer.</summary>
     public ReadOnlySpan<byte> ServedUserState =>
         _served is null ? default : _served.Reader.Body[^_servedUserSize..];
@@ -58,7 +61,9 @@ internal sealed class PushPullExchange(
     void IStreamHandler.Connected(SwimStream stream, Instant now)
     {
         node.Metrics.Add(Metric.StreamConnected, 1);
+        DialledPeer = stream.Peer;
         SendState(stream, stream.IsJoin);
+        DialledPeer = null;
         streams.ExtendTime(stream, now);
     }
 

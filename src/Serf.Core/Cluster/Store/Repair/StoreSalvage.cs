@@ -28,21 +28,25 @@ internal static class StoreSalvage
     }
 
     /// <summary>Reads a whole file. Pages that the disk cannot read become zeros.</summary>
-    public static void Read(IStoreDirectory directory, StoreFile file, ByteBuffer output)
+    public static void Read(IStoreDirectory directory, StoreFile file, ByteBuffer output) =>
+        Read(directory, file.Name, 0, (int)Math.Min(file.Size, Limits.StoreFileSizeMax), output);
+
+    /// <summary>Appends a part of a file to the output. Pages that the disk cannot read become zeros.</summary>
+    public static void Read(IStoreDirectory directory, string file, long offset, int size, ByteBuffer output)
     {
-        int size = (int)Math.Min(file.Size, Limits.StoreFileSizeMax);
-        if (directory.Read(file.Name, 0, size, output) is null)
+        int before = output.Length;
+        if (directory.Read(file, offset, size, output) is null)
         {
             return;
         }
 
-        output.Clear();
+        output.Truncate(before);
         for (int start = 0; start < size; start += PageSize)
         {
             int end = Math.Min(start + PageSize, size);
-            if (directory.Read(file.Name, start, end - start, output) is not null || output.Length < end)
+            if (directory.Read(file, offset + start, end - start, output) is not null || output.Length < before + end)
             {
-                output.Truncate(start);
+                output.Truncate(before + start);
                 output.GetSpan(end - start)[..(end - start)].Clear();
                 output.Advance(end - start);
             }

@@ -44,7 +44,11 @@ internal sealed class StoreDigest
     }
 
     /// <summary>The store has all events of its cluster from this Lamport time on.</summary>
-    public ulong WholeFrom => Math.Max(StoreLineage.FirstOf(Lineages), Floor);
+    public ulong WholeFrom => WholeFromOf(Lineages, Floor);
+
+    /// <inheritdoc cref="WholeFrom"/>
+    public static ulong WholeFromOf(List<StoreLineage> lineages, ulong floor) =>
+        Math.Max(StoreLineage.FirstOf(lineages), floor);
 
     public void Write(ByteBuffer output)
     {
