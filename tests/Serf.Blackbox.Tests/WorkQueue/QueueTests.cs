@@ -147,7 +147,11 @@ public sealed class QueueTests : QueueTest
         AwaitOutput(agents[0], "n1: has the item, not finished", "history", $"-id={id}");
 
         CliResult late = agents[0].Cli("event", "-wait=1s", "queue", "late");
-        Assert.Equal((1, "Error: the item is still waiting for a free node\n"), (late.ExitCode, late.Error));
+        Assert.Equal(1, late.ExitCode);
+        Assert.Matches(
+            "^Error: the item is still waiting for a free node\nThe job stays in its queue until it has run. To drop it: "
+            + "serf queue -cancel=[-0-9a-f]+\n$",
+            late.Error);
         agents[0].Run("handlers", $"-skip=sh {PathOf("work.sh")}");
         AwaitOutput(agents[1], "by n0: skipped", "history");
         Write("go", "");

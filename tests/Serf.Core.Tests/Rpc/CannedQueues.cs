@@ -27,6 +27,8 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public int HeldCount => 0;
 
+    public bool ReliesOnOtherStores => false;
+
     public List<ByteString> FailedMembers { get; } = [];
 
     public string Pause { get; set; } = "";

@@ -23,7 +23,7 @@ internal sealed class AgentStore : IStoreRunner, IStoredResults
     {
         (_agent, Machine machine) = (agent, agent.Machine);
         _thread = Lane.ToDisk(machine.Cluster.World, host);
-        Events = StoreLoader.Open(machine.Store!, new StoreOptions { Node = host.Name }, host);
+        Events = StoreLoader.Open(machine.Store!, new StoreOptions { Node = host.Name, AgeMax = machine.StoreAge }, host);
         Votes = new VoteStore(
             machine.Votes.Content,
             (bytes, replaces, ended) => machine.Votes.Write(host, bytes, replaces, ended),

@@ -71,6 +71,9 @@ internal sealed class Machine
 
     public long FileStoreSize { get; set; } = 1 << 30;
 
+    /// <summary>The setting <c>event_store_age</c>.</summary>
+    public TimeSpan StoreAge { get; set; } = TimeSpan.FromDays(7);
+
     /// <summary>After this time the node reaps a failed member.</summary>
     public TimeSpan ReapTime { get; set; } = new SerfOptions().ReconnectTimeout;
 

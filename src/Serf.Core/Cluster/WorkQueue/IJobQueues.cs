@@ -18,6 +18,9 @@ internal interface IJobQueues
     /// <summary>The jobs that this node's handlers hold. A draining node is idle at 0.</summary>
     int HeldCount { get; }
 
+    /// <summary>Only other members have event stores, so only they know the events without a handler.</summary>
+    bool ReliesOnOtherStores { get; }
+
     /// <summary>
     /// The failed members that may have jobs, ordered by name. One that is only cut off does not hear of a change.
     /// </summary>
@@ -126,6 +129,9 @@ internal sealed record JobInfo(
 
     /// <summary>It has failed on a live member with a release before 1.18, which retries it itself.</summary>
     public bool HasEarlierWorker { get; init; }
+
+    /// <summary>Until when an event without a handler waits, in milliseconds since 1970; 0 for a job.</summary>
+    public long KeptUntil { get; init; }
 
     /// <summary>The runs that have begun.</summary>
     public int AttemptCount => State.RunCount + (State.Phase == JobPhase.Running ? 1 : 0);

@@ -10,13 +10,14 @@ namespace Serf.Cluster.WorkQueue;
 /// <summary>
 /// Decides which events are jobs, and adds them to the table (<c>docs/protocol/queue.md#queues</c>). An event
 /// is a job if its name is a queue. An event that no handler in the cluster receives becomes a job when its
-/// name becomes a queue.
+/// name becomes a queue, unless it has expired by then.
 /// </summary>
+/// <param name="expiry">Null without an event store.</param>
 /// <param name="onAdded">Runs for each new job.</param>
 /// <param name="onEpochChanged">Runs when a queue has been declared or deleted.</param>
 internal sealed class JobClassifier(
     NodeContext node, UserEventState eventState, JobTable table, WorkerRegistry registry, JobUpdater updater,
-    Action<Job, Instant> onAdded, Action<JobQueue, Instant> onEpochChanged)
+    UnhandledExpiry? expiry, Action<Job, Instant> onAdded, Action<JobQueue, Instant> onEpochChanged)
 {
     // A member's handlers may be this much older than its first message about them.
     private static readonly TimeSpan _helloDelay = TimeSpan.FromMilliseconds(100);
@@ -166,6 +167,7 @@ internal sealed class JobClassifier(
 
     public void SetEpoch(JobQueue queue, ulong epoch, Instant now)
     {
+        expiry?.Expire(queue, now);
         queue.Role = queue.Role == QueueRole.Converted ? QueueRole.None : queue.Role;
         queue.NeedsScan = epoch % 2 == 1 && (queue.NeedsScan || !queue.IsDeclared);
         table.SetEpoch(queue, epoch);
@@ -271,7 +273,7 @@ internal sealed class JobClassifier(
         }
 
         long wallTime = node.WallTime;
-        long age = userEvent.AcceptedAt == 0 ? 0 : Math.Clamp(wallTime - userEvent.AcceptedAt, 0, int.MaxValue);
+        long age = userEvent.AcceptedAt == 0 ? 0 : Math.Max(wallTime - userEvent.AcceptedAt, 0);
         Job job = new(id, userEvent, queue)
         {
             AcceptedAt = userEvent.AcceptedAt == 0 ? wallTime : userEvent.AcceptedAt,

@@ -22,7 +22,7 @@ internal sealed class JobQueue(ByteString name)
 
     public bool IsDeclared => Epoch % 2 == 1;
 
-    /// <summary>The last Lamport time at which an event went to handlers other than <c>one:</c>.</summary>
+    /// <summary>The last Lamport time of an event that has expired, or had a handler other than <c>one:</c>.</summary>
     public ulong HandledUntil { get; set; }
 
     /// <summary>This node has a <c>one:</c> handler for the name.</summary>

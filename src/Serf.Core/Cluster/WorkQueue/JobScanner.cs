@@ -17,7 +17,7 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="onFound">Runs when a scan has added jobs, which other members may lack.</param>
 internal sealed class JobScanner(
     NodeContext node, StoreWriter writer, JobTable table, JobClassifier classifier, JobUpdater updater,
-    Action<Instant> onFound)
+    UnhandledExpiry expiry, Action<Instant> onFound)
 {
     // New Lamport times of early events, for those that a scan has read but not yet added.
     private readonly Dictionary<EventId, ulong> _retimed = [];
@@ -33,11 +33,13 @@ internal sealed class JobScanner(
     private JobJournal Journal => table.Journal!;
 
     /// <param name="end">The position after the last event at the start.</param>
-    public void Start(ulong end)
+    /// <param name="isDamaged">The journal may lack queues.</param>
+    public void Start(ulong end, bool isDamaged)
     {
         _liveEnd = end;
         ulong inheritedEnd = Journal.Progress.InheritedEnd;
-        Scan(Math.Max(Journal.Progress.Position, inheritedEnd), end, static _ => true, classifier.Accept, _ =>
+        List<JobQueue> known = table.Queues.FindAll(static queue => queue.IsDeclared);
+        Scan(Math.Max(Journal.Progress.Position, inheritedEnd), end, static _ => true, Recover, _ =>
         {
             _isRecovering = false;
             Journal.Progress.Position = _liveEnd;
@@ -47,6 +49,15 @@ internal sealed class JobScanner(
         if (table.Completions.Count > 0 && inheritedEnd > 0)
         {
             FindQueues(0, inheritedEnd, static _ => true);
+        }
+
+        // A queue that is declared during the scan must not get expired events.
+        void Recover(UserEvent userEvent, Instant now)
+        {
+            if (isDamaged || !expiry.HasExpired(userEvent) || known.Exists(queue => queue.Name == userEvent.Name))
+            {
+                classifier.Accept(userEvent, now);
+            }
         }
     }
 
@@ -116,7 +127,12 @@ internal sealed class JobScanner(
             userEvent => userEvent.Name == name,
             (userEvent, now) =>
             {
-                if (userEvent.LamportTime > Math.Max(queue.HandledUntil, table.UnknownUntil)
+                if (expiry.HasExpired(userEvent))
+                {
+                    // It is not lost.
+                    foundCount += userEvent.LamportTime > queue.HandledUntil ? 1UL : 0;
+                }
+                else if (userEvent.LamportTime > Math.Max(queue.HandledUntil, table.UnknownUntil)
                     && queue.IsDeclared)
                 {
                     EventId id = userEvent.Id;

@@ -29,12 +29,16 @@ internal sealed class PackedJobs
             Job job = jobs[index];
             _entries[index] = new Entry(job.Id, job.CameAt, job.Size, records.Length);
             JobRecord.Of(job).Write(records);
+            EarliestAt = Math.Min(EarliestAt, job.AcceptedAt);
         }
 
         _records = records.Written.ToArray();
     }
 
     public int Count => _entries.Length - _start;
+
+    /// <summary>No event has an earlier <see cref="Job.AcceptedAt"/>.</summary>
+    public long EarliestAt { get; } = long.MaxValue;
 
     public EventId First => _entries[_start].Id;
 

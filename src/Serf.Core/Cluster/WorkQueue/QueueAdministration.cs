@@ -9,11 +9,11 @@ namespace Serf.Cluster.WorkQueue;
 
 /// <inheritdoc cref="IJobQueues"/>
 /// <param name="scanner">Null without an event store.</param>
+/// <param name="expiry">Null without an event store.</param>
 internal sealed class QueueAdministration(
     NodeContext node, QueuePeers peers, JobTable table, JobClassifier classifier, JobUpdater updater,
     JobAttempts attempts, WorkerRegistry registry, MinorityGuard guard, LeaseRequester requester,
-    JobUpdateReplicator replicator,
-    JobScanner? scanner)
+    JobUpdateReplicator replicator, JobScanner? scanner, UnhandledExpiry? expiry)
     : NodePart(node), IJobQueues
 {
     private const int UnconfirmedCountMax = 256;
@@ -34,6 +34,8 @@ internal sealed class QueueAdministration(
     public bool IsDraining => (registry.Traits & HelloTraits.Draining) != 0;
 
     public int HeldCount => attempts.Held.Count;
+
+    public bool ReliesOnOtherStores => table.Journal is null && registry.HasLiveStore;
 
     public List<ByteString> FailedMembers => peers.All
         .FindAll(static peer => peer.Member is
@@ -324,6 +326,9 @@ internal sealed class QueueAdministration(
         {
             IsHeldHere = job.Holder is not null,
             HasEarlierWorker = EarlierWorkerOf(job) is not null,
+            KeptUntil = expiry is null || job.IsCertain || job.Queue.IsDeclared
+                ? 0
+                : Math.Min(expiry.EndOf(job.AcceptedAt), job.ExpiresAt),
         };
     }
 

@@ -34,6 +34,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     private readonly JobClassifier _classifier;
     private readonly JobMarker _marker;
     private readonly JobScanner? _scanner;
+    private readonly UnhandledExpiry? _unhandled;
     private readonly JobAntiEntropy _antiEntropy;
     private readonly MinorityGuard _guard;
 
@@ -49,6 +50,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     private readonly ulong _storeEnd;
     private readonly bool _isUpgraded;
     private readonly bool _hadQueues;
+    private readonly bool _wasDamaged;
     private bool _isUsed;
 
     /// <param name="store">Null for none. Read here for the last time, before it is handed over.</param>
@@ -65,19 +67,22 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _replicator = new JobUpdateReplicator(node, _peers);
         _updater = new JobUpdater(node, eventState, _table, Grantor, _replicator, stored?.Writer, OnJobState, OnEnded);
         _registry = new WorkerRegistry(node, members, _peers, _table);
-        _classifier = new JobClassifier(node, eventState, _table, _registry, _updater, OnJobAdded, OnEpochChanged);
+        _unhandled = store is null ? null : new UnhandledExpiry(node, _table, store.AgeMax);
+        _classifier = new JobClassifier(
+            node, eventState, _table, _registry, _updater, _unhandled, OnJobAdded, OnEpochChanged);
         if (store is not null && stored is not null)
         {
             JobJournalReader reader = new(store, _table, node.Log);
             long? size = reader.Read();
             _table.Journal = new JobJournal(node, stored.Writer, _table, reader.Progress) { FileSize = size };
             stored.Writer.OnNoRoom = _table.Journal.MakeRoom;
-            (_storeEnd, _isUpgraded, _hadQueues) =
-                (store.End, reader.IsMissing && store.HasPast, _table.HasQueues);
+            (_storeEnd, _isUpgraded, _hadQueues, _wasDamaged) =
+                (store.End, reader.IsMissing && store.HasPast, _table.HasQueues, reader.IsDamaged);
             _registry.Traits = HelloTraits.HasStore;
             _table.Queues.ForEach(queue => FindStaleIds(queue, store));
             _scanner = new JobScanner(
-                node, stored.Writer, _table, _classifier, _updater, now => _registry.OnChanged(now, isForced: true));
+                node, stored.Writer, _table, _classifier, _updater, _unhandled!,
+                now => _registry.OnChanged(now, isForced: true));
         }
         else if (node.Effects.Votes is not null)
         {
@@ -96,11 +101,11 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             node, eventState, _peers, _table, _classifier, _updater, stored?.Unsent, Inform, _shutdown.RecordAsked);
         Administration = new QueueAdministration(
             node, _peers, _table, _classifier, _updater, _attempts, _registry, _guard, _requester, _replicator,
-            _scanner);
+            _scanner, _unhandled);
         JobExpiry expiry = new(node, _peers, _table, _updater, Grantor, _guard);
         _parts = [Grantor, _requester, _attempts, _replicator, Collisions, _registry, _antiEntropy, _shutdown, expiry,
             Administration];
-        _parts = _table.Journal is null ? _parts : [.. _parts, _table.Journal];
+        _parts = _table.Journal is null ? _parts : [.. _parts, _unhandled!, _table.Journal];
     }
 
     public LeaseGrantor Grantor { get; }
@@ -163,7 +168,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         OnStoreSeen(now);
         _staleIds.ForEach(stale => Retime(stale.Stored, stale.Sent, now));
         _staleIds.Clear();
-        _scanner.Start(_storeEnd);
+        _scanner.Start(_storeEnd, _wasDamaged);
         foreach (JobQueue queue in _table.Queues)
         {
             new List<Job>(queue.Running).ForEach(job => OnJobState(job, now));
@@ -221,11 +226,18 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <summary>The node has accepted an event. Handlers have not received it yet.</summary>
     public void Accept(UserEvent userEvent, Instant now)
     {
-        if (Node.Options.Release.IsAtLeast112)
+        if (!Node.Options.Release.IsAtLeast112)
+        {
+            return;
+        }
+
+        // If such an old event is a job, it comes with the table of a member.
+        if (_unhandled?.HasExpired(userEvent) != true)
         {
             _classifier.Accept(userEvent, now);
-            _scanner?.RecordLive(userEvent.Position);
         }
+
+        _scanner?.RecordLive(userEvent.Position);
     }
 
     /// <inheritdoc cref="JobClassifier.RejectionOf"/>

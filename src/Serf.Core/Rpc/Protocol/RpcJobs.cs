@@ -136,25 +136,30 @@ internal record struct RpcWorker(WorkerSummary Summary) : IRecord
 /// <param name="NotReadyReason">Why the node has not joined its cluster; or empty.</param>
 internal record struct JobList(IReadOnlyList<RpcJob> Jobs, bool HasMore, string NotReadyReason) : IRecord
 {
+    /// <inheritdoc cref="IJobQueues.ReliesOnOtherStores"/>
+    public bool ReliesOnOtherStores { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Jobs = fields.Records(0, "Jobs"u8, Jobs);
         HasMore = fields.Flag(1, "More"u8, HasMore);
         NotReadyReason = fields.Text(2, "Obstacle"u8, NotReadyReason);
+        ReliesOnOtherStores = fields.Flag(3, "OtherStores"u8, ReliesOnOtherStores, isOptional: true);
     }
 }
 
 /// <summary>A <see cref="JobInfo"/> or a <see cref="JobEnd"/>.</summary>
 /// <param name="Since">When the state began, in milliseconds since 1970; 0 for a new job.</param>
+/// <param name="KeptUntil">See <see cref="JobInfo.KeptUntil"/>.</param>
 internal record struct RpcJob(
     string Id, string State, string Node, long Since, ByteString Name = default, long SentAt = 0,
-    int AttemptCount = 0, ByteString Reason = default, byte[]? Payload = null) : IRecord
+    int AttemptCount = 0, ByteString Reason = default, byte[]? Payload = null, long KeptUntil = 0) : IRecord
 {
     private readonly EventId ParsedId => EventId.TryParse(Id, out EventId id) ? id : default;
 
     public static RpcJob Of(JobInfo job) => new(
         job.Id.ToString(), job.Phase.Label(), job.Node, job.State.At, job.Event.Name, job.SentAt,
-        job.AttemptCount, job.State.Reason, job.Event.Payload);
+        job.AttemptCount, job.State.Reason, job.Event.Payload, job.KeptUntil);
 
     public static RpcJob Of(JobEnd end) => new(end.Id.ToString(), end.State, end.Node, end.At);
 
@@ -174,7 +179,10 @@ internal record struct RpcJob(
         SentAt,
         phase,
         Node,
-        JobState.New with { At = Since, Reason = Reason, RunCount = ushort.CreateSaturating(AttemptCount) });
+        JobState.New with { At = Since, Reason = Reason, RunCount = ushort.CreateSaturating(AttemptCount) })
+    {
+        KeptUntil = KeptUntil,
+    };
 
     public readonly JobEnd ToEnd() => new(ParsedId, State, Node, Since);
 
@@ -182,6 +190,7 @@ internal record struct RpcJob(
     {
         AttemptCount = fields.Number(6, "Attempts"u8, AttemptCount);
         Id = fields.Text(0, "ID"u8, Id);
+        KeptUntil = fields.Includes(KeptUntil != 0) ? fields.Number(9, "KeptUntil"u8, KeptUntil) : 0;
         Name = fields.Text(4, "Name"u8, Name);
         Node = fields.Text(2, "Node"u8, Node);
         Payload = fields.Bytes(8, "Payload"u8, Payload);

@@ -60,7 +60,10 @@ internal sealed partial class RpcSession
         }
 
         List<RpcJob> jobs = refusal is null ? [job is null ? RpcJob.Of(end!) : RpcJob.Of(job)] : [];
-        Reply("", new JobList(jobs, HasMore: false, Queues.NotReadyReason));
+        Reply("", new JobList(jobs, HasMore: false, Queues.NotReadyReason)
+        {
+            ReliesOnOtherStores = _agent.Jobs.ReliesOnOtherStores,
+        });
     }
 
     private void RetryJobs(IReadOnlyList<NamedJob> requests)

@@ -70,6 +70,7 @@ internal static class QueueJson
             .Text("time"u8, TimeText(job.SentAt))
             .Text("since"u8, TimeText(job.State.At))
             .Text("reason"u8, job.State.Reason.Span);
+        _ = job.KeptUntil != 0 ? json.Text("kept_until"u8, TimeText(job.KeptUntil)) : json;
         _ = Utf8.IsValid(payload)
             ? json.Text("payload"u8, payload)
             : json.Text("payload_base64"u8, Convert.ToBase64String(payload));

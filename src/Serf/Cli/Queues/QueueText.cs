@@ -45,6 +45,7 @@ internal static class QueueText
             ["Attempts:", RpcJob.PhaseOf(job.State) is null ? "" : $"{job.AttemptCount}"],
             ["Node:", job.Node],
             ["Sent:", job.SentAt == 0 ? "" : Time(job.SentAt, now)],
+            ["Kept until:", job.KeptUntil == 0 ? "" : Timestamps.Text(job.KeptUntil)],
             ["Reason:", job.Reason.ToString()],
             ["Payload:", ByteText.FromBytes(job.Payload ?? [])],
         ];

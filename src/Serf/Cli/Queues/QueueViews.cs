@@ -57,7 +57,8 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
         else if (queues.Exists(static queue => !queue.IsQueue))
         {
             Hint.Write(
-                context, "events that no handler has received become jobs when a node gets a one: handler");
+                context,
+                "events that no handler has received become jobs if a node gets a one: handler within event_store_age");
         }
 
         foreach (QueueSummary queue in queues.FindAll(static queue => queue is { IsQueue: false, OverflowCount: > 0 }))

@@ -58,6 +58,8 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <summary>The nodes that should have succeeded.</summary>
     public List<string> Counted => _outcome.Nodes(static outcome => outcome != NodeOutcome.Excused);
 
+    public OutcomeVerdict Verdict => _outcome.Verdict;
+
     /// <summary>Null, or why the results do not tell how the event has run.</summary>
     public string? Misfit { get; private set; }
 

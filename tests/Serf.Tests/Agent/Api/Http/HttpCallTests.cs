@@ -6,6 +6,7 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Xunit;
 
@@ -113,6 +114,24 @@ public sealed class HttpCallTests
             Assert.Contains("\r\n\r\n{\"node\":\"idle\"", answer, StringComparison.Ordinal);
             return answer;
         }
+    }
+
+    [Theory]
+    [InlineData(JobPhase.Waiting, 86_400_000, "The event is kept until 1970-01-02T00:00:00.000Z, and runs if a node gets a one: handler for it.")]
+    [InlineData(JobPhase.Waiting, 0, "The job stays in its queue until it has run.")]
+    [InlineData(JobPhase.Failed, 0, null)]
+    internal void A_failure_says_whether_the_event_may_still_run(JobPhase phase, long keptUntil, string? text)
+    {
+        HttpFixture bed = new();
+        UserEvent sent = new(5, ByteString.FromText("restore"), null, coalesce: false);
+        bed.Agent.Queues.Open.Add(new JobInfo(new EventId(5, 6), sent, 1, phase, "", JobState.New) { KeptUntil = keptUntil });
+        bed.Send($"GET /v1/events/{Id}?counts=true HTTP/1.0\n\n");
+        Report(bed, "gone", RunState.Silent);
+        bed.Agent.LastRuns!.Ended();
+
+        Assert.Equal(
+            text is null ? null : $"{text} To drop it: POST /v1/jobs/{Id}/cancel",
+            (string?)JsonNode.Parse(bed.Take().Split('\n')[^2])!["kept"]);
     }
 
     [Theory]

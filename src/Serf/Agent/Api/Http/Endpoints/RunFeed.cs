@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Text;
 using Serf.Agent.Json;
+using Serf.Agent.Results;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Members;
@@ -34,6 +35,7 @@ internal sealed class RunFeed(
 
     // Null unless the client receives output.
     private OutputBacklog? _backlog;
+    private EventId _id;
     private Instant _pollEnd = Instant.Never;
     private bool _hasBegun;
     private bool _isWhole;
@@ -72,6 +74,7 @@ internal sealed class RunFeed(
             return;
         }
 
+        _id = id;
         bool follows = wait > TimeSpan.Zero && !session.IsHead;
         FollowRunsRequest request =
             new("", follows, IsRetry, Timeout: 0, Limits.RunOutputSizeMax, Signature?.Bytes.ToArray());
@@ -238,6 +241,9 @@ internal sealed class RunFeed(
         json.Number("succeeded"u8, _outcome.SucceededCount);
         json.Number("failed"u8, _outcome.Count(NodeOutcome.Failed));
         json.Key("success"u8).Bool(_outcome.Verdict == OutcomeVerdict.Success);
+        string? kept = KeptNotice.Of(
+            _outcome.Verdict, agent.Jobs.Find(_id), agent.Jobs.ReliesOnOtherStores, $"POST /v1/jobs/{_id}/cancel");
+        _ = kept is null ? json : json.Text("kept"u8, kept);
         if (Files is not null && agent.ManifestOf(Files.Id) is { } manifest)
         {
             json.Text("files"u8, $"{manifest}, {FileManifest.SizeText(manifest.Size)}");

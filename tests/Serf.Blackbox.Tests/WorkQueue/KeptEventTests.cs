@@ -1,0 +1,46 @@
+using System;
+using System.Text.Json.Nodes;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.WorkQueue;
+
+/// <summary>A sender is told that an event without a handler is kept, and can drop it.</summary>
+public sealed class KeptEventTests : QueueTest
+{
+    [Fact]
+    public void The_command_in_the_error_drops_the_event()
+    {
+        Agent sender = Life("n0", null);
+        CliResult kept = sender.Cli("event", "-wait", "queue", "kept0");
+        CliResult dropped = sender.Cli("event", "-wait", "queue", "dropped");
+        string cancel = dropped.Error.TrimEnd().Split(' ')[^1];
+        string until = (string)JsonNode.Parse(
+            sender.Run("queue", "-format=json", cancel.Replace("-cancel", "-id", StringComparison.Ordinal)))!["kept_until"]!;
+
+        Assert.Equal((1, 1), (kept.ExitCode, dropped.ExitCode));
+        Assert.Equal(
+            $"Error: no node has a handler for 'queue'\nThe event is kept until {until}, and runs if a node gets a one: "
+            + $"handler for it. To drop it: serf queue {cancel}\n",
+            dropped.Error);
+
+        sender.Run("queue", cancel);
+        AssertEachRanOnce(1, sender, Life("n1", sender, Handler));
+    }
+
+    [Fact]
+    public void An_agent_without_a_store_refers_to_those_with_one()
+    {
+        Agent store = Life("n0", null);
+        Agent plain = Start("plain", $"-join={store.Gossip}");
+        AwaitWhole(store, plain);
+
+        // The node learns of the store with its first hello.
+        Eventually.True(
+            "the error names the other nodes",
+            Patience,
+            () => plain.Cli("event", "-wait", "queue").Error.Contains(
+                "To drop it, on one of them: serf queue -cancel=", StringComparison.Ordinal),
+            DescribeAll);
+    }
+}
