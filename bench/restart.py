@@ -117,17 +117,24 @@ def mebibytes(name: str, field: str) -> float:
     return int(re.search(rf"{field}:\s*(\d+)", Path(f"/proc/{agents[name].pid}/status").read_text())[1]) / 1024
 
 
-def measure() -> bool:
-    holds = True
-    for what, names in (("all nodes start", list(NODES)), ("one node restarts", ["c"])):
-        stop(*(name for name in names if name in agents))
-        start_nodes(*names)
-        time.sleep(SETTLE_SECONDS)
-        for name in names:
-            peak, idle = mebibytes(name, "VmHWM"), mebibytes(name, "VmRSS")
-            print(f"{what}: {name} has a peak of {peak:.0f} MiB, and {idle:.0f} MiB when idle", flush=True)
-            holds &= peak <= 2 * idle
-    return holds
+def measure(what: str, *names: str) -> bool:
+    start_nodes(*names)
+    time.sleep(SETTLE_SECONDS)
+    sizes = {name: (mebibytes(name, "VmHWM"), mebibytes(name, "VmRSS")) for name in names}
+    for name, (peak, idle) in sizes.items():
+        print(f"{what}: {name} has a peak of {peak:.0f} MiB, and {idle:.0f} MiB when idle", flush=True)
+    return all(peak <= 2 * idle for peak, idle in sizes.values())
+
+
+def restart() -> bool:
+    holds = measure("all nodes start", *NODES)
+
+    # Nodes that have been running have recent events in memory, and can send them in a join.
+    crash_machines(["old"])
+    send(["note"] * 30_000)
+    time.sleep(5)
+    stop("c")
+    return measure("one node restarts", "c") and holds
 
 
 with tempfile.TemporaryDirectory() as work:
@@ -138,7 +145,7 @@ with tempfile.TemporaryDirectory() as work:
         else:
             age()
             shutil.copytree(work, AGED)
-        sys.exit(0 if measure() else 1)
+        sys.exit(0 if restart() else 1)
     finally:
         for agent in agents.values():
             agent.kill()

@@ -77,8 +77,7 @@ internal sealed partial class EventStore
     /// <inheritdoc cref="StoreOptions.SizeMax"/>
     internal long SizeMax => _options.SizeMax;
 
-    /// <inheritdoc cref="StoreOptions.AgeMax"/>
-    internal TimeSpan AgeMax => _options.AgeMax;
+    internal StoreOptions Options => _options;
 
     /// <summary>The position of the oldest event.</summary>
     public ulong Start => _segments[0].First;

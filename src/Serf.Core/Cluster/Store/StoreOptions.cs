@@ -17,6 +17,9 @@ internal sealed record StoreOptions
     /// <summary>Older events are dropped.</summary>
     public TimeSpan AgeMax { get; init; } = TimeSpan.FromDays(7);
 
+    /// <summary>Runs after each piece of the journal that a start has read, so that the host can free memory.</summary>
+    public Action? OnPieceLoaded { get; init; }
+
     /// <summary>Bytes of records after which a new file is begun.</summary>
     public int SegmentSize { get; init; } = 4 * 1024 * 1024;
 

@@ -91,6 +91,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
             }
 
             window.Consume(window.Length - rest.Length);
+            store.Options.OnPieceLoaded?.Invoke();
         }
 
         // A crash may leave part of a record at the end. Any other damage may have taken jobs.

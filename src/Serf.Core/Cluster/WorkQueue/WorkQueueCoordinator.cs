@@ -67,7 +67,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _replicator = new JobUpdateReplicator(node, _peers);
         _updater = new JobUpdater(node, eventState, _table, Grantor, _replicator, stored?.Writer, OnJobState, OnEnded);
         _registry = new WorkerRegistry(node, members, _peers, _table);
-        _unhandled = store is null ? null : new UnhandledExpiry(node, _table, store.AgeMax);
+        _unhandled = store is null ? null : new UnhandledExpiry(node, _table, store.Options.AgeMax);
         _classifier = new JobClassifier(
             node, eventState, _table, _registry, _updater, _unhandled, OnJobAdded, OnEpochChanged);
         if (store is not null && stored is not null)

@@ -84,6 +84,7 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
                     Node = ByteString.FromText(options.Get(Settings.NodeName)),
                     SizeMax = options.Get(Settings.EventStoreSize),
                     AgeMax = options.Get(Settings.EventStoreAge),
+                    OnPieceLoaded = new GarbageLimit().Enforce,
                 },
                 log);
             directory.Restored = file =>

@@ -18,6 +18,8 @@ public sealed class RestartAllocationTests
     private const int EventCount = 3000;
     private const int PayloadSize = 400;
 
+    private int _pieceCount;
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -63,6 +65,7 @@ public sealed class RestartAllocationTests
 
         Assert.Equal(EventCount, table.Completions.Count);
         Assert.InRange(allocated, 1, size / 4);
+        Assert.InRange(size / _pieceCount, 1, 1024 * 1024);
     }
 
     [Theory]
@@ -81,7 +84,7 @@ public sealed class RestartAllocationTests
     }
 
     // Tombstones between long records of a kind that the reader skips.
-    private static (JobJournalReader Reader, JobTable Table, int Size) Prepare(int? damagedAt)
+    private (JobJournalReader Reader, JobTable Table, int Size) Prepare(int? damagedAt)
     {
         using ByteBuffer records = new();
         for (ulong time = 1; time <= EventCount; time++)
@@ -99,7 +102,8 @@ public sealed class RestartAllocationTests
 
         MemoryDirectory folder = new();
         ListLog log = new([]);
-        EventStore store = StoreLoader.Open(folder, new StoreOptions { Node = ByteString.FromText("n0") }, log);
+        StoreOptions options = new() { Node = ByteString.FromText("n0"), OnPieceLoaded = () => _pieceCount++ };
+        EventStore store = StoreLoader.Open(folder, options, log);
         Assert.Null(folder.Replace(JobJournal.File, records.Written));
         JobTable table = new(Limits.JobRoomMax);
         return (new JobJournalReader(store, table, log), table, records.Length);
