@@ -67,12 +67,12 @@ internal sealed class VoterHandover(
             return false;
         }
 
-        if (Node.Options.Lifetime != NodeLifetime.Lasting || Node.IsRetiring)
+        if (Node.Options.Lifetime != NodeLifetime.Lasting)
         {
             return set.Has(gossip.Self);
         }
 
-        // A node that only stops keeps its place, but a change that is due may need its vote.
+        // A change that is due may need this node's vote, and the next server may stop as soon as this one has.
         List<ClusterMember> candidates = roster.Candidates(now);
         return roster.Departing(now).Count > 0 || (!roster.IsFull && candidates.Exists(roster.MayBeFit))
             || roster.Improvements(candidates, now).Exists(one => VoterRoster.HasMajority(set.Next(one), MayAnswer));

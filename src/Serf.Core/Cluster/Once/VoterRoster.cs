@@ -94,7 +94,7 @@ internal sealed class VoterRoster(
         }
 
         // A server that is down votes when it is back, perhaps as a part of the only majority.
-        if (!IsFull && successors.Count == 0 && hasServer)
+        if (!IsFull && successors.Count == 0 && (hasServer || HasServer(VoterStanding.Expected, now)))
         {
             changes.AddRange(AbsentSpares(now).FindAll(static spare => spare.Id != 0));
         }
