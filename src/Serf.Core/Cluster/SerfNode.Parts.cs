@@ -15,7 +15,7 @@ internal sealed partial class SerfNode : IPartObserver
     {
         _once.OnMemberChanged(kind, member, now);
         _membership.Persisted.Record();
-        _results.Selection.OnMemberEvent(kind, member);
+        _results.Selection.OnMemberEvent(kind, member, now);
         _workQueue.OnMemberEvent(kind, member);
     }
 

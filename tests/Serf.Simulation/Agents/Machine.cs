@@ -77,6 +77,9 @@ internal sealed class Machine
     /// <summary>After this time the node reaps a failed member.</summary>
     public TimeSpan ReapTime { get; set; } = new SerfOptions().ReconnectTimeout;
 
+    /// <summary>If set, it replaces the times for which the node remembers left and reaped members.</summary>
+    public TimeSpan? MemoryTime { get; set; }
+
     /// <summary>Milliseconds that its clock is ahead.</summary>
     public long Skew { get; set; }
 

@@ -208,6 +208,8 @@ internal sealed class SimAgent : IHandlerLinkHost
         Release = Machine.Release,
         ExpectsPeers = _expectsPeers,
         ReconnectTimeout = Machine.ReapTime,
+        TombstoneTimeout = Machine.MemoryTime ?? options.TombstoneTimeout,
+        LostPeerTimeout = Machine.MemoryTime ?? options.LostPeerTimeout,
         Lifetime = Machine.Lifetime,
         RejoinsAfterLeave = Machine.Release.IsAtLeast119,
     };

@@ -54,7 +54,7 @@ internal sealed class ResultCollector(
     /// <summary>Read-only clients get only half of the watches, so that they cannot block a deploy.</summary>
     public bool HasRoomForReader => _watches.Count < Limits.RunWatchCountMax / 2;
 
-    public ResultSelection Selection { get; } = new(members, membership.Absent, eventState);
+    public ResultSelection Selection { get; } = new(node, members, membership.Absent, eventState);
 
     public ResultResponder Responder => field ??= new ResultResponder(
         Node, members, membership.Persisted, eventState, new MemberSender(Node, peers), router, files, HandleOwnReport);

@@ -13,7 +13,8 @@ namespace Serf.Cluster.Results;
 /// Decides which nodes owe a result for an event (<c>docs/protocol/extensions.md#selected-nodes</c>). The
 /// member list shows the present, so its changes are compared with the event's Lamport time.
 /// </summary>
-internal sealed class ResultSelection(IMemberView members, AbsentMembers absent, UserEventState eventState)
+internal sealed class ResultSelection(
+    NodeContext node, IMemberView members, AbsentMembers absent, UserEventState eventState)
 {
     private const int DepartureCountMax = 1024;
 
@@ -21,13 +22,14 @@ internal sealed class ResultSelection(IMemberView members, AbsentMembers absent,
     // removes one, but the node may have failed an event before.
     private readonly List<Departure> _departures = [];
 
-    public void OnMemberEvent(SerfEventKind kind, ClusterMember member)
+    public void OnMemberEvent(SerfEventKind kind, ClusterMember member, Instant now)
     {
+        _departures.RemoveAll(old => now - old.At > node.Options.ReconnectTimeout);
         if (kind is SerfEventKind.MemberFailed or SerfEventKind.MemberLeave && member.GoneAt > member.KnownAt
             && member.Lifetime != NodeLifetime.Ephemeral)
         {
             _departures.RemoveAll(old => old.Name == member.Name && old.KnownAt >= member.KnownAt);
-            _departures.Add(new(member.Name, member.Tags, member.KnownAt, member.TaggedAt, member.GoneAt));
+            _departures.Add(new(member.Name, member.Tags, member.KnownAt, member.TaggedAt, member.GoneAt, now));
             _departures.RemoveRange(0, Math.Max(_departures.Count - DepartureCountMax, 0));
         }
     }
@@ -181,5 +183,6 @@ internal sealed class ResultSelection(IMemberView members, AbsentMembers absent,
             ? target.Names(name)
             : tags is null || hasChanged || !WasPresent(pending) || target.Selects(name, tags));
 
-    private sealed record Departure(ByteString Name, Tags Tags, ulong KnownAt, ulong TaggedAt, ulong GoneAt);
+    private sealed record Departure(
+        ByteString Name, Tags Tags, ulong KnownAt, ulong TaggedAt, ulong GoneAt, Instant At);
 }
