@@ -131,6 +131,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                 JobCommands = queue.TakesJobs
                     ? [.. handling.JobCommands ?? [], queue.Command]
                     : handling.JobCommands,
+                Commands = queue.TakesJobs ? handling.Commands : [.. handling.Commands ?? [], queue.Command],
             };
         }
 
@@ -345,4 +346,7 @@ internal readonly record struct EventHandling(int Count, int JobCount, bool IsPe
 {
     /// <summary>The commands of the matching <c>one:</c> handlers; null for none.</summary>
     public List<string>? JobCommands { get; init; }
+
+    /// <summary>The commands of the other matching handlers; null for none.</summary>
+    public List<string>? Commands { get; init; }
 }

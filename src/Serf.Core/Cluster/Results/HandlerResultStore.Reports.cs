@@ -22,15 +22,24 @@ internal sealed partial class HandlerResultStore
 
     // A handler's progress is written before its result, which a kill or a full disk can therefore take. A failure
     // that was still to be retried does not say how a handler that has finished since has ended.
-    private static void AddLostResults(List<HandlerResult> results)
+    private static void AddLostResults(List<HandlerResult> results, EventHandling handling)
     {
-        foreach (HandlerResult last in new EventReport(RunState.Ended, results).LastResults)
+        List<HandlerResult> lastResults = new EventReport(RunState.Ended, results).LastResults;
+        foreach (HandlerResult last in lastResults)
         {
             if (!last.IsOver)
             {
                 results.Add(new HandlerResult(
                     last.Command, last.Attempt + 1, FailureText.ResultLost, default, last.EndedAt, [], IsOver: true));
             }
+        }
+
+        // The success of one handler must not stand for another. A command may have been changed since its run.
+        List<string> commands = handling.Commands?.ConvertAll(RunResults.NameOf) ?? [];
+        if (new HashSet<string>(commands).Count > lastResults.Count)
+        {
+            string lost = commands.Find(command => !lastResults.Exists(last => last.Command == command))!;
+            results.Add(new HandlerResult(lost, 1, FailureText.ResultLost, default, 0, [], IsOver: true));
         }
     }
 
@@ -118,7 +127,7 @@ internal sealed partial class HandlerResultStore
         List<HandlerResult> others = entry.Results.FindAll(result => !IsOfJob(result, handling));
         if (state == RunState.Ended && entry.RunCount is null)
         {
-            AddLostResults(others);
+            AddLostResults(others, handling);
         }
 
         EventReport report = new(state, [.. others, .. jobRuns ?? []])

@@ -17,6 +17,7 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
 
     private readonly List<string> _repeated = [];
     private readonly List<HandlerResult> _stored = [];
+    private readonly List<string> _commands = [];
     private HandlerResultStore _store;
     private UserEvent? _storedEvent;
     private ulong _time;
@@ -151,6 +152,21 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
         Assert.Equal((true, false), (Report(deploy).IsFinal, Report(deploy).IsSuccess));
     }
 
+    [Theory]
+    [InlineData(true, "renamed")]
+    [InlineData(false, "first", "second")]
+    public void After_a_kill_the_success_of_one_handler_does_not_stand_for_another(
+        bool isSuccess, params string[] commands)
+    {
+        UserEvent deploy = _storedEvent = Event("deploy", coalesce: false);
+        deploy.Position = 0;
+        _commands.AddRange(commands);
+        _stored.Add(new HandlerResult("first", 1, "", default, 0, [], IsOver: true));
+        _store = new(new ClusterWorld(seed: 1).Add("n0", ClusterWorld.Plain).Serf, this, this, this, gate: null);
+
+        Assert.Equal((true, isSuccess), (Report(deploy).IsFinal, Report(deploy).IsSuccess));
+    }
+
     [Fact]
     public void A_retry_that_would_undo_a_newer_event_is_refused_with_the_reason()
     {
@@ -183,7 +199,8 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
         Assert.True(Report(older).IsSuccess);
     }
 
-    void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found) => found(new(1, 0, IsPending: false));
+    void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found) =>
+        found(new(1, 0, IsPending: false) { Commands = _commands });
 
     void IStoredResults.FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found) => found(_storedEvent, [.. _stored]);
 
