@@ -123,6 +123,9 @@ internal sealed class Machine
 
     public int LifeCount { get; private set; }
 
+    /// <summary>During the chaos it often boots with a new host name. No client names it.</summary>
+    public bool ChangesName { get; set; }
+
     /// <summary>It was a member when the cluster had formed.</summary>
     public bool IsFounder { get; set; }
 
@@ -138,6 +141,9 @@ internal sealed class Machine
     public bool IsDismissed { get; set; }
 
     public override string ToString() => Name;
+
+    /// <summary>The machine has this name, or has had it.</summary>
+    public bool HasHad(string name) => name == Name || name.Split('-')[0] == SimHost.NameOf(Slot).ToString();
 
     /// <summary>The handlers that each event of this name is for, by their commands. They take no jobs.</summary>
     public List<string> HandlersOf(string name) =>

@@ -88,6 +88,12 @@ internal sealed class SimCluster(SimWorld world)
     {
         if (machine is { Agent: null, IsRetired: false })
         {
+            if (machine is { ChangesName: true, LifeCount: > 0 } && World.Chaos.IsOn && Random.Below(2) == 0)
+            {
+                See("machine renamed");
+                machine.Name = $"{SimHost.NameOf(machine.Slot)}-{machine.LifeCount}";
+            }
+
             machine.Start(expectsPeers: machine.Slot > 0 || machine.LifeCount > 0);
             Join(machine);
         }
@@ -155,7 +161,8 @@ internal sealed class SimCluster(SimWorld world)
         Sights[sight] = Sights.GetValueOrDefault(sight) + (isSeen ? 1 : 0);
 
     /// <summary>Some of the slots that are in use, perhaps none.</summary>
-    public int[] AnySlots() => [.. Present.Select(static machine => machine.Slot).Where(_ => Random.Below(3) == 0)];
+    public int[] AnySlots() =>
+        [.. Present.Where(machine => Random.Below(3) == 0 && !machine.ChangesName).Select(static one => one.Slot)];
 
     /// <summary>Cuts both directions between the machines and all others, later ones included.</summary>
     /// <param name="seconds">Infinity for the time until the network is healed.</param>

@@ -101,7 +101,7 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
     private Machine MachineOf(ByteString node)
     {
         Require(null);
-        return cluster.Machines.First(machine => SimHost.NameOf(machine.Slot) == node);
+        return cluster.Machines.First(machine => machine.HasHad(node.ToString()));
     }
 
     private Reading ReadingOf(Machine machine) =>

@@ -1,8 +1,8 @@
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Members;
+using Serf.Primitives;
 using Serf.Simulation.Agents;
-using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Faults;
 
@@ -13,7 +13,8 @@ internal static class MachineFaults
 {
     public static void Begin(SimCluster cluster) => cluster.Repeat(cluster.Random.Swarm(0.05, 0.2), agent =>
     {
-        if (cluster.Machines.Find(static machine => machine.LifeCount == 0) is not { } spare)
+        if (cluster.Machines.Find(static machine => machine.LifeCount == 0) is not { } spare
+            || agent.Machine.ChangesName)
         {
             return;
         }
@@ -46,7 +47,7 @@ internal static class MachineFaults
         bool hasEarlier = cluster.Present.Any(static machine => !machine.Release.IsAtLeast119);
         List<Machine> gone = cluster.Machines.FindAll(machine => machine.IsRetired && (hasEarlier
             || (machine.Lifetime != NodeLifetime.Ephemeral
-                && !cluster.Agents.Any(agent => agent.Host.Serf.Absent.IsRetired(SimHost.NameOf(machine.Slot))))));
+                && !cluster.Agents.Any(agent => agent.Host.Serf.Absent.IsRetired(ByteString.FromText(machine.Name))))));
         SimAgent? down = gone.Count > 0 && !hasEarlier && cluster.Random.Below(2) == 0 ? cluster.AnyAgent() : null;
         down?.Stop();
         gone.ForEach(machine => Remove(cluster, machine));
@@ -69,7 +70,7 @@ internal static class MachineFaults
             agent.Note($"removes {machine}, prune={prune}");
             cluster.See("machine pruned", prune);
             (machine.HasLeft, machine.IsDismissed) = (true, true);
-            agent.Host.ForceLeave(SimHost.NameOf(machine.Slot), prune);
+            agent.Host.ForceLeave(ByteString.FromText(machine.Name), prune);
         }
     }
 }

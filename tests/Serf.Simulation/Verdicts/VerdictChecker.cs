@@ -7,7 +7,6 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
-using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Verdicts;
 
@@ -46,7 +45,7 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     /// <returns>Null, or what is untrue in the report of a node.</returns>
     public string? ExamineReport(Wait wait, string node, EventReport report)
     {
-        Machine machine = cluster.Machines.First(one => one.Name == node);
+        Machine machine = cluster.Machines.First(one => one.HasHad(node));
         if (report.ReplacedBy is { } newer
             && (newer.Time < wait.Id.Time || _events[newer].Name.ToString() != wait.Sent.Name))
         {
@@ -84,7 +83,7 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     public string? ExamineVerdict(Wait wait)
     {
         IReadOnlyDictionary<string, EventReport> reports = wait.Outcome.Reports;
-        bool HasOwnSuccess(Machine machine) => HasSucceeded(wait, machine, reports.GetValueOrDefault(machine.Name));
+        bool HasOwnSuccess(Machine machine) => HasSucceeded(wait, machine, ReportOf(wait, machine));
         Machine? failed = wait.Counted.Find(machine => !HasOwnSuccess(machine));
         bool hasSuccess = cluster.Machines.Exists(HasOwnSuccess);
         bool isSuccess = wait.Outcome.Verdict == OutcomeVerdict.Success;
@@ -109,7 +108,7 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
 
         // A handler may still be behind, for example in the pause after an interrupted run. The time limit ends that.
         bool isTimedOut = wait.BegunAt + Wait.Limit <= cluster.World.Now;
-        bool IsOpen(Machine machine) => reports.GetValueOrDefault(machine.Name)?.State switch
+        bool IsOpen(Machine machine) => ReportOf(wait, machine)?.State switch
         {
             RunState.Ended => false,
             RunState.Waiting => !isTimedOut,
@@ -135,7 +134,7 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
             List<SimRun> runs = RunsOf(wait, machine, report: null);
             bool isStored = machine.HandlersOf(wait.Sent.Name).TrueForAll(handler =>
                 runs.FindLast(run => run.Handler == handler) is { HasSucceeded: true } last && IsStored(last, wait));
-            EventReport? report = wait.Outcome.Reports.GetValueOrDefault(machine.Name);
+            EventReport? report = ReportOf(wait, machine);
             cluster.See("success of an earlier agent reported", isStored && runs[^1].Agent != machine.Agent);
             if (isStored && report is not ({ IsSuccess: true } or { IsOutOfOrder: true }))
             {
@@ -146,10 +145,15 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         return null;
     }
 
+    // A machine may have been renamed since it has answered.
+    private static EventReport? ReportOf(Wait wait, Machine machine) =>
+        wait.Outcome.Reports.Where(pair => machine.HasHad(pair.Key))
+            .OrderBy(static pair => pair.Value.State == RunState.Down).FirstOrDefault().Value;
+
     // The founders have known each other from the start, so whatever has happened, none may forget another.
     private static bool IsExpected(Machine machine, SimAgent agent)
     {
-        MemberStatus status = agent.Host.StatusOf(SimHost.NameOf(machine.Slot));
+        MemberStatus status = agent.Host.StatusOf(ByteString.FromText(machine.Name));
         bool isEarlier = !agent.Machine.Release.IsAtLeast119;
         return status switch
         {
