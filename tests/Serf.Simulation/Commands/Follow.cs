@@ -71,6 +71,12 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
     {
         Machine machine = MachineOf(node);
         agent.Note($"shows of {id} on {node}: {report.State}");
+        if (report.State == RunState.Down && node.ToString() != machine.Name)
+        {
+            // The machine answers under its new name.
+            return;
+        }
+
         Reports[machine.Slot] = report;
         cluster.See("refused by an earlier release", report.Results is [{ Failure: ['r', ..] }] && machine.IsBefore118);
         if (WantsOutput && !machine.Outputs.IsFaulty && report is { State: RunState.Ended, Results: [.., { } last] })

@@ -61,7 +61,8 @@ internal sealed class FileWorkload : Workload
         bool isForAll = Random.Below(3) > 0 && !Cluster.Machines.Exists(static machine => machine.IsBefore118);
         int[] nodes = isForAll
             ? []
-            : [.. Cluster.Present.Where(one => !one.IsBefore118 && Random.Below(3) > 0).Select(static one => one.Slot)];
+            : [.. Cluster.Present.Where(one => !one.IsBefore118 && Random.Below(3) > 0 && !one.ChangesName)
+                .Select(static one => one.Slot)];
         FileSend send = HasJobs && Random.Below(2) == 0 ? Plan(files, FileSend.Job) : Plan(files, nodes: nodes) with
         {
             Coalesces = Random.Below(2) == 0,
