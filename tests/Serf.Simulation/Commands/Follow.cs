@@ -18,7 +18,10 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
 {
     private const int RoomSize = 100_000;
 
-    private readonly Dictionary<int, Reading> _readings = [];
+    private readonly Dictionary<string, Reading> _readings = [];
+
+    // A machine that is renamed meanwhile answers under both names.
+    private readonly HashSet<string> _finished = [];
     private Instant _emptyAt = cluster.World.Now;
 
     public SimAgent Agent => agent;
@@ -51,7 +54,7 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
     {
         Machine machine = MachineOf(node);
         agent.Note($"shows of {id} on {node}: {skipped} skipped, {bytes.Length} bytes");
-        Require(Reports.GetValueOrDefault(machine.Slot) is { IsFinal: true } or { State: RunState.Down } ? $"output of {node} follows its last report" : null);
+        Require(_finished.Contains(node.ToString()) ? $"output of {node} follows its last report" : null);
         _emptyAt = Instant.Max(_emptyAt, cluster.World.Now) + TimeSpan.FromSeconds(bytes.Length / bytesPerSecond);
         ReadingTime += TimeSpan.FromSeconds(bytes.Length / bytesPerSecond);
 
@@ -63,7 +66,7 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
         GapCount += skipped != 0 ? 1 : 0;
         if (!machine.Outputs.IsFaulty)
         {
-            Require(ReadingOf(machine).Take(skipped, bytes) ? null : $"{node} has not printed these {bytes.Length} bytes after {skipped} skipped ones");
+            Require(ReadingOf(node, machine).Take(skipped, bytes) ? null : $"{node} has not printed these {bytes.Length} bytes after {skipped} skipped ones");
         }
     }
 
@@ -71,9 +74,11 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
     {
         Machine machine = MachineOf(node);
         agent.Note($"shows of {id} on {node}: {report.State}");
+        _ = report is { IsFinal: true } or { State: RunState.Down }
+            ? _finished.Add(node.ToString())
+            : _finished.Remove(node.ToString());
         if (report.State == RunState.Down && node.ToString() != machine.Name)
         {
-            // The machine answers under its new name.
             return;
         }
 
@@ -90,7 +95,7 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
 
             // A killed handler has printed all bytes, the agent has not kept them, and the next run was silent.
             bool isSilent = record.Size is null && report.Results.All(static result => result is { Output: [], IsShortened: false });
-            Require(isSilent || ReadingOf(machine).HasReached(end) ? null : $"the report of {node} comes before the end of its {end} bytes");
+            Require(isSilent || ReadingOf(node, machine).HasReached(end) ? null : $"the report of {node} comes before the end of its {end} bytes");
         }
     }
 
@@ -110,8 +115,8 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
         return cluster.Machines.First(machine => machine.HasHad(node.ToString()));
     }
 
-    private Reading ReadingOf(Machine machine) =>
-        _readings.TryGetValue(machine.Slot, out Reading? known) ? known : _readings[machine.Slot] = new(machine.Outputs.Of(id));
+    private Reading ReadingOf(ByteString node, Machine machine) =>
+        _readings.TryGetValue($"{node}", out Reading? known) ? known : _readings[$"{node}"] = new(machine.Outputs.Of(id));
 
     /// <summary>The places in the output of one node that fit what the client was shown.</summary>
     private sealed class Reading(OutputRecord record)

@@ -96,7 +96,9 @@ internal sealed class VoterRoster(
         // A server that is down votes when it is back, perhaps as a part of the only majority.
         if (!IsFull && successors.Count == 0 && (hasServer || HasServer(VoterStanding.Expected, now)))
         {
-            changes.AddRange(AbsentSpares(now).FindAll(static spare => spare.Id != 0));
+            // The former name of a renamed voter has that voter's ID.
+            changes.AddRange(AbsentSpares(now).FindAll(
+                spare => spare.Id != 0 && !Array.Exists(Set.Voters, voter => voter.Id == spare.Id)));
         }
 
         return changes;
