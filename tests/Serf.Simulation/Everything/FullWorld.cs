@@ -31,17 +31,19 @@ internal sealed class FullWorld(
     /// <returns>Null, or what went wrong.</returns>
     public string? Run() => Scenarios.Run("-all", seed, Play);
 
-    private static void Configure(Machine machine, bool isEarlier)
+    private static void Configure(Machine machine, int earlierSlot)
     {
         SimRandom random = machine.Cluster.Random;
-        if (isEarlier)
+        if (machine.Slot == earlierSlot)
         {
             machine.Release = random.Below(2) == 0 ? Releases.V1_12 : Releases.V1_18;
             machine.Cluster.See($"member of release {machine.Release}");
         }
 
         machine.Lifetime = random.Below(5) == 0 ? NodeLifetime.Ephemeral : NodeLifetime.Lasting;
-        machine.ChangesName = machine.Slot > 1 && !isEarlier && random.Below(3) == 0;
+
+        // An earlier release that misses the prune of a former name keeps it.
+        machine.ChangesName = machine.Slot > 1 && earlierSlot < 0 && random.Below(3) == 0;
         machine.Retries = new HandlerRetryPolicy(random.Below(3), KeepsOrder: random.Below(2) == 0, TimeSpan.Zero);
         machine.ProcessCountMax = 2 + random.Below(7);
         machine.Skew = (long)random.Between(-300, 300);
@@ -71,7 +73,7 @@ internal sealed class FullWorld(
         while (cluster.Machines.Count < count + SpareCount)
         {
             Machine machine = cluster.Add();
-            Configure(machine, isEarlier: machine.Slot == earlierSlot);
+            Configure(machine, earlierSlot);
             workloads.ForEach(workload => workload.Equip(machine));
         }
 

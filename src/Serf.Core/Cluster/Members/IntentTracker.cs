@@ -18,7 +18,7 @@ internal sealed class IntentTracker(
 {
     // Each state exchange that passes on a leave may raise its Lamport time by one. A repeated join must be
     // above all of these leaves, and so must a stop that follows a retirement.
-    private const int DerivedLeaveDistance = 16;
+    public const int DerivedLeaveDistance = 16;
 
     public ulong Time => clock.Time;
 

@@ -39,7 +39,9 @@ internal sealed class MemberStateExchange(
             ClusterMember member = members.All[index];
             if (IsIn(buckets, member.Name))
             {
-                _statuses.Add(new(member.Name, member.StatusTime));
+                // Peers would take a later time for a return.
+                ulong time = Math.Min(member.StatusTime, absent.Removals.TimeOf(member.Name.Span) ?? ulong.MaxValue);
+                _statuses.Add(new(member.Name, time));
             }
         }
 
@@ -83,7 +85,7 @@ internal sealed class MemberStateExchange(
         CollectLeft(view);
         List<GoneMember.Report> absences = GoneMember.Read(view.Gone, view.GoneFor, now).ConvertAll(Review);
         MergeLeaves(view, now);
-        MergeJoins(view, now);
+        MergeJoins(view, absences, now);
         absences.ForEach(one => intents.Describe(one, now));
         _leftTimes.Clear();
         if (_leftTimes.Capacity > LeftTimesKept)
@@ -235,13 +237,27 @@ internal sealed class MemberStateExchange(
         _ => false,
     };
 
-    private void MergeJoins(in SerfPushPullView view, Instant now)
+    // The status time of a leaving member looks like that of a join. It ends a removal only with other evidence.
+    private bool MayBeLeave(ReadOnlySpan<byte> name, ulong time, List<GoneMember.Report> absences)
+    {
+        if (absent.Removals.TimeOf(name) is not { } removedAt || time <= removedAt
+            || time >= removedAt + IntentTracker.DerivedLeaveDistance
+            || members.Find(name) is { Status: MemberStatus.Alive or MemberStatus.Leaving })
+        {
+            return false;
+        }
+
+        ByteString removed = ByteString.Copy(name);
+        return !absences.Exists(one => one.Name == removed && !one.Gone.HasStopped);
+    }
+
+    private void MergeJoins(in SerfPushPullView view, List<GoneMember.Report> absences, Instant now)
     {
         bool refutes = false;
         ListReader<StatusTimeElement> statuses = new(view.Statuses);
         while (statuses.TryNext(out StatusTimeElement status))
         {
-            if (!Left.ContainsKey(status.Name))
+            if (!Left.ContainsKey(status.Name) && !MayBeLeave(status.Name, status.Time, absences))
             {
                 bool isNew = intents.HandleJoin(new JoinIntent { LamportTime = status.Time, Node = status.Name }, now);
                 refutes |= isNew && node.IsAlive && node.Name.Equals(status.Name);

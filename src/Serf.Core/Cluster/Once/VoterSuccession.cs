@@ -28,7 +28,8 @@ internal sealed class VoterSuccession(
         VoterSet set = store.Set!;
         int majority = VoterSet.MajorityOf(set.Voters.Length);
         Voter[] missing = Array.FindAll(set.Voters, voter => !OncePeers.IsLive(peers.Find(voter.Name)));
-        if (!Node.IsAlive || !IsSuccessor(Node.Name, store.Id) || set.Voters.Length - missing.Length >= majority)
+        if (!Node.IsAlive || !IsSuccessor(Node.Name, store.Id)
+            || (set.Voters.Length - missing.Length >= majority && CanBecomeReady(set)))
         {
             return;
         }
@@ -69,6 +70,16 @@ internal sealed class VoterSuccession(
         }
 
         gossip.Ask(peers.Live.FindAll(member => MayHoldVotes(member.Name, set)), now);
+    }
+
+    // The voters of a changed set first fetch the votes, from a ready one or from a majority of the previous set.
+    private bool CanBecomeReady(VoterSet set)
+    {
+        bool IsLive(Voter voter) => OncePeers.IsLive(peers.Find(voter.Name));
+        return set.Epoch == 1 || store.ReadyEpoch == set.Epoch
+            || Array.FindAll(set.Previous, IsLive).Length >= VoterSet.MajorityOf(set.Previous.Length)
+            || Array.Exists(set.Voters, voter => IsLive(voter) && peers.StatusOf(voter.Name) is { } status
+                && status.Set?.Stamp == set.Stamp && status.ReadyEpoch == set.Epoch);
     }
 
     private bool MayHoldVotes(ByteString name, VoterSet set) =>

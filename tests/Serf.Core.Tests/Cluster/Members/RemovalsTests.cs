@@ -133,6 +133,22 @@ public sealed class RemovalsTests
     }
 
     [Fact]
+    public void A_peer_that_lists_a_removed_node_as_leaving_does_not_end_the_removal()
+    {
+        FormAndLoseOld();
+        Prune();
+        SimHost first = _world.Hosts[0]!;
+        ulong later = first.Serf.ClockTimes.Member + 1;
+        SerfPushPull state = new() { LamportTime = later + 1, Statuses = new StatusTime[] { new(_old, later) } };
+        byte[] bytes = new byte[WireCodec.SizeOf(state)];
+        _ = WireCodec.Write(state, bytes);
+
+        first.Enter(() => ((ISwimObserver)first.Serf).MergeRemoteState(bytes, join: false, StreamId.None, _world.Now));
+
+        AssertOldIs(MemberStatus.None);
+    }
+
+    [Fact]
     public void A_removal_expires()
     {
         FormAndLoseOld();
