@@ -33,6 +33,10 @@ public sealed class InterruptionTests : InviteTest
     {
         Require.Tool("strace");
         Machine web1 = First();
+
+        // The snapshot's directory is synced at each start.
+        string snapshot = Path.Combine(Directory.CreateDirectory(Path.Combine(web1.Folder, "state")).FullName, "snapshot");
+        File.WriteAllText(Path.Combine(web1.Folder, "state.json"), $$"""{"snapshot_path": "{{snapshot}}"}""");
         string fresh = web1.Keyring + ".invites.new";
         (string Call, string File)[] steps = [("write", fresh), ("fsync", fresh), ("/^rename", fresh), ("fsync", web1.Folder)];
         foreach ((int index, (string call, string file)) in steps.Index())

@@ -101,7 +101,11 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
             return null;
         }
 
-        if (hasSuccess && failed is null)
+        // Another client's retry may have succeeded after a node had reported its failure.
+        bool isRepaired = wait.Counted.Exists(machine =>
+            ReportOf(wait, machine) is { State: RunState.Ended, IsSuccess: false } report
+            && RunsOf(wait, machine, report).Exists(static run => run.Invocation.IsRepeat));
+        if (hasSuccess && failed is null && !isRepaired)
         {
             return $"it ends with {wait.Outcome.Verdict} without any fault, and all nodes have succeeded";
         }

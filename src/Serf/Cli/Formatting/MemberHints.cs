@@ -76,6 +76,8 @@ internal static class MemberHints
     {
         try
         {
+            // If HashiCorp Serf refuses a request that has a body, it takes the body for the next request.
+            _ = client.Members();
             return client.MembersOfCluster();
         }
         catch (RpcClientException)
