@@ -8,7 +8,6 @@ using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
-using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Commands;
 

@@ -11,7 +11,6 @@ using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
-using Serf.Wire.Messages;
 
 namespace Serf.Cli.Files;
 
