@@ -141,6 +141,11 @@ internal sealed partial class EventStore
             _directory.Remove(damaged.Name);
         }
 
+        if (oldest.Damage is not null)
+        {
+            _repair.Release();
+        }
+
         return true;
     }
 }

@@ -118,6 +118,19 @@ public class DamagedStoreTests
     }
 
     [Fact]
+    public void A_handler_that_waits_for_a_damaged_file_goes_on_when_the_file_is_dropped()
+    {
+        Damage(0, "gone");
+        EventStore store = Open();
+        bool isCalled = false;
+        Assert.True(store.WaitFor(0, () => isCalled = true));
+
+        Assert.True(store.MakeRoom(dropsNeeded: true));
+
+        Assert.Equal((true, false), (isCalled, store.HasDamage));
+    }
+
+    [Fact]
     public void Events_of_a_damaged_file_need_not_wait_for_earlier_ones_of_their_sender()
     {
         List<UserEvent> early = ReadAll(Open());

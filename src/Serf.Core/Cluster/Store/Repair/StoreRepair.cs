@@ -150,13 +150,19 @@ internal sealed class StoreRepair(
         _mayHaveDamage = HasDamage;
         if (isAny)
         {
-            Action[] waiting = [.. _waiting];
-            _waiting.Clear();
-            Array.ForEach(waiting, call => call());
-            Changed?.Invoke();
+            Release();
         }
 
         return isAny;
+    }
+
+    /// <summary>A damaged file has been repaired or dropped, so its readers go on.</summary>
+    public void Release()
+    {
+        Action[] waiting = [.. _waiting];
+        _waiting.Clear();
+        Array.ForEach(waiting, call => call());
+        Changed?.Invoke();
     }
 
     private bool TryWrite(int index, DamagedSegment damage)
