@@ -122,10 +122,20 @@ internal sealed class LegacyVoters(
             : "")
         + (Others().Count == 0 && call.Parameters.VoterCountMin == 0 ? "; a node alone needs -of=1" : "");
 
-    /// <summary>Forgets voters that are long gone. Only the larger side of a partition may do that.</summary>
+    /// <summary>
+    /// Forgets voters that are long gone. While they vote, only the larger side of a partition may do that.
+    /// </summary>
     public override void Advance(Instant now)
     {
         DueAt = Instant.Never;
+        if (!IsInUse && store.Set is not null)
+        {
+            new List<ByteString>(store.Voters)
+                .FindAll(name => members.Find(name.Span) is null && absent.Of(name, now) == Presence.Gone)
+                .ForEach(name => store.SetVoter(name, isVoter: false));
+            return;
+        }
+
         if (now - _startedAt <= Node.Options.ReconnectTimeout)
         {
             return;
