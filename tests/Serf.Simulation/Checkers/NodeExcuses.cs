@@ -33,7 +33,7 @@ internal static class NodeExcuses
 
     /// <summary>Operators on both sides of a partition have removed each other's members.</summary>
     public static readonly Excuse JoinByHand = new(
-        nameof(JoinByHand), "docs/commands.md", "so that the cluster stops trying to reconnect to it",
+        nameof(JoinByHand), "docs/commands.md", "the cluster stops counting it and trying to reconnect to it",
         WorldsWithForcedLeaves, 0.02);
 
     public static readonly Excuse PruneMissed = new(

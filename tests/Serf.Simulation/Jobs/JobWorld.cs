@@ -361,10 +361,17 @@ internal sealed class JobWorld
         }
     }
 
+    // Equal jobs get the same Lamport time most easily on the two sides of a cut.
+    private SimAgent? DrawApartFrom(SimAgent first) => Enumerable.Range(0, 4).Select(_ => Draw()).MaxBy(
+        other => other is not null && other != first
+            ? Record.Links.WereTroubled(first.Machine.Slot, other.Machine.Slot, _world.Now) ? 2 : 1
+            : 0);
+
     // One of the two must be able to mark its job: it has a store, has met the cluster, and no member predates targets.
     private void SendTwins()
     {
-        if (Draw() is { } first && Draw() is { } second && first != second && Record.Of(first.Host) is { Release.IsAtLeast119: true, KeepsJobs: true }
+        if (Draw() is { } first && DrawApartFrom(first) is { } second && first != second
+            && Record.Of(first.Host) is { Release.IsAtLeast119: true, KeepsJobs: true }
             && _settled.Contains(first.Machine) && Array.TrueForAll(_machines, static machine => machine.Release.IsAtLeast112))
         {
             See(JobCoveragePoint.JobSentByTwo);
