@@ -35,7 +35,9 @@ public sealed class LongLifeTests(ITestOutputHelper output)
         Dictionary<string, long> grown = Measure();
         Replace(ReplacedCount - 300);
         Dictionary<string, long> old = Measure();
-        _cluster.Run(4 * _memory.TotalSeconds);
+
+        // The file of members is refreshed every half hour.
+        _cluster.Run(9 * _memory.TotalSeconds);
         Dictionary<string, long> calm = Measure();
 
         foreach (string key in old.Keys.Where(key => old[key] > young.GetValueOrDefault(key) + 10).Order())

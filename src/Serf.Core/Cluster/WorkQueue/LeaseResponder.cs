@@ -31,6 +31,14 @@ internal sealed class LeaseResponder(
                 : request.Kind == LeaseRequestKind.Claim ? DecideClaim(id, job, requester, isClaimed, now)
                 : job is { State.Turn: > 0 } && grantor.HolderOf(id, now) is null ? LeaseStatus.Free
                 : grantor.Grant(id, requester, givenCount < request.Count, now);
+
+            // The news of a failure can overtake the job, and the node that has sent it may have lost it since.
+            if (state == LeaseStatus.Free && job is null
+                && table.Completions.CompletionsOf(id) is [.., { Outcome: JobOutcome.Failed } failure])
+            {
+                (state, completion) = (LeaseStatus.Done, failure);
+            }
+
             givenCount += state == LeaseStatus.Granted ? 1 : 0;
 
             // The winner of a claim must continue from the latest state that any member has.

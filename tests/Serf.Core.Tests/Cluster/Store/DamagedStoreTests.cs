@@ -121,11 +121,12 @@ public class DamagedStoreTests
     public void A_handler_that_waits_for_a_damaged_file_goes_on_when_the_file_is_dropped()
     {
         Damage(0, "gone");
-        EventStore store = Open();
+        StoreOptions small = new() { Node = ByteString.FromText("web1"), SegmentSize = 64 * 1024, SizeMax = 64 * 1024 };
+        EventStore store = StoreLoader.Open(_folder, small, new ListLog(_lines));
         bool isCalled = false;
         Assert.True(store.WaitFor(0, () => isCalled = true));
 
-        Assert.True(store.MakeRoom(dropsNeeded: true));
+        store.Tidy(Now);
 
         Assert.Equal((true, false), (isCalled, store.HasDamage));
     }
