@@ -46,6 +46,22 @@ public sealed class VoteStoreTests : ILog
         Assert.Empty(_lines);
     }
 
+    // A build with the format of release 1.19 wrote this file on web1, one of three lasting servers.
+    [Fact]
+    public void A_file_with_the_IDs_of_lasting_servers_is_read()
+    {
+        _file = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes-lasting"));
+        VoteStore book = Open();
+
+        Assert.Equal(
+            [
+                new Voter(Text("web1"), book.Id), new Voter(Text("web2"), book.IdOf(Text("web2"))),
+                new Voter(Text("web3"), book.IdOf(Text("web3"))),
+            ],
+            book.Set!.Voters);
+        Assert.Empty(_lines);
+    }
+
     [Fact]
     public void A_jump_of_the_wall_clock_frees_no_key()
     {
