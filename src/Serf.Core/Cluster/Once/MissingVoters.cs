@@ -58,9 +58,15 @@ internal sealed class MissingVoters(
                 facts.Add($"{name} {verb} {GoDuration.ToText(age)} ago");
                 mayReturn |= !absent.IsRetired(name);
             }
+            else if (IsAbsent(name, now) && absent.IsRetired(name) && facts.Count < ShownNameCountMax)
+            {
+                facts.Add($"{name} was renamed or removed");
+            }
         }
 
-        return (facts.Count > 0 ? ". " + string.Join(", ", facts) : "") + (mayReturn ? ". Start them again" : "");
+        List<ByteString> startable = names.FindAll(name => IsAbsent(name, now) && !absent.IsRetired(name));
+        return (facts.Count > 0 ? ". " + string.Join(", ", facts) : "")
+            + (mayReturn ? $". Start {(startable.Count == names.Count ? "them" : Names(startable))} again" : "");
     }
 
     private bool IsAbsent(ByteString name, Instant now) =>
