@@ -344,6 +344,7 @@ internal sealed class OnceCoordinator : NodePart
                 _voting.Transfer.HandleStatus(status, from.Name, now);
                 _voting.Bootstrap.HandleStatus(hasStore: status.Id != 0, now);
                 _voting.Reconfiguration.Wake(now);
+                _succession!.Wake(now);
                 break;
             case BallotRequest request when _voting is not null:
                 _voting.Acceptor.HandleBallot(request, from, now);

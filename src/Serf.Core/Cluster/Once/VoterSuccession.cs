@@ -18,7 +18,7 @@ internal sealed class VoterSuccession(
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan _statusLifetime = TimeSpan.FromSeconds(2);
 
-    /// <summary>The set or a member has changed.</summary>
+    /// <summary>The set, a member or its status has changed.</summary>
     public void Wake(Instant now) =>
         DueAt = DueAt == Instant.Never && IsSuccessor(Node.Name, store.Id) ? now : DueAt;
 
@@ -27,7 +27,7 @@ internal sealed class VoterSuccession(
         DueAt = Instant.Never;
         VoterSet set = store.Set!;
         int majority = VoterSet.MajorityOf(set.Voters.Length);
-        Voter[] missing = Array.FindAll(set.Voters, voter => !OncePeers.IsLive(peers.Find(voter.Name)));
+        Voter[] missing = Array.FindAll(set.Voters, voter => !IsPresent(voter));
         if (!Node.IsAlive || !IsSuccessor(Node.Name, store.Id)
             || (set.Voters.Length - missing.Length >= majority && CanBecomeReady(set)))
         {
@@ -36,7 +36,7 @@ internal sealed class VoterSuccession(
 
         // This node may be a clone. A voter that is merely out of reach could be deciding keys with the original.
         DueAt = now + _interval;
-        if (!Array.TrueForAll(missing, voter => absent.IsRetired(voter.Name)))
+        if (!Array.TrueForAll(missing, voter => absent.IsRetired(voter.Name) || IsReplaced(voter)))
         {
             return;
         }
@@ -73,31 +73,20 @@ internal sealed class VoterSuccession(
     }
 
     // The voters of a changed set first fetch the votes, from a ready one or from a majority of the previous set.
-    private bool CanBecomeReady(VoterSet set)
-    {
-        bool IsLive(Voter voter) => OncePeers.IsLive(peers.Find(voter.Name));
-        return set.Epoch == 1 || store.ReadyEpoch == set.Epoch
-            || Array.FindAll(set.Previous, IsLive).Length >= VoterSet.MajorityOf(set.Previous.Length)
-            || Array.Exists(set.Voters, voter => IsLive(voter) && peers.StatusOf(voter.Name) is { } status
-                && status.Set?.Stamp == set.Stamp && status.ReadyEpoch == set.Epoch);
-    }
+    private bool CanBecomeReady(VoterSet set) => set.Epoch == 1 || store.ReadyEpoch == set.Epoch
+        || Array.FindAll(set.Previous, IsPresent).Length >= VoterSet.MajorityOf(set.Previous.Length)
+        || Array.Exists(set.Voters, voter => IsPresent(voter) && peers.StatusOf(voter.Name) is { } status
+            && status.Set?.Stamp == set.Stamp && status.ReadyEpoch == set.Epoch);
 
     private bool MayHoldVotes(ByteString name, VoterSet set) =>
         peers.StatusOf(name) is not { } status || Array.Exists(set.Voters, voter => voter.Id == status.Id);
 
-    private bool IsSuccessor(ByteString name, ulong id)
-    {
-        bool hasId = false;
-        foreach (Voter voter in store.Set?.Voters ?? [])
-        {
-            if (voter.Name == name)
-            {
-                return false;
-            }
+    private bool IsPresent(Voter voter) => OncePeers.IsLive(peers.Find(voter.Name)) && !IsReplaced(voter);
 
-            hasId |= voter.Id == id;
-        }
+    // Another node has the voter's name now, so the voter cannot vote, just as if it had been removed.
+    private bool IsReplaced(Voter voter) => OncePeers.IsLive(peers.Find(voter.Name))
+        && (voter.Name == Node.Name ? store.Id : peers.StatusOf(voter.Name)?.Id ?? voter.Id) != voter.Id;
 
-        return hasId;
-    }
+    private bool IsSuccessor(ByteString name, ulong id) =>
+        store.Set is { } set && !set.Has(new Voter(name, id)) && Array.Exists(set.Voters, voter => voter.Id == id);
 }
