@@ -13,8 +13,9 @@ internal sealed partial class SerfNode
 
     /// <summary>Remembers the members across restarts. Call this once, before the start.</summary>
     /// <param name="content">The file; empty if there is none.</param>
-    public void KeepMembers(ReadOnlySpan<byte> content, MemberFileWrite write, Instant now) =>
-        _membership.Persisted.Load(content, write, now);
+    /// <param name="place">A fingerprint of where the data is, which differs for a copy; 0 if it is unknown.</param>
+    public void KeepMembers(ReadOnlySpan<byte> content, MemberFileWrite write, Instant now, ulong place = 0) =>
+        _membership.Persisted.Load(content, write, place, now);
 
     /// <summary>Members that failed or stopped before this node's start, and are expected back.</summary>
     public List<MemberInfo> FailedBefore(Instant now) =>

@@ -42,7 +42,7 @@ internal sealed class AgentStore : IStoreRunner, IStoredResults
         Machine machine = _agent.Machine;
         Events.Synced = () => _agent.Handlers.Do(static scheduler => scheduler.Table.SaveCheckpoints());
         Events.FirstNeeded = () => _agent.Handlers.FirstNeeded;
-        _agent.Host.Serf.KeepMembers(machine.Members, WriteMembers, _agent.Now);
+        _agent.Host.Serf.KeepMembers(machine.Members, WriteMembers, _agent.Now, machine.Place);
         machine.RecordedCommands.ForEach(
             run => Add(run.Event.Id, RunResults.OfInterruptedCommand(run.Handler, _agent.WallTime)));
         machine.RecordedCommands.Clear();

@@ -21,7 +21,7 @@ internal sealed class Machine
 {
     public Machine(SimCluster cluster, int slot)
     {
-        (Cluster, Slot) = (cluster, slot);
+        (Cluster, Slot, Place) = (cluster, slot, (ulong)slot + 1);
         Store = new StoreDisk(cluster.Random);
         Snapshot = cluster.World.Options.HasSnapshots ? new SimDisk(cluster.World) : null;
         Files = new FileDisk(cluster.Random);
@@ -106,6 +106,9 @@ internal sealed class Machine
 
     /// <summary>The file of <see cref="PersistedMembers"/>.</summary>
     public byte[] Members { get; set; } = [];
+
+    /// <summary>The fingerprint of where its data is; 0 for unknown. A copy of a whole disk may keep it.</summary>
+    public ulong Place { get; set; }
 
     /// <summary>The commands that have a file <c>commands/ID.process</c>.</summary>
     public List<SimRun> RecordedCommands { get; } = [];

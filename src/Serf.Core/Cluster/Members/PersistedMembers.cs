@@ -31,6 +31,9 @@ internal sealed class PersistedMembers(
 
     private List<FormerTags> _ownTags = [];
     private MemberFileWrite? _write;
+    private ulong _place;
+
+    private LastRun? _elsewhere;
     private Instant _delayEnd;
     private bool _isWriting;
 
@@ -38,6 +41,13 @@ internal sealed class PersistedMembers(
 
     /// <summary>False if the node cannot store its members.</summary>
     public bool IsLoaded => _write is not null;
+
+    /// <summary>
+    /// The name of the node from which this one has copied its data: the last run had another name, another address
+    /// and another place. Empty if that is not known to be so.
+    /// </summary>
+    public ByteString Original =>
+        _elsewhere is { } last && last.Name != Node.Name && last.Address != OwnAddress ? last.Name : default;
 
     /// <summary>The tags that this node had before, also in earlier runs; oldest first.</summary>
     public List<FormerTags> OwnTags
@@ -56,10 +66,12 @@ internal sealed class PersistedMembers(
     // A node that leaves without the intention to rejoin does not expect to meet the live members again.
     private bool KeepsPeers => Node.State == LifecycleState.Alive || Node.Options.RejoinsAfterLeave;
 
+    private ByteString OwnAddress => ByteString.FromText(Node.Swim.Address.ToString());
+
     /// <summary>Reads up to the first damaged entry, and treats each member as if a peer listed it.</summary>
-    public void Load(ReadOnlySpan<byte> content, MemberFileWrite write, Instant now)
+    public void Load(ReadOnlySpan<byte> content, MemberFileWrite write, ulong place, Instant now)
     {
-        _write = write;
+        (_write, _place) = (write, place);
         VarintReader parts = new(content is [Version, ..] ? content[1..] : default);
         ulong writtenAt = parts.Number();
         _ownTags = FormerTags.ReadAll(ref parts);
@@ -82,9 +94,9 @@ internal sealed class PersistedMembers(
         }
 
         absent.AreLastPeersStored = hasAppendix && parts.Number(1) == 1;
-        for (ulong left = hasAppendix ? parts.Number(AbsentMembers.FormerNameCountMax + 1) : 0; left > 0; left--)
+        if (hasAppendix)
         {
-            absent.RecallOwnName(ByteString.Copy(parts.Text()));
+            ReadOwnNames(ref parts);
         }
 
         bool hasRemovals = hasAppendix && !parts.IsDamaged;
@@ -138,6 +150,21 @@ internal sealed class PersistedMembers(
         }
 
         return false;
+    }
+
+    private void ReadOwnNames(ref VarintReader parts)
+    {
+        ByteString last = default;
+        for (ulong left = parts.Number(AbsentMembers.FormerNameCountMax + 1); left > 0; left--)
+        {
+            ByteString name = ByteString.Copy(parts.Text());
+            last = last.IsEmpty ? name : last;
+            absent.RecallOwnName(name);
+        }
+
+        ulong place = parts.Number();
+        ByteString address = ByteString.Copy(parts.Text());
+        _elsewhere = !parts.IsDamaged && place != 0 && _place != 0 && place != _place ? new(last, address) : null;
     }
 
     // The node's next intent must be later than all that it remembers, also without a snapshot.
@@ -248,9 +275,14 @@ internal sealed class PersistedMembers(
         Varint.Write((ulong)absent.FormerNames.Count + 1, content);
         Varint.WriteText(Node.Name.Span, content);
         absent.FormerNames.ForEach(name => Varint.WriteText(name.Span, content));
+        Varint.Write(_place, content);
+        Varint.WriteText(OwnAddress.Span, content);
         absent.Removals.Write(content, now);
         return content.Written.ToArray();
     }
+
+    /// <summary>The name and address of a run that had the data in another place.</summary>
+    private sealed record LastRun(ByteString Name, ByteString Address);
 
     /// <param name="At">When the member failed or stopped, in milliseconds since 1970; 0 if it is alive.</param>
     /// <param name="StatusTime">Tells a removal from before the member's last join from a later one.</param>

@@ -201,6 +201,14 @@ internal sealed class VoteStore
         _journal.Flush();
     }
 
+    /// <summary>Makes this node another voter, which keeps the votes.</summary>
+    public void ChangeId(ulong id)
+    {
+        (Id, ReadyEpoch) = (id, 0);
+        WriteStanding(_journal.Unwritten);
+        _journal.Flush();
+    }
+
     /// <summary>This node has the votes that it needs for the current set.</summary>
     public void RecordReady()
     {

@@ -7,8 +7,8 @@ namespace Serf.Cluster.Operations;
 
 /// <summary>
 /// Decides what becomes of the name under which this node's data was last used
-/// (<c>docs/protocol/extensions.md#renamed-nodes-and-clones</c>). If a node of that name answers, the data is a copy,
-/// and this node is a new one. Otherwise this node is the successor, and removes the name.
+/// (<c>docs/protocol/extensions.md#renamed-nodes-and-clones</c>). If the data is in another place, or a node of that
+/// name answers, it is a copy, and this node is a new one. Otherwise this node is the successor, and removes the name.
 /// </summary>
 /// <param name="storeOwner">The event store's former name; empty for none. Earlier releases store no other.</param>
 internal sealed class NameSuccession(
@@ -38,6 +38,11 @@ internal sealed class NameSuccession(
 
         absent.RecallOwnName(storeOwner);
         absent.FormerNames.ForEach(absent.ExpectLastPeer);
+        if (persisted.Original is { IsEmpty: false } original)
+        {
+            BecomeNewNode(original);
+        }
+
         DueAt = absent.FormerNames.Count > 0 ? now : Instant.Never;
     }
 
@@ -68,6 +73,18 @@ internal sealed class NameSuccession(
         {
             _ = peers.Ping(name, address, now, (isAnswered, _) => EndPing(name, isAnswered), isRelayed: true);
         }
+    }
+
+    // The original may only be down. With its voter ID, this node could take its place while it votes elsewhere.
+    private void BecomeNewNode(ByteString original)
+    {
+        Node.Log.Write(
+            LogLevel.Warn,
+            $"serf: This node's data is a copy of that of {original}, which stays a member. If the data was moved "
+            + $"here on purpose, run 'serf force-leave -prune {original}'");
+        Node.Effects.Votes?.ChangeId(Node.Random.NextUInt64() | 1);
+        absent.FormerNames.Clear();
+        persisted.Record();
     }
 
     private void EndPing(ByteString name, bool isAnswered)

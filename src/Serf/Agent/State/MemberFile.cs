@@ -1,4 +1,5 @@
 using System;
+using System.Buffers.Binary;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
@@ -20,6 +21,8 @@ internal static class MemberFile
     private const int SizeMax =
         (Limits.PersistedMemberCountMax + Limits.FormerTagsCountMax) * (Limits.NameSizeMax + (3 * Limits.MetaSizeMax));
 
+    private const int MachineIdSize = 32;
+
     /// <param name="schedule">Does work soon, on a thread that may wait for the disk.</param>
     public static void Open(
         AgentConfig config, SerfNode node, NodeLoop loop, Action<Action> schedule, ILog log)
@@ -31,7 +34,7 @@ internal static class MemberFile
         int lastError = 0;
         if (path.Length > 0)
         {
-            node.KeepMembers(Read(path, log), Write, MonotonicClock.Now);
+            node.KeepMembers(Read(path, log), Write, MonotonicClock.Now, PlaceOf(path));
         }
 
         void Write(byte[] content, Action onCompleted) => schedule(() =>
@@ -47,6 +50,27 @@ internal static class MemberFile
             lastError = error;
             loop.Mailbox.PostAtOnce(_ => onCompleted());
         });
+    }
+
+    /// <returns>A fingerprint of the file's directory on this machine; 0 if it cannot be taken.</returns>
+    public static ulong PlaceOf(string path, string machineIdPath = "/etc/machine-id")
+    {
+        // The number of the device is left out, because it may change with a reboot or a new container.
+        if (!Libc.TryStat(Path.Join(Path.GetDirectoryName(path), "."), out FileStat directory))
+        {
+            return 0;
+        }
+
+        Span<byte> inode = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(inode, directory.Inode);
+        try
+        {
+            return BucketChecksums.HashOf(inode, RecordFile.Read(machineIdPath, MachineIdSize)) | 1;
+        }
+        catch (SerfException)
+        {
+            return 0;
+        }
     }
 
     private static ReadOnlySpan<byte> Read(string path, ILog log)

@@ -21,7 +21,10 @@ public sealed class RemovalsTests
 
     // Written at the start of a world. n2 is alive, and in the appendix it has the status time 7, and n3 is removed.
     private const string FileOf118 = "01" + "80A0F1C2B134" + "00" + "00026E320000";
-    private const string FileOf119 = FileOf118 + "00000000" + "01" + "0700" + "00" + "01" + "01026E30" + "026E33093C01";
+    private const string FileOf119 = FileOf118 + "00000000" + "01" + "0700" + "00" + "01" + OwnNames + "026E33093C01";
+
+    // The node was n0, with its data in place 5 and the address 10.0.0.1:7946.
+    private const string OwnNames = "01026E30" + "05" + "0D31302E302E302E313A37393436";
 
     private static readonly ByteString _old = SimHost.NameOf(Old);
     private static readonly TimeSpan _memory = TimeSpan.FromMinutes(30);
@@ -172,6 +175,7 @@ public sealed class RemovalsTests
         Run(1);
 
         Assert.Equal(["n0", "n2"], host.Serf.MembersOfCluster(_world.Now).Select(member => $"{member.Name}"));
+        Assert.Contains(OwnNames, Convert.ToHexString(_files[0]), StringComparison.Ordinal);
         Assert.Equal(hasAppendix, Convert.ToHexString(_files[0]).Contains("026E3309", StringComparison.Ordinal));
     }
 
@@ -223,7 +227,7 @@ public sealed class RemovalsTests
     private SimHost Start(int slot)
     {
         SimHost host = new(_world, slot, AddressOf(slot), Tags.Empty, _world.Random.Seed());
-        host.Serf.KeepMembers(_files[slot], Write, _world.Now);
+        host.Serf.KeepMembers(_files[slot], Write, _world.Now, place: 5);
         _world.Put(host);
         host.Start();
         return host;

@@ -144,7 +144,7 @@ public sealed class NameSuccessionTests
     public void Clones_become_nodes_of_their_own_and_do_not_disturb_the_original(int size)
     {
         Machine[] all = Form(size);
-        Machine[] clones = [CloneOf(all[0]), CloneOf(all[0])];
+        Machine[] clones = [CloneOf(all[0]), CloneOf(all[0], keepsPlace: true)];
 
         Array.ForEach(clones, clone => clone.Start(expectsPeers: false));
         for (int step = 0; step < 600; step++)
@@ -167,7 +167,7 @@ public sealed class NameSuccessionTests
     public void A_clone_gives_a_minority_no_majority_and_the_original_keeps_its_name()
     {
         Machine[] all = Form(3);
-        Machine clone = CloneOf(all[0]);
+        Machine clone = CloneOf(all[0], keepsPlace: true);
         _cluster.Isolate(all[2], clone);
         Assert.Equal(OnceOutcome.Won, Call(all[0], "apart"));
 
@@ -187,7 +187,7 @@ public sealed class NameSuccessionTests
     {
         Machine[] all = Form(3);
         End([all[0]], Ending.Stop);
-        Machine clone = CloneOf(all[0]);
+        Machine clone = CloneOf(all[0], keepsPlace: true);
         clone.Start(expectsPeers: false);
         _cluster.Run(30);
 
@@ -195,6 +195,110 @@ public sealed class NameSuccessionTests
         _cluster.Run(30);
 
         AssertClusterIs([.. all, clone]);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_copy_in_another_place_leaves_a_stopped_original_its_name_and_its_vote(int size)
+    {
+        Machine[] all = Form(size);
+        End([all[0]], Ending.Stop);
+        Machine clone = CloneOf(all[0]);
+        for (int life = 0; life < 2; life++)
+        {
+            clone.Start(expectsPeers: false);
+            _cluster.Run(30);
+            Assert.All(
+                [.. all[1..], clone],
+                machine => Assert.False(machine.Agent!.Host.Serf.Absent.IsRetired(ByteString.FromText("n0"))));
+            Assert.All(size > 1 ? [.. all[1..], clone] : all[1..], one => Assert.Contains("n0=Left", ViewOf(one)));
+            Assert.Equal(size == 3 ? OnceOutcome.Won : OnceOutcome.NoMajority, Call(clone, $"key{life}"));
+            End([clone], Ending.Kill);
+        }
+
+        all[0].Start(expectsPeers: false);
+        clone.Start(expectsPeers: false);
+        clone.Join(all[..1]);
+        _cluster.Run(30);
+
+        AssertClusterIs([.. all, clone]);
+    }
+
+    [Theory]
+    [InlineData(1, 9, false)]
+    [InlineData(0, 9, true)]
+    [InlineData(1, 0, true)]
+    public void A_new_place_is_a_rename_at_the_same_address_or_if_a_place_is_unknown(
+        ulong before, ulong after, bool moves)
+    {
+        Machine[] all = Form(3);
+        End([all[0]], Ending.Stop);
+        all[0].Place = before;
+        all[0].Start(expectsPeers: false);
+        _cluster.Run(10);
+        End([all[0]], Ending.Stop);
+
+        (all[0].Name, all[0].Place) = ("new", after);
+        all[0].Address = moves ? NodeAddress.FromIPv4(0x0A000101, 7946) : default;
+        all[0].Start(expectsPeers: false);
+        _cluster.Run(30);
+
+        AssertClusterIs(all);
+    }
+
+    [Theory]
+    [InlineData(2, 2, Ending.Stop)]
+    [InlineData(3, 2, Ending.Stop)]
+    [InlineData(3, 2, Ending.PowerLoss)]
+    [InlineData(3, 3, Ending.Stop)]
+    [InlineData(5, 2, Ending.Stop)]
+    [InlineData(5, 4, Ending.Kill)]
+    public void Voters_that_swap_names_go_on_voting_and_no_key_runs_twice(int size, int swappedCount, Ending ending)
+    {
+        for (ulong seed = 1; seed <= 4; seed++)
+        {
+            _cluster = NewCluster(seed);
+            Machine[] all = Form(size);
+            End(all[..swappedCount], ending);
+            List<List<OnceResult>> calls = [];
+            foreach (Machine machine in _cluster.Random.Shuffled([.. all[..swappedCount]]))
+            {
+                machine.Name = $"n{(machine.Slot + 1) % swappedCount}";
+                machine.Start(expectsPeers: false);
+
+                // A node does not dial its own name, which is the only peer that these two remember.
+                machine.Join(size == 2 ? all : []);
+                calls.Add(machine.Call("during"));
+                _cluster.Run(_cluster.Random.Between(0, 4));
+            }
+
+            _cluster.Run(120);
+
+            AssertClusterIs(all);
+            calls.AddRange(all.Select(machine => machine.Call("during")));
+            _cluster.Run(10);
+            Assert.Single(calls, results => results[0].Outcome == OnceOutcome.Won);
+        }
+    }
+
+    [Fact]
+    public void A_blocked_call_asks_to_start_the_missing_voters_but_not_a_former_name()
+    {
+        Machine[] all = Form(3);
+        End(all[1..], Ending.Stop);
+        all[1].Name = "new";
+        all[1].Start(expectsPeers: false);
+        _cluster.Run(15);
+
+        List<OnceResult> results = all[0].Call("key");
+        _cluster.RunUntil(() => results.Count == 0 ? "the call goes on" : null);
+
+        Assert.Matches(@"n1 was renamed or removed, n2 stopped \d+s ago\. Start n2 again\. If", results[0].Detail);
+        all[2].Start(expectsPeers: false);
+        _cluster.Run(30);
+        AssertClusterIs(all);
     }
 
     private static SimCluster NewCluster(ulong seed) => new(SimCluster.NewWorld(seed, machineCountMax: 10));
@@ -210,10 +314,11 @@ public sealed class NameSuccessionTests
         return all;
     }
 
-    private Machine CloneOf(Machine original)
+    private Machine CloneOf(Machine original, bool keepsPlace = false)
     {
         Machine clone = _cluster.Add();
         clone.CopyStateOf(original);
+        clone.Place = keepsPlace ? original.Place : clone.Place;
         return clone;
     }
 
