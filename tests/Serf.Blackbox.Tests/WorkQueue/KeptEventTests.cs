@@ -29,6 +29,34 @@ public sealed class KeptEventTests : QueueTest
     }
 
     [Fact]
+    public void A_rollout_names_the_event_of_each_batch()
+    {
+        Agent sender = Life("n0", null);
+        AwaitWhole(sender, Life("n1", sender));
+
+        CliResult rollout = sender.Cli("event", "-batch=1", "queue");
+
+        Assert.Equal(1, rollout.ExitCode);
+        string[] lines = (rollout.Output + rollout.Error).Split('\n');
+        string[] events = Array.FindAll(lines, line => line.StartsWith("Event ", StringComparison.Ordinal));
+        Assert.Equal(2, events.Length);
+        Assert.All(events, line => Assert.Matches($"The event is kept until .* -cancel={line.Split(' ')[1]}\n", rollout.Error));
+    }
+
+    [Fact]
+    public void Without_a_summary_the_line_of_a_node_says_it()
+    {
+        string address = NextAddress();
+        Keep(new Agent(Binaries.Ours, "n0", address, [$"-event-store={PathOf("events")}", HttpPort.Flag(address)])).Started();
+        using HttpPort http = new(address);
+
+        JsonNode line = JsonNode.Parse(http.Post("/v1/event/queue?wait=30s", "").Body.TrimEnd().Split('\n')[^1])!;
+
+        Assert.Equal("no-handler", (string?)line["state"]);
+        Assert.StartsWith("The event is kept until ", (string?)line["kept"], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void An_agent_without_a_store_refers_to_those_with_one()
     {
         Agent store = Life("n0", null);

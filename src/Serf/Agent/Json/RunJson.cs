@@ -14,7 +14,8 @@ internal static class RunJson
     public static bool ComesLast(EventReport report) => report.State == RunState.Foreign;
 
     /// <summary>One JSON object on a single line.</summary>
-    public static string Line(string node, EventOutcome outcome)
+    /// <param name="kept">Says that the event may still run as a job; null if it does not.</param>
+    public static string Line(string node, EventOutcome outcome, string? kept = null)
     {
         EventReport report = outcome.Reports[node];
         using JsonWriter json = new();
@@ -28,6 +29,7 @@ internal static class RunJson
         _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;
         _ = report is { IsJob: true, State: RunState.Ended } ? json.Key("job"u8).Bool(true) : json;
         _ = report.Fetched is { } fetched ? json.Number("fetched_percent"u8, fetched / 10) : json;
+        _ = kept is null ? json : json.Text("kept"u8, kept);
         if (report.Holder is { } holder)
         {
             json.Key("held_by"u8).BeginObject();

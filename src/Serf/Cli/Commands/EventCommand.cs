@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Formatting;
@@ -286,26 +285,10 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         int exitCode = printer.Run(client, follow, isRetry ? null : _name);
         if (exitCode != 0)
         {
-            ReportKept(context, client, follow.Id, printer.Verdict);
+            KeptEvents.Report(context, client, [follow.Id], printer.Verdict);
         }
 
         return exitCode;
-    }
-
-    private static void ReportKept(CliContext context, RpcClient client, string id, OutcomeVerdict verdict)
-    {
-        try
-        {
-            JobList list = client.Jobs(new JobsRequest { Id = id });
-            string? notice = KeptNotice.Of(
-                verdict, list.Jobs is [{ } job] ? job.ToInfo() : null, list.ReliesOnOtherStores,
-                $"serf queue -cancel={id}");
-            context.Error.Write(notice is null ? "" : VisibleText.Of(notice) + "\n");
-        }
-        catch (RpcClientException)
-        {
-            // A release before 1.18 does not say.
-        }
     }
 
     private int Send(CliContext context, EventTarget target)

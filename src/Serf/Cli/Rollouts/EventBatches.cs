@@ -31,6 +31,7 @@ internal sealed class EventBatches(
     // Each batch repeats the tag filters, because a node that is down may come back with other tags.
     private readonly EventTarget _filters = request.Target?.WithNodes([]) ?? new([], Tags.Empty);
     private readonly Dictionary<string, string> _idOfNode = [];
+    private readonly List<string> _batchIds = [];
     private string _id = "";
     private string? _disorder;
     private SentCommand? _command;
@@ -82,6 +83,7 @@ internal sealed class EventBatches(
         // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
         EventTarget target = _filters.WithNodes(batch.ConvertAll(static member => member.Name));
         _id = Publish(target, batch);
+        _batchIds.Add(_id);
         batch.ForEach(member => _idOfNode[member.Name.ToString()] = _id);
         Expected = batch.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => one.Name.ToString());
     }
@@ -136,6 +138,10 @@ internal sealed class EventBatches(
             outcome.Add(node, report);
         }
     });
+
+    // A command never becomes a job.
+    public void ReportKept(OutcomeVerdict verdict) =>
+        KeptEvents.Report(context, client, Commands is null ? _batchIds : [], verdict);
 
     public string? FindConflict(HashSet<string> nodes)
     {

@@ -35,6 +35,11 @@ internal interface IBatchSender
     {
     }
 
+    /// <summary>After a failure: says which batches may still run as jobs.</summary>
+    void ReportKept(OutcomeVerdict verdict)
+    {
+    }
+
     /// <param name="nodes">All nodes of the rollout.</param>
     /// <returns>Null, or why the rollout must not go on: somebody else has sent something newer.</returns>
     string? FindConflict(HashSet<string> nodes);

@@ -77,6 +77,11 @@ internal sealed class Rollout(
         PrintSummary();
         context.Error.Write(error is { Length: > 0 } ? $"Error: {VisibleText.Of(error)}\n" : "");
         int status = error is null ? ExpectFlag.Conclude(context, _outcome, sender.Name, sender.IsQuery) : 1;
+        if (status != 0 && !client.IsInterrupted)
+        {
+            sender.ReportKept(_outcome.Verdict);
+        }
+
         PrintResume();
         return status;
     }

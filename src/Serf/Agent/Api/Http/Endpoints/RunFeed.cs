@@ -139,7 +139,7 @@ internal sealed class RunFeed(
         {
             // A node that has not finished gets a last line after its output.
             new List<string>(_outcome.Reports.Keys).FindAll(node => IsSentLast(node) || _printing.Contains(node))
-                .ForEach(node => Send(RunJson.Line(node, _outcome), endedNode: node));
+                .ForEach(node => Send(LineOf(node), endedNode: node));
             Send(expectation is null ? "" : Counts());
             _isWhole = true;
             _ = SendLate(default);
@@ -218,8 +218,21 @@ internal sealed class RunFeed(
     {
         bool isFinal = _outcome.Reports[node].IsFinal;
         _ = isFinal && _printing.Remove(node);
-        Send(IsSentLast(node) ? "" : RunJson.Line(node, _outcome), endedNode: isFinal ? node : null);
+        Send(IsSentLast(node) ? "" : LineOf(node), endedNode: isFinal ? node : null);
     }
+
+    // Without a summary, the lines that report a failure have to say that the event is kept.
+    private string LineOf(string node)
+    {
+        EventReport report = _outcome.Reports[node];
+        bool isFailure = report.State is RunState.NoHandler or RunState.Down or RunState.Silent or RunState.NotRun
+            || report is { State: RunState.Ended, IsSuccess: false };
+        OutcomeVerdict verdict = report.State == RunState.NoHandler ? OutcomeVerdict.NoHandler : OutcomeVerdict.TooFew;
+        return RunJson.Line(node, _outcome, expectation is null && isFailure ? Kept(verdict) : null);
+    }
+
+    private string? Kept(OutcomeVerdict verdict) =>
+        KeptNotice.Of(verdict, agent.Jobs.Find(_id), agent.Jobs.ReliesOnOtherStores, $"POST /v1/jobs/{_id}/cancel");
 
     private void Send(string line, string? endedNode = null)
     {
@@ -241,9 +254,7 @@ internal sealed class RunFeed(
         json.Number("succeeded"u8, _outcome.SucceededCount);
         json.Number("failed"u8, _outcome.Count(NodeOutcome.Failed));
         json.Key("success"u8).Bool(_outcome.Verdict == OutcomeVerdict.Success);
-        string? kept = KeptNotice.Of(
-            _outcome.Verdict, agent.Jobs.Find(_id), agent.Jobs.ReliesOnOtherStores, $"POST /v1/jobs/{_id}/cancel");
-        _ = kept is null ? json : json.Text("kept"u8, kept);
+        _ = Kept(_outcome.Verdict) is { } kept ? json.Text("kept"u8, kept) : json;
         if (Files is not null && agent.ManifestOf(Files.Id) is { } manifest)
         {
             json.Text("files"u8, $"{manifest}, {FileManifest.SizeText(manifest.Size)}");

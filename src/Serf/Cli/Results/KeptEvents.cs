@@ -1,0 +1,31 @@
+using System.Collections.Generic;
+using Serf.Agent.Results;
+using Serf.Cli.Client;
+using Serf.Cluster.Results;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Results;
+
+/// <summary>Prints the <see cref="KeptNotice"/> for each event of a command that has failed.</summary>
+internal static class KeptEvents
+{
+    public static void Report(CliContext context, RpcClient client, List<string> ids, OutcomeVerdict verdict)
+    {
+        try
+        {
+            foreach (string id in ids)
+            {
+                JobList list = client.Jobs(new JobsRequest { Id = id });
+                string? notice = KeptNotice.Of(
+                    verdict, list.Jobs is [{ } job] ? job.ToInfo() : null, list.ReliesOnOtherStores,
+                    $"serf queue -cancel={id}");
+                context.Error.Write(notice is null ? "" : VisibleText.Of(notice) + "\n");
+            }
+        }
+        catch (RpcClientException)
+        {
+            // A release before 1.18 does not say.
+        }
+    }
+}
