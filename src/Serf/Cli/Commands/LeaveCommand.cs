@@ -43,8 +43,14 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
     {
         Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(context, "Error leaving: ");
+        string? unheard = MissingHints.OfUnheardLeave(MemberHints.MembersOrNull(client) ?? []);
         client.Leave(() => Responds(context));
         context.Output.Write("Graceful leave complete\n");
+        if (unheard is not null)
+        {
+            Hint.Write(context, unheard);
+        }
+
         return 0;
     }
 

@@ -4,6 +4,7 @@ using System.Globalization;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Top;
+using Serf.Cluster.Members;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
@@ -78,6 +79,18 @@ internal static class MissingHints
         lines.AddRange(remedy is null ? [] : [$"to go on without {(missing.Count == 1 ? "it" : "them")}, {remedy}"]);
         return lines.ConvertAll(static line => VisibleText.Of(line));
     }
+
+    /// <summary>Nodes without a lifetime get no hint, because HashiCorp Serf prints none.</summary>
+    /// <param name="members">All members, before the agent leaves.</param>
+    /// <returns>Visible text; null unless members are expected back and none is up to hear of the leave.</returns>
+    public static string? OfUnheardLeave(List<RpcMember> members) =>
+        members.FindAll(ClusterSelection.IsAlive) is [{ Lifetime: not NodeLifetime.Ephemeral } self]
+        && members.Exists(member => member.IsExpected && member.Name != self.Name
+            && (self.Lifetime == NodeLifetime.Lasting || member.Lifetime == NodeLifetime.Lasting))
+            ? VisibleText.Of(
+                "no other member is up, so none has learned of this leave, and they will count this node as down. "
+                + $"When one is back, run there: serf force-leave -prune {ArgumentOf(self)}")
+            : null;
 
     private static string Since(RpcMember member, long now)
     {
