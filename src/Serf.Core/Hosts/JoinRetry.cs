@@ -28,6 +28,9 @@ internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, 
         /// <summary>Whether no other member is alive.</summary>
         bool IsAlone { get; }
 
+        /// <summary>Whether the node has been in its cluster, and expects nobody back.</summary>
+        bool IsLastMember { get; }
+
         /// <summary>Calls <see cref="Ended"/> at the end, perhaps before it returns.</summary>
         /// <param name="level">Level of the log lines.</param>
         void BeginJoin(JoinRetry retry, RetryJoinOptions options, LogLevel level);
@@ -49,9 +52,9 @@ internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, 
     // The first node of a cluster may stay alone for years. Only its first attempt is logged at INFO.
     private LogLevel Level => _hasMetItself || (IsSpare && _attemptCount > 0) ? LogLevel.Debug : LogLevel.Info;
 
-    // The node has found its cluster in another way, and the addresses may be dead for good. With a limit, each
-    // failure still matters.
-    private bool IsSpare => !host.IsAlone && options.CountMax <= 0;
+    // The node has found its cluster in another way, or is all that remains of it, and the addresses may be dead for
+    // good. With a limit, each failure still matters.
+    private bool IsSpare => (!host.IsAlone || host.IsLastMember) && options.CountMax <= 0;
 
     /// <summary>The line at the beginning of a join.</summary>
     public static string BeginText(bool replay) =>

@@ -19,6 +19,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
     private bool _isResolvingSeeds;
     private bool _wasUnanswered;
     private bool _hasNoAddress;
+    private bool _hasTried;
 
     public NodeJoins(SerfNode node, INodeHost host, RetryJoinOptions options, ILog log)
     {
@@ -34,8 +35,11 @@ internal sealed class NodeJoins : JoinRetry.IHost
 
     public bool IsAlone => _node.Swim.AliveCount <= 1;
 
-    /// <summary>The node has met another one, or has no address but its own and has tried its last peers.</summary>
-    public bool HasJoined => field |= !IsAlone || (_hasNoAddress && !_node.IsRejoining);
+    public bool IsLastMember => _node.Absent.IsLastMember(_host.Now);
+
+    /// <summary>The node has met another one, or has tried its last peers and has no address to wait for.</summary>
+    public bool HasJoined =>
+        field = field || !IsAlone || ((_hasNoAddress || (_hasTried && IsLastMember)) && !_node.IsRejoining);
 
     public Instant NextDeadline => Instant.Min(_retry?.NextDeadline ?? Instant.Never, _lookups.NextDeadline);
 
@@ -72,6 +76,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
         Begin(options.Addresses, (error, count, now) =>
         {
             _hasNoAddress |= error is null && !_wasUnanswered;
+            _hasTried = true;
             retry.Ended(error, count, now);
         });
     }

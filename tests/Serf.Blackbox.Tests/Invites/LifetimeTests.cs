@@ -47,17 +47,95 @@ public sealed class LifetimeTests : InviteTest
     }
 
     [Fact]
+    public void A_server_that_returns_from_retirement_counts_its_last_peers()
+    {
+        (Machine web1, Machine web2) = Pair();
+        Assert.Equal("", Retire(web1));
+        Stop(web2);
+        File.Delete(Path.Combine(web1.Folder, "snapshot.retired"));
+
+        web1.Start();
+
+        Fail(web1.Cli("event", "-wait=3s", "deploy"), "web2", "1 of 2");
+        Fail(web1.Cli("keys", "-rotate"), "web2");
+    }
+
+    [Fact]
+    public void A_node_that_has_never_joined_waits_and_rotates_no_key()
+    {
+        (Machine web1, Machine web2) = (First(), Blank("web2"));
+        Succeed(web2.Join(web1.Invite(), Handler));
+        Stop(web1);
+        Stop(web2.Start());
+        string[] keys = web2.Keys;
+
+        web2.Start().Process.WaitForOutput("[WARN] agent: Join failed", Patience);
+
+        Fail(web2.Cli("event", "-wait=1s", "deploy"), "has not joined");
+        Fail(web2.Cli("keys", "-rotate"), "has not joined", "-force");
+        Assert.Equal(keys, web2.Keys);
+        web2.Run("keys", "-rotate", "-force");
+        Assert.NotEqual(keys, web2.Keys);
+    }
+
+    [Fact]
+    public void The_last_server_is_ready_after_a_reboot_although_its_inviter_has_retired()
+    {
+        (Machine web1, Machine web2) = Pair();
+        Retire(web1);
+        AwaitDeploy(web2, "1 of 1");
+
+        // The second start reads a file that was written without meeting anybody.
+        for (int boot = 0; boot < 2; boot++)
+        {
+            Stop(web2);
+            web2.Start().Run("wait", "-ready");
+            AwaitDeploy(web2, "1 of 1");
+            web2.Process.WaitForOutput("[INFO] agent: Join failed", Patience);
+        }
+    }
+
+    [Fact]
+    public void A_server_that_has_rejoined_stays_ready_when_it_is_alone_again()
+    {
+        (Machine web1, Machine web2) = Pair();
+        Machine web3 = Blank("web3");
+        Succeed(web3.Join(web1.Invite(), Handler));
+        web3.Start().AwaitAlive(3);
+        web1.AwaitAlive(3);
+        Stop(web2);
+        Stop(web1);
+        web1.Start().AwaitAlive(2);
+
+        Stop(web3);
+
+        Eventually.True("web3 has stopped", Patience, () => web1.Run("members", "-status=alive").Split('\n').Length == 2);
+        web1.Run("wait", "-ready", "-timeout=1s");
+        web1.Run("event", "-wait", "-expect=alive", "deploy");
+    }
+
+    [Fact]
+    public void A_leave_that_nobody_hears_says_how_to_remove_the_node()
+    {
+        (Machine web1, Machine web2) = Pair();
+        Stop(web1);
+        Eventually.True("web1 has stopped", Patience, () => web2.Run("members").Contains("(stopped)", StringComparison.Ordinal));
+
+        Assert.EndsWith("run there: serf force-leave -prune web2\n", Retire(web2), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_retired_machine_can_be_set_up_for_another_cluster()
     {
-        Machine web1 = First();
-        web1.Run("leave");
-        web1.Process.WaitForExit(Patience);
+        Machine web1 = Pair().First;
+        Retire(web1);
         File.Delete(web1.Configuration);
         File.Delete(web1.Keyring);
 
-        Succeed(web1.Init());
+        Succeed(web1.Init(Handler));
 
-        web1.Start().AwaitAlive(1);
+        web1.Start().Run("wait", "-ready");
+        AwaitDeploy(web1, "1 of 1");
     }
 
     [Fact]
@@ -109,6 +187,15 @@ public sealed class LifetimeTests : InviteTest
     {
         machine.Process.Send(Signal.Terminate);
         Assert.Equal(0, machine.Process.WaitForExit(Patience));
+    }
+
+    /// <returns>What the command has printed on stderr.</returns>
+    private static string Retire(Machine machine)
+    {
+        CliResult leave = machine.Cli("leave");
+        Assert.Equal("Graceful leave complete\n", Succeed(leave));
+        machine.Process.WaitForExit(Patience);
+        return leave.Error;
     }
 
     private static void AwaitDeploy(Machine sender, string count) => Eventually.True(

@@ -58,6 +58,12 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
     /// <summary>The file of members has named all last peers, so the snapshot is not asked.</summary>
     public bool AreLastPeersStored { get; set; }
 
+    /// <summary>This node has met a member since its start, whether or not that is still there.</summary>
+    public bool HasMetMember { get; private set; }
+
+    /// <summary>This node has met a member, in this run or an earlier one.</summary>
+    public bool HasBeenInCluster { get; set; }
+
     /// <summary>Names under which this node's data was used, until they are removed or turn out to be alive.</summary>
     public List<ByteString> FormerNames { get; } = [];
 
@@ -71,6 +77,28 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
     public Presence Of(ByteString name, Instant now) => members.Find(name.Span) is { } member ? Of(member)
         : IsUnseenExpected(name, now) ? Presence.Expected
         : Presence.Gone;
+
+    /// <summary>
+    /// This node is all that remains of its cluster. Only a lasting node concludes that: without lifetimes, members
+    /// that have left may only be rebooting.
+    /// </summary>
+    public bool IsLastMember(Instant now)
+    {
+        if (!HasBeenInCluster || node.Options.Lifetime != NodeLifetime.Lasting)
+        {
+            return false;
+        }
+
+        foreach (ClusterMember member in members.All)
+        {
+            if (member.Name != node.Name && Of(member) != Presence.Gone)
+            {
+                return false;
+            }
+        }
+
+        return Unseen(now).Count == 0;
+    }
 
     /// <summary>The node has retired, or an operator has removed it. Its absence has not merely lasted long.</summary>
     public bool IsRetired(ByteString name) => Removals.TimeOf(name.Span) is not null;
@@ -183,6 +211,8 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
         if (name != node.Name)
         {
             _lastPeers.Clear();
+            HasMetMember = true;
+            HasBeenInCluster = true;
         }
 
         return Lost.Forget(name.Span);

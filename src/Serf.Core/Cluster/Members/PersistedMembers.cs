@@ -23,6 +23,10 @@ internal sealed class PersistedMembers(
     // Release 1.19 appends a part with a version of its own, after an empty entry at which 1.18 stops.
     private const byte AppendixVersion = 1;
 
+    // Flags in the appendix.
+    private const ulong NamesLastPeers = 1;
+    private const ulong WasInCluster = 2;
+
     // Changes in a large cluster are frequent, and its file is long.
     private static readonly TimeSpan _delayPerMember = TimeSpan.FromMilliseconds(2);
 
@@ -93,7 +97,9 @@ internal sealed class PersistedMembers(
             absent.RecallAbsence(name, (NodeLifetime)parts.Number((ulong)NodeLifetime.Ephemeral), since);
         }
 
-        absent.AreLastPeersStored = hasAppendix && parts.Number(1) == 1;
+        ulong flags = hasAppendix ? parts.Number(NamesLastPeers | WasInCluster) : 0;
+        absent.AreLastPeersStored = (flags & NamesLastPeers) != 0;
+        absent.HasBeenInCluster = (flags & WasInCluster) != 0;
         if (hasAppendix)
         {
             ReadOwnNames(ref parts);
@@ -206,7 +212,7 @@ internal sealed class PersistedMembers(
     private List<Entry> Entries(Instant now)
     {
         List<Entry> entries = [];
-        if (Node.IsRetiring)
+        if (Node.IsRetiring && !KeepsPeers)
         {
             return entries;
         }
@@ -269,9 +275,10 @@ internal sealed class PersistedMembers(
         }
 
         // A last peer that only the snapshot names has no entry.
-        bool hasLastPeers = Node.IsRetiring || (KeepsPeers && absent.LastPeers.TrueForAll(
-            name => absent.DescriptionOf(name) is not null || absent.FormerNames.Contains(name)));
-        Varint.Write(hasLastPeers ? 1UL : 0, content);
+        bool hasLastPeers = !KeepsPeers ? Node.IsRetiring : absent.LastPeers.TrueForAll(
+            name => absent.DescriptionOf(name) is not null || absent.FormerNames.Contains(name));
+        Varint.Write(
+            (hasLastPeers ? NamesLastPeers : 0) | (KeepsPeers && absent.HasBeenInCluster ? WasInCluster : 0), content);
         Varint.Write((ulong)absent.FormerNames.Count + 1, content);
         Varint.WriteText(Node.Name.Span, content);
         absent.FormerNames.ForEach(name => Varint.WriteText(name.Span, content));

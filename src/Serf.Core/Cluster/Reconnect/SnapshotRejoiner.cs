@@ -42,8 +42,8 @@ internal sealed class SnapshotRejoiner(
     private int _waveSize = 1;
     private bool _hasRejoined;
 
-    /// <summary>The node is alone, and some of its last peers have neither answered nor failed to.</summary>
-    public bool IsFirstRound => _last.UntriedCount > 0 && !members.HasOtherAlive;
+    /// <summary>The node has met nobody, and some of its last peers have neither answered nor failed to.</summary>
+    public bool IsFirstRound => _last.UntriedCount > 0 && !absent.HasMetMember;
 
     private int ConnectedCount => dialer.ConnectedCountOf(DialKind.Rejoin);
 

@@ -144,6 +144,13 @@ internal sealed class ClientApi(
 
     void IClientAgent.RotateKeys(RotateKeysRequest request, Action<string?, List<string>> onCompleted)
     {
+        // The node would change only its own key, and lock itself out.
+        if (!request.IsForced && router.Joins.NotReadyReason is { } notReadyReason)
+        {
+            onCompleted($"{RpcNames.NotJoined}{notReadyReason}. Run this again when it has, or with -force", []);
+            return;
+        }
+
         log.Write(LogLevel.Info, "agent: Initiating key rotation");
         new KeyRotation(_node, router.Entropy, request, onCompleted).Begin();
     }

@@ -38,6 +38,7 @@ internal sealed class AgentJoins(
     private AgentOptions _current = options;
     private JoinRetry? _retry;
     private bool _isResolvingSeeds;
+    private bool _hasTriedSeeds;
 
     // Why the startup joins have not succeeded yet; null once they have.
     private string? _notReadyReason = SeedsOf(options, options) is { Length: > 0 } seeds
@@ -54,7 +55,7 @@ internal sealed class AgentJoins(
     /// Why the node has not joined its startup addresses, or the members known from its last run; null if it
     /// has. Names that do not exist, or resolve only to this node, are ignored: the first node of a cluster
     /// has no peers. The node is also considered joined once another node has joined it, unless
-    /// <see cref="Settings.MinMembers"/> asks for more.
+    /// <see cref="Settings.MinMembers"/> asks for more. A node that has joined stays so for this run.
     /// </summary>
     public string? NotReadyReason => !MayJoin ? RpcNames.Leaving
         : _hasMetMinimum ? null
@@ -89,6 +90,8 @@ internal sealed class AgentJoins(
     public bool IsAlone => !node.Members().Exists(
         member => member.Status == MemberStatus.Alive && member.Name != node.Name);
 
+    public bool IsLastMember => node.Absent.IsLastMember(MonotonicClock.Now);
+
     public bool MayJoin => node.State == LifecycleState.Alive;
 
     /// <summary>When to join the configured addresses because the node is alone.</summary>
@@ -96,7 +99,8 @@ internal sealed class AgentJoins(
 
     private int MinMembers => _current.Config.FindsPeers ? _current.Get(Settings.MinMembers) : 1;
 
-    private string? JoinNotReadyReason => !IsAlone ? null : _notReadyReason ?? RejoinNotReadyReason;
+    private string? JoinNotReadyReason => node.Absent.HasMetMember ? null
+        : (_hasTriedSeeds && IsLastMember ? null : _notReadyReason) ?? RejoinNotReadyReason;
 
     private string? RejoinNotReadyReason => node.IsRejoining ? "rejoining the previously known members" : null;
 
@@ -266,6 +270,7 @@ internal sealed class AgentJoins(
             (error, count, now) =>
             {
                 retry.Ended(error, count, now);
+                _hasTriedSeeds = true;
                 if (retry == _retry)
                 {
                     _notReadyReason = retry is { IsActive: true, IsOptional: false } ? _unanswered : null;

@@ -27,10 +27,7 @@ internal static class MemberFile
     public static void Open(
         AgentConfig config, SerfNode node, NodeLoop loop, Action<Action> schedule, ILog log)
     {
-        string path =
-            config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "members")
-            : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + ".members"
-            : "";
+        string path = PathOf(config);
         int lastError = 0;
         if (path.Length > 0)
         {
@@ -51,6 +48,12 @@ internal static class MemberFile
             loop.Mailbox.PostAtOnce(_ => onCompleted());
         });
     }
+
+    /// <returns>Empty if the agent has no such file.</returns>
+    public static string PathOf(AgentConfig config) =>
+        config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "members")
+        : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + ".members"
+        : "";
 
     /// <returns>A fingerprint of the file's directory on this machine; 0 if it cannot be taken.</returns>
     public static ulong PlaceOf(string path, string machineIdPath = "/etc/machine-id")

@@ -48,7 +48,18 @@ internal sealed class RetirementFile(AgentConfig config)
                 : "agent: Cannot record the retirement, so the next start rejoins: " + AtomicFile.Error(_path, error));
     }
 
-    /// <summary>The node is a member again, or of another cluster.</summary>
+    /// <summary>The node is set up anew, and must not wait for the peers that it kept for its return.</summary>
+    public void RemoveWithPeers()
+    {
+        if (Exists)
+        {
+            Libc.RemoveFile(MemberFile.PathOf(config));
+            Libc.RemoveFile(config.Get(Settings.SnapshotPath));
+            Libc.RemoveFile(_path);
+        }
+    }
+
+    /// <summary>The node is a member again.</summary>
     public void Remove()
     {
         if (Exists)

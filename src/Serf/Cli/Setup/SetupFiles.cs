@@ -159,7 +159,7 @@ internal sealed class SetupFiles : IDisposable
         Libc.RemoveFile(_place.KeyringPath + InviteFile.Suffix);
         WriteKeys(keyring);
         planned.Merge(_existing);
-        new RetirementFile(planned).Remove();
+        new RetirementFile(planned).RemoveWithPeers();
         try
         {
             Write(_place.ConfigPath, ByteText.ToBytes(json.EndObject() + "\n"), Readable);

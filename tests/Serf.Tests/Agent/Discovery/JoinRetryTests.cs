@@ -127,6 +127,18 @@ public sealed class JoinRetryTests
     }
 
     [Fact]
+    public void The_last_member_of_a_cluster_does_not_warn_of_dead_addresses()
+    {
+        _host.IsLastMember = true;
+        JoinRetry retry = New(0);
+        retry.Advance(default);
+        retry.Ended("no", 0, default);
+
+        Assert.StartsWith("Info agent: Join failed", _host.Lines[^1], StringComparison.Ordinal);
+        Assert.True(retry.IsActive);
+    }
+
+    [Fact]
     public void One_that_is_replaced_hears_no_more_of_its_join()
     {
         JoinRetry retry = New(1);
@@ -191,6 +203,8 @@ public sealed class JoinRetryTests
         public bool MayJoin { get; set; } = true;
 
         public bool IsAlone { get; set; } = true;
+
+        public bool IsLastMember { get; set; }
 
         public void BeginJoin(JoinRetry retry, RetryJoinOptions options, LogLevel level)
         {
