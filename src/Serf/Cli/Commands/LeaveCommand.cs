@@ -1,9 +1,11 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Queues;
 using Serf.Primitives;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 
@@ -42,11 +44,25 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
     protected override int Run(CliContext context)
     {
         Hint.IgnoredArguments(context, Flags.Arguments);
-        using RpcClient client = Connect(context, "Error leaving: ");
-        string? unheard = MissingHints.OfUnheardLeave(MemberHints.MembersOrNull(client) ?? []);
-        client.Leave(() => Responds(context));
+        List<RpcMember>? members;
+        using (RpcClient client = Connect(context, "Error leaving: "))
+        {
+            members = MemberHints.MembersOrNull(client);
+            if (members is not null)
+            {
+                client.Leave(() => Responds(context));
+            }
+        }
+
+        // An agent may close the connection after a refusal, and the leave must get its own answer.
+        if (members is null)
+        {
+            using RpcClient client = Connect(context, "Error leaving: ");
+            client.Leave(() => Responds(context));
+        }
+
         context.Output.Write("Graceful leave complete\n");
-        if (unheard is not null)
+        if (MissingHints.OfUnheardLeave(members ?? []) is { } unheard)
         {
             Hint.Write(context, unheard);
         }
