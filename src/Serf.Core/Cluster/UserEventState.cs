@@ -74,6 +74,7 @@ internal sealed class UserEventState(EventBuffer buffer)
     public static ulong ArrivalTime(ulong clusterTime, bool replays) =>
         clusterTime - (replays ? ulong.Min(clusterTime, Limits.PeerEventTimeCount) : 0);
 
-    public EventVerdict Offer(UserEvent userEvent) =>
-        Buffer.Offer(userEvent.LamportTime, userEvent.WireName.Span, userEvent.Payload, Clock.Time, out _);
+    public EventVerdict Offer(UserEvent userEvent) => Buffer.Offer(
+        userEvent.LamportTime, userEvent.WireName.Span, userEvent.Payload, Clock.Time, out _,
+        isCopy: userEvent.Origin.FirstTime > 0);
 }

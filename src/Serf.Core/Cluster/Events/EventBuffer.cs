@@ -47,8 +47,10 @@ internal sealed class EventBuffer(int timeCount, (ulong First, ulong Second) key
     /// <param name="payload">Nil for none.</param>
     /// <param name="clock">The event clock, which has witnessed <paramref name="time"/>.</param>
     /// <param name="kept">Copies of name and payload, if the event is new. They never change.</param>
+    /// <param name="isCopy">A replay has no origins, so a peer would take the copy for a second event.</param>
     public EventVerdict Offer(
-        ulong time, ReadOnlySpan<byte> name, ReadOnlySpan<byte> payload, ulong clock, out EventEntry kept)
+        ulong time, ReadOnlySpan<byte> name, ReadOnlySpan<byte> payload, ulong clock, out EventEntry kept,
+        bool isCopy = false)
     {
         kept = default;
         if (time < Floor(clock))
@@ -71,7 +73,7 @@ internal sealed class EventBuffer(int timeCount, (ulong First, ulong Second) key
 
         _lastName = _lastName.Equals(name) ? _lastName : ByteString.Copy(name);
         kept = new EventEntry(_lastName, payload.IsNil() ? null : payload.ToArray());
-        _events.Add(time, new RecentMessage(hash, isWhole ? kept : default));
+        _events.Add(time, new RecentMessage(hash, !isWhole ? default : isCopy ? RecentMessage.Withheld : kept));
         return EventVerdict.New;
     }
 

@@ -14,6 +14,14 @@ namespace Serf.Cluster.Events;
 /// <param name="Event">An event that may be replayed. Empty for all other messages.</param>
 internal readonly record struct RecentMessage(ulong Hash, EventEntry Event = default)
 {
+    // Recognised by its identity.
+    private static readonly byte[] _withheldPayload = [0];
+
+    /// <summary>Stands for an event that is recognised, but never replayed.</summary>
+    public static EventEntry Withheld => new(default, _withheldPayload);
+
+    public bool IsWithheld => Event.Payload == _withheldPayload;
+
     /// <summary>Bytes that the message takes, roughly.</summary>
     public long Size => Hash == 0 ? 0
         : Event.Name.IsEmpty && Event.Payload is null ? EventBuffer.HashOverhead
@@ -162,14 +170,25 @@ internal sealed class RecentMessages(int timeCount)
             if (FirstOf(time).Hash != 0)
             {
                 EventBucket bucket = new(time);
-                bucket.Entries.Add(FirstOf(time).Event);
+                AddTo(bucket, FirstOf(time));
                 foreach (ref readonly RecentMessage other in OthersOf(time))
                 {
-                    bucket.Entries.Add(other.Event);
+                    AddTo(bucket, other);
                 }
 
-                destination.Add(bucket);
+                if (bucket.Entries.Count > 0)
+                {
+                    destination.Add(bucket);
+                }
             }
+        }
+    }
+
+    private static void AddTo(EventBucket bucket, in RecentMessage message)
+    {
+        if (!message.IsWithheld)
+        {
+            bucket.Entries.Add(message.Event);
         }
     }
 

@@ -261,9 +261,10 @@ internal sealed class UserEventProcessor(
             return false;
         }
 
-        EventVerdict verdict = eventState.Buffer.Offer(
-            message.LamportTime, message.Name, message.Payload, eventState.Clock.Time, out EventEntry kept);
         EventOrigin origin = EventOrigin.Read(message.Origin);
+        EventVerdict verdict = eventState.Buffer.Offer(
+            message.LamportTime, message.Name, message.Payload, eventState.Clock.Time, out EventEntry kept,
+            isCopy: origin.FirstTime > 0);
         if (collisions.HandleEvent(message, origin.Sender, verdict, now))
         {
             if (origin.IsKnown)

@@ -1,0 +1,25 @@
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Events;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Events;
+
+public sealed class EventBufferCopyTests
+{
+    [Fact]
+    public void A_copy_is_recognised_but_not_replayed()
+    {
+        EventBuffer buffer = new(512, (1, 2));
+        Assert.Equal(EventVerdict.New, buffer.Offer(1, "copy"u8, "x"u8, 3, out _, isCopy: true));
+        Assert.Equal(EventVerdict.New, buffer.Offer(2, "copy"u8, "y"u8, 3, out _, isCopy: true));
+        Assert.Equal(EventVerdict.New, buffer.Offer(2, "plain"u8, "z"u8, 3, out _));
+        List<EventBucket?> replayed = [];
+
+        buffer.CopyTo(replayed, from: 0, clock: 3);
+
+        Assert.Equal("plain", $"{Assert.Single(Assert.Single(replayed)!.Entries).Name}");
+        Assert.Equal(EventVerdict.Duplicate, buffer.Offer(1, "copy"u8, "x"u8, 3, out _));
+    }
+}
