@@ -146,6 +146,11 @@ internal sealed class SimCluster(SimWorld world)
                 return $"{machine} is not calm";
             }
 
+            if (agent.Host.Serf.Absent.FormerNames.Count > 0)
+            {
+                return $"{machine} has not removed its former name";
+            }
+
             if (agent.Handlers.IsBusy)
             {
                 return $"{machine} is busy";

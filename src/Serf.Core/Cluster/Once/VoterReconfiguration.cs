@@ -94,7 +94,7 @@ internal sealed class VoterReconfiguration(
     {
         Instant recently = now + -VoterRoster.StatusLifetime;
         ClusterMember? fit = candidates.Find(member => peers.StatusOf(member.Name, recently) is { } status
-            && status.Has(VoterTraits.Fit) && status.Set?.Lineage == set.Lineage && !IsRenamed(status.Id, set));
+            && status.Has(VoterTraits.Fit) && status.Set?.Lineage == set.Lineage && !IsRenamed(status.Id, set, now));
         if (fit is not null && !roster.IsFull)
         {
             return new Voter(fit.Name, peers.StatusOf(fit.Name)!.Id);
@@ -124,8 +124,8 @@ internal sealed class VoterReconfiguration(
     }
 
     // Its former name must go first. With both in the set, a majority would be harder to reach.
-    private bool IsRenamed(ulong id, VoterSet set) =>
-        Array.Exists(set.Voters, voter => voter.Id == id && !OncePeers.IsLive(peers.Find(voter.Name)));
+    private bool IsRenamed(ulong id, VoterSet set, Instant now) =>
+        Array.Exists(set.Voters, voter => voter.Id == id && !roster.Answers(voter, now));
 
     // A leaving voter still votes, and may be needed for the other changes.
     private Voter? ChooseWithoutAdding(VoterSet set, List<Voter> improvements, Instant now)

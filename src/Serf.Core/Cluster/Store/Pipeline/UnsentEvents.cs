@@ -37,6 +37,7 @@ internal sealed class UnsentEvents(
 
     // Events of one chunk, as they are in the store and as other nodes receive them.
     private readonly Queue<(UserEvent Stored, UserEvent Sent)> _read = new();
+    private readonly bool _mayHaveSent = store.Unsent is { Until: > 0 };
     private UnsentRange _place = store.Unsent ?? new UnsentRange(store.End);
     private ulong _position = store.Unsent?.From ?? store.End;
 
@@ -197,7 +198,12 @@ internal sealed class UnsentEvents(
     {
         if (IsRenamed((stored, sent)))
         {
-            recordOwn(sent.Id);
+            // What this node has sent under its former name would look like another sender's equal event.
+            if (!_mayHaveSent || stored.Origin.Sender == sender)
+            {
+                recordOwn(sent.Id);
+            }
+
             Node.Observer.OnEventRetimed(stored.Id, sent.Id, now);
         }
 
