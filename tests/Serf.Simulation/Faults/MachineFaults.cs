@@ -65,12 +65,16 @@ internal static class MachineFaults
     private static void Remove(SimCluster cluster, Machine machine)
     {
         bool prune = cluster.Present.All(static one => one.Release.IsAtLeast119) && cluster.Random.Below(2) == 0;
-        if (cluster.AnyAgent() is { } agent)
+        ByteString name = ByteString.FromText(machine.Name);
+
+        // On a node that has not joined yet, the command says that there is no such member.
+        if (cluster.AnyAgent() is { } agent
+            && (!cluster.World.Chaos.IsOn || agent.Host.Serf.Absent.Of(name, agent.Now) != Presence.Gone))
         {
             agent.Note($"removes {machine}, prune={prune}");
             cluster.See("machine pruned", prune);
             (machine.HasLeft, machine.IsDismissed) = (true, true);
-            agent.Host.ForceLeave(ByteString.FromText(machine.Name), prune);
+            agent.Host.ForceLeave(name, prune);
         }
     }
 }
