@@ -91,6 +91,8 @@ internal sealed partial class FileStore(NodeContext node, IFileHost host, Func<H
         long diskRoom = host.Room();
         return now =>
         {
+            // A power failure may have taken the manifest, and left pieces that no other node has any more.
+            bool hasRemains = set is { Manifest: null, Size: > 0 };
             if ((Find(set.Id) != set ? "the files were dropped" : MakeRoom(set, manifest, diskRoom, now)) is { } error)
             {
                 onCreated(error, now);
@@ -98,7 +100,18 @@ internal sealed partial class FileStore(NodeContext node, IFileHost host, Func<H
             }
 
             set.Adopt(manifest);
-            Write(() => host.Write(set.Id, ManifestName, 0, manifest.Bytes), onCreated);
+            Write(() => host.Write(set.Id, ManifestName, 0, manifest.Bytes), (failure, at) =>
+            {
+                if (failure is null && hasRemains)
+                {
+                    set.IsChecked = false;
+                    Check(set, end => onCreated(null, end), at);
+                }
+                else
+                {
+                    onCreated(failure, at);
+                }
+            });
         };
     });
 
