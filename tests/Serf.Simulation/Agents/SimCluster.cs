@@ -88,7 +88,9 @@ internal sealed class SimCluster(SimWorld world)
     {
         if (machine is { Agent: null, IsRetired: false })
         {
-            if (machine is { ChangesName: true, LifeCount: > 0 } && World.Chaos.IsOn && Random.Below(2) == 0)
+            // A name that a full disk has kept from being stored cannot be removed later.
+            if (machine is { ChangesName: true, LifeCount: > 0 } && World.Chaos.IsOn && Random.Below(2) == 0
+                && machine.DiskFullUntil < World.Now)
             {
                 See("machine renamed");
                 machine.Name = $"{SimHost.NameOf(machine.Slot)}-{machine.LifeCount}";
