@@ -71,6 +71,9 @@ internal sealed class SimWorld
     /// <summary>By slot; null where no process runs.</summary>
     public IReadOnlyList<SimHost?> Hosts => _hosts;
 
+    /// <summary>How often a machine has started under a new name.</summary>
+    public int RenameCount { get; set; }
+
     /// <summary>Takes the nodes' log lines; null for nobody.</summary>
     public Action<SimHost, LogLevel, string>? Log { get; set; }
 

@@ -93,6 +93,7 @@ internal sealed class SimCluster(SimWorld world)
                 && machine.DiskFullUntil < World.Now)
             {
                 See("machine renamed");
+                World.RenameCount++;
                 machine.Name = $"{SimHost.NameOf(machine.Slot)}-{machine.LifeCount}";
             }
 

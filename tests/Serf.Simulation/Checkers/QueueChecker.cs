@@ -6,12 +6,13 @@ namespace Serf.Simulation.Checkers;
 /// </summary>
 internal sealed class QueueChecker(int nameCountMax, int queueDepthMax)
 {
+    /// <param name="renameCount">Each rename adds a name.</param>
     /// <returns>The reason the state is illegal, or null.</returns>
-    public string? Observe(int claims, int intents, int events, int queries)
+    public string? Observe(int claims, int intents, int events, int queries, int renameCount = 0)
     {
-        if (claims > nameCountMax)
+        if (claims > nameCountMax + renameCount)
         {
-            return $"{claims} claims are queued about {nameCountMax} names";
+            return $"{claims} claims are queued about {nameCountMax + renameCount} names";
         }
 
         int longest = int.Max(intents, int.Max(events, queries));

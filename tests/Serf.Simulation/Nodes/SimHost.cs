@@ -403,7 +403,7 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         (ulong memberTime, ulong eventTime, ulong queryTime) = Serf.ClockTimes;
         Require(_clocks.Observe(memberTime, eventTime, queryTime));
         (int intents, int events, int queries) = Serf.QueueDepths;
-        Require(_queues.Observe(swim.Broadcasts.Count, intents, events, queries));
+        Require(_queues.Observe(swim.Broadcasts.Count, intents, events, queries, _world.RenameCount));
         IReadOnlyList<SwimMember> members = swim.Members;
         if (members.Count < _memberCount)
         {
