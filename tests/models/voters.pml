@@ -108,7 +108,7 @@ proctype voter(byte me) {
         :: true ->
             for (n : 0 .. NODES - 1) { fetched = fetched | (n != skipped && IS_SOURCE(n)) << n }
             if
-            :: IS_MAJORITY(fetched, known[me] - 1) ->
+            :: 2 * COUNT(fetched) >= COUNT(SET(known[me] - 1)) ->
                 for (n : 0 .. NODES - 1) {
                     if
                     :: HAS(fetched, n) -> fetch(n)

@@ -147,7 +147,7 @@ internal sealed class VoteTransfer(
     // The first set takes what all live members know. After an upgrade they must also be a majority, as they
     // had to be for a call.
     private bool HasEnough(VoterSet set) => set.Epoch > 1
-        ? _fetched.Count >= VoterSet.MajorityOf(set.Previous.Length)
+        ? _fetched.Count >= set.SourceCount
         : !set.InheritsVotes || (peers.Live.TrueForAll(member => _fetched.Contains(member.Name))
             && (set.Generation > 0 || _fetched.Count >= VoterSet.MajorityOf(legacy.Others().Count + 1)));
 

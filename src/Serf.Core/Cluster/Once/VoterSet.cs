@@ -50,6 +50,9 @@ internal sealed record VoterSet(ulong Lineage, ulong Epoch, Voter[] Voters)
     /// <summary>The voters of the epoch before; none for the first set.</summary>
     public Voter[] Previous => Epoch == 1 ? [] : Toggle(Change);
 
+    /// <summary>This many of the previous voters include one of each of their majorities.</summary>
+    public int SourceCount => (Previous.Length + 1) / 2;
+
     public static int MajorityOf(int count) => (count / 2) + 1;
 
     public bool Has(Voter voter) => Array.IndexOf(Voters, voter) >= 0;

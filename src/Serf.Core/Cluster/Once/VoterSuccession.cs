@@ -72,9 +72,9 @@ internal sealed class VoterSuccession(
         gossip.Ask(peers.Live.FindAll(member => MayHoldVotes(member.Name, set)), now);
     }
 
-    // The voters of a changed set first fetch the votes, from a ready one or from a majority of the previous set.
+    // The voters of a changed set first fetch the votes, from a ready one or from half of the previous set.
     private bool CanBecomeReady(VoterSet set) => set.Epoch == 1 || store.ReadyEpoch == set.Epoch
-        || Array.FindAll(set.Previous, IsPresent).Length >= VoterSet.MajorityOf(set.Previous.Length)
+        || Array.FindAll(set.Previous, IsPresent).Length >= set.SourceCount
         || Array.Exists(set.Voters, voter => IsPresent(voter) && peers.StatusOf(voter.Name) is { } status
             && status.Set?.Stamp == set.Stamp && status.ReadyEpoch == set.Epoch);
 
