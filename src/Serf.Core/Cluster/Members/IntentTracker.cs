@@ -93,6 +93,12 @@ internal sealed class IntentTracker(
     /// <inheritdoc cref="MakeOwnLeave" path="/returns"/>
     public ReadOnlySpan<byte> MakeForcedLeave(ReadOnlySpan<byte> name, bool prune, Instant now)
     {
+        // Under its former name this node may have sent a join and a stop that a power failure has made it forget.
+        if (absent.FormerNames.Count > 0 && absent.FormerNames.Contains(ByteString.Copy(name)))
+        {
+            clock.Witness(clock.Time + (3 * DerivedLeaveDistance));
+        }
+
         LeaveIntent intent = new()
         {
             LamportTime = clock.Increment(),

@@ -111,7 +111,8 @@ internal sealed class ResultResponder(
         Ask(runs, requester.Id, retry, found => Node.Later(now =>
         {
             bool isNew = found.State == RunState.Unknown && requester.Id.Time < eventState.NewSince;
-            bool isMissed = found.State == RunState.Unknown && requester.Id.Time < eventState.EmptyBefore;
+            bool isMissed = found.State == RunState.Unknown && (requester.Id.Time < eventState.EmptyBefore
+                || (found.KeepsEvents && requester.Id.Time < eventState.TimeMin));
             EventReport report = isNew ? found with { State = RunState.JoinedLater }
                 : isMissed ? found with { NeverReceives = true }
                 : Review(found, requester.Id);

@@ -114,7 +114,9 @@ internal sealed class ResultSelection(
         }
 
         // Right after the send, the event may still be on its way to a member that has just become known.
-        bool mayBeNew = report.State == RunState.JoinedLater || pending.Retry.Number != 0;
+        // A renamed node seems new, but its store says that it will fetch the event.
+        bool willFetch = report is { KeepsEvents: true, NeverReceives: false } && member.Release.IsAtLeast119;
+        bool mayBeNew = report.State == RunState.JoinedLater || (pending.Retry.Number != 0 && !willFetch);
         bool isNew = mayBeNew && pending.Target?.Names(member.Name) != true && (WasPresent(pending)
             ? member.KnownAt > pending.Id.Time && !Removed(pending).Contains(member.Name)
             : report is { State: RunState.JoinedLater, KeepsEvents: true });
