@@ -204,6 +204,13 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
             return null;
         }
 
+        // The job has run again after its last failure, which needed an excuse. That node's retries follow from it.
+        if (earlier.HasFailed && later.Job.Turns[^1] is { HasFailed: true, IsDone: false } last && last != earlier
+            && last.ReturnedAt <= later.GivenAt)
+        {
+            return JobExcuses.AgainAfterFailedRun;
+        }
+
         bool hasEnded = earlier.Agent.EndedAt <= later.GivenAt;
         if (hasEnded && !earlier.IsDone)
         {
