@@ -40,19 +40,14 @@ internal sealed class ProvisionalEvents(
     private List<Action<Instant>>? _waitingCalls;
     private List<UserEvent>? _found;
 
-    /// <summary>Runs a call that sends an event at once, or after the copies.</summary>
-    public void RunAfterCopies(Action<Instant> call, Instant now)
+    /// <summary>Whether a call that sends an event must go through <see cref="RunAfterCopies"/>.</summary>
+    public bool HoldsCalls(Instant now)
     {
         Check(now);
-        if (_waitingCalls is { Count: < Limits.StoreWaitingCountMax })
-        {
-            _waitingCalls.Add(call);
-        }
-        else
-        {
-            call(now);
-        }
+        return _waitingCalls is { Count: < Limits.StoreWaitingCountMax };
     }
+
+    public void RunAfterCopies(Action<Instant> call) => _waitingCalls!.Add(call);
 
     /// <summary>The store may have adopted a lineage.</summary>
     public void Check(Instant now)

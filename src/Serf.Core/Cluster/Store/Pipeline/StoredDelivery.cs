@@ -131,15 +131,19 @@ internal sealed class StoredDelivery
         Instant now,
         ulong timeMin = 0)
     {
-        bool isTaken = CatchUp.TryRunWhenCurrent(
-            at => Provisional.RunAfterCopies(
-                _ =>
-                {
-                    _eventState.Clock.WitnessClock(timeMin);
-                    Write(name, payload, coalesce, new(_sender, _node.Effects.WallTime, 0, lifetime), written);
-                },
-                at),
-            now);
+        void Run(Instant at)
+        {
+            if (Provisional.HoldsCalls(at))
+            {
+                Provisional.RunAfterCopies(Run);
+                return;
+            }
+
+            _eventState.Clock.WitnessClock(timeMin);
+            Write(name, payload, coalesce, new(_sender, _node.Effects.WallTime, 0, lifetime), written);
+        }
+
+        bool isTaken = CatchUp.TryRunWhenCurrent(Run, now);
         if (!isTaken)
         {
             _node.Later(_ => written(
