@@ -144,12 +144,10 @@ internal sealed class PaxosProposer(
     {
         (Vote latest, Ballot rival) =
             (store.Find(call.Key) is { IsFinal: true } known ? known : default, default);
-        bool isReleased = store.StateOf(call.Key) == WinnerState.Released;
-        foreach ((_, WinnerState state, Vote vote, _) in call.Responses.Values)
+        foreach ((_, _, Vote vote, _) in call.Responses.Values)
         {
             latest = vote.Accepted.IsAbove(latest.Accepted) ? vote : latest;
             rival = vote.Promised.IsAbove(rival) ? vote.Promised : rival;
-            isReleased |= state == WinnerState.Released;
         }
 
         Ballot own = call.Wanted.Promised;
@@ -164,7 +162,8 @@ internal sealed class PaxosProposer(
 
         if (latest.IsFinal || isChosen)
         {
-            return Conclude(call, (latest.IsFinal ? latest : call.Wanted).Winner, isReleased, now);
+            Winner chosen = (latest.IsFinal ? latest : call.Wanted).Winner;
+            return Conclude(call, chosen, IsReleased(call, chosen), now);
         }
 
         // A call that would be busy does not take the key.
@@ -193,6 +192,18 @@ internal sealed class PaxosProposer(
         }
 
         return false;
+    }
+
+    // A voter may have accepted a call that has lost. That call's release says nothing about the winner.
+    private bool IsReleased(PaxosProposal call, Winner winner)
+    {
+        bool isReleased = store.StateOf(call.Key) == WinnerState.Released && store.Find(call.Key).Winner == winner;
+        foreach ((_, WinnerState state, Vote vote, _) in call.Responses.Values)
+        {
+            isReleased |= state == WinnerState.Released && vote.Winner == winner;
+        }
+
+        return isReleased;
     }
 
     private bool Conclude(PaxosProposal call, Winner winner, bool isReleased, Instant now)
