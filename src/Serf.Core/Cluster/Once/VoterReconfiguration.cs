@@ -94,7 +94,7 @@ internal sealed class VoterReconfiguration(
     {
         Instant recently = now + -VoterRoster.StatusLifetime;
         ClusterMember? fit = candidates.Find(member => peers.StatusOf(member.Name, recently) is { } status
-            && status.Has(VoterTraits.Fit) && status.Set?.Lineage == set.Lineage && !IsRenamed(status.Id, set, now));
+            && status.Has(VoterTraits.Fit) && status.Set?.Lineage == set.Lineage && !IsRenamed(member, status.Id, set, now));
         if (fit is not null && !roster.IsFull)
         {
             return new Voter(fit.Name, peers.StatusOf(fit.Name)!.Id);
@@ -123,9 +123,14 @@ internal sealed class VoterReconfiguration(
             : null;
     }
 
-    // Its former name must go first. With both in the set, a majority would be harder to reach.
-    private bool IsRenamed(ulong id, VoterSet set, Instant now) =>
-        Array.Exists(set.Voters, voter => voter.Id == id && !roster.Answers(voter, now));
+    // Its former name must go first. With both in the set, a majority would be harder to reach. The original of a
+    // clone still answers after the clone has joined.
+    private bool IsRenamed(ClusterMember member, ulong id, VoterSet set, Instant now)
+    {
+        Instant joinedAt = now + -TimeSpan.FromMilliseconds(Math.Max(Node.WallTime - member.Since, 0));
+        return Array.Exists(set.Voters, voter => voter.Id == id && voter.Name != Node.Name
+            && peers.StatusOf(voter.Name, joinedAt + VoterRoster.StatusLifetime) is null);
+    }
 
     // A leaving voter still votes, and may be needed for the other changes.
     private Voter? ChooseWithoutAdding(VoterSet set, List<Voter> improvements, Instant now)
