@@ -65,6 +65,25 @@ public sealed class VoterLifetimeTests
     }
 
     [Fact]
+    public void A_call_that_only_its_own_node_has_accepted_does_not_release_the_winner()
+    {
+        Machine[] servers = Form(3);
+
+        // The promises come back, and the requests to accept are lost.
+        List<OnceResult> lost = servers[0].Call("key");
+        _cluster.Run(0.0001);
+        _cluster.Cut(0, 1, seconds: 40);
+        _cluster.Cut(0, 2, seconds: 40);
+        _cluster.Run(1);
+        _cluster.Isolate([0], seconds: 39);
+        Assert.Equal(OnceOutcome.Won, Call(servers[1], "key").Outcome);
+        _cluster.Run(60);
+        Assert.Equal(OnceOutcome.NoMajority, Assert.Single(lost).Outcome);
+
+        Assert.Equal(OnceOutcome.Taken, Call(servers[0], "key").Outcome);
+    }
+
+    [Fact]
     public void A_slow_server_stays_a_voter_while_another_one_stops()
     {
         Machine[] servers = Form(3);
