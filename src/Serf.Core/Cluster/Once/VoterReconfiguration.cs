@@ -94,7 +94,8 @@ internal sealed class VoterReconfiguration(
     {
         Instant recently = now + -VoterRoster.StatusLifetime;
         ClusterMember? fit = candidates.Find(member => peers.StatusOf(member.Name, recently) is { } status
-            && status.Has(VoterTraits.Fit) && status.Set?.Lineage == set.Lineage && !IsRenamed(member, status.Id, set, now));
+            && status.Has(VoterTraits.Fit) && status.Set?.Lineage == set.Lineage
+            && !IsRenamed(member, status.Id, set, now));
         if (fit is not null && !roster.IsFull)
         {
             return new Voter(fit.Name, peers.StatusOf(fit.Name)!.Id);
