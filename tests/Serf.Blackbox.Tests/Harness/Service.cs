@@ -63,7 +63,8 @@ public sealed class Service : IDisposable
 
     public void Stop()
     {
-        Process.Send(Signal.Interrupt);
+        // After `serf leave` it may have ended already, which a service manager accepts.
+        _ = SerfProcess.TrySend(Process.Id, Signal.Interrupt);
         Process.WaitForExit(_patience);
         Process.Dispose();
     }

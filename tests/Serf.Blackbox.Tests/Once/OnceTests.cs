@@ -121,7 +121,7 @@ public sealed class OnceTests : BlackboxTest
 
         Agent clone = Voter("n2", second);
 
-        clone.Process.WaitForOutput("This node's data is a copy of that of n0, which is still running");
+        clone.Process.WaitForOutput("This node's data is a copy of that of n0, which stays a member");
         AwaitVoters(first, "n0, n1, n2");
         second.AwaitStatuses("n0=alive n1=alive n2=alive");
         Assert.Equal(3, clone.Cli("once", "key", "--", "true").ExitCode);
