@@ -23,8 +23,6 @@ internal sealed class MinorityGuard(
 
     // The workers that were alive when this node stopped, and have not been seen since.
     private List<uint> _absent = [];
-    private List<QueuePeer> _lost = [];
-    private Instant _lastLossAt = Instant.LongAgo;
     private Instant _startedAt;
     private Instant _aloneAt = Instant.Never;
     private Instant _minoritySince = Instant.Never;
@@ -56,7 +54,6 @@ internal sealed class MinorityGuard(
     public void OnChanged(JobHello? hello, Instant now)
     {
         _countedUntil = Instant.LongAgo;
-        _lost.RemoveAll(peer => !IsLost(peer, now));
         HasCurrentPeer |= hello?.Has(HelloTraits.Current) == true;
         _absent.RemoveAll(hash => HasCurrentPeer || now >= _startedAt + _waitTime
             || peers.Find(hash) is { IsAlive: true });
@@ -119,26 +116,23 @@ internal sealed class MinorityGuard(
         }
 
         List<QueuePeer> lost = peers.All.FindAll(peer => IsLost(peer, now));
-        RecordLosses(lost, now);
-        bool isMinority = IsMinority(lost);
-        _minoritySince = isMinority ? Instant.Max(Instant.Min(_minoritySince, now), _lastLossAt) : Instant.Never;
-        return isMinority && lost.Exists(static peer => peer.IsAlive)
-                ? (Instant.Never, "until most members answer")
-            : isMinority
-                ? (_minoritySince, "for earlier jobs, because most members are gone (up to 1 minute)")
-            : _absent.Count > 0 ? (_startedAt, "for earlier jobs until all workers are back (up to 1 minute)")
-            : (new Instant(long.MinValue), "");
-    }
-
-    // A member that a minority loses later has the jobs that were sent until then, and may take them to a majority.
-    private void RecordLosses(List<QueuePeer> lost, Instant now)
-    {
-        foreach (QueuePeer peer in lost.FindAll(peer => !_lost.Contains(peer)))
+        if (!IsMinority(lost))
         {
-            _lastLossAt = Instant.Max(_lastLossAt, peer.IsAlive ? now : peer.Member.LeaveTime);
+            _minoritySince = Instant.Never;
+            return _absent.Count > 0
+                ? (_startedAt, "for earlier jobs until all workers are back (up to 1 minute)")
+                : (new Instant(long.MinValue), "");
         }
 
-        _lost = lost;
+        _minoritySince = Instant.Min(_minoritySince, now);
+        if (lost.Exists(static peer => peer.IsAlive))
+        {
+            return (Instant.Never, "until most members answer");
+        }
+
+        // Until it has failed, a silent member may still get jobs, and take them to a majority.
+        lost.ForEach(peer => _minoritySince = Instant.Max(_minoritySince, peer.Member.LeaveTime));
+        return (_minoritySince, "for earlier jobs, because most members are gone (up to 1 minute)");
     }
 
     // A node that has announced its end runs no jobs behind a partition.
