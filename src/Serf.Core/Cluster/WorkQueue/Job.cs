@@ -35,6 +35,9 @@ internal sealed class Job(EventId id, UserEvent userEvent, JobQueue queue)
     /// <summary>The same moment on this node's monotonic clock.</summary>
     public Instant CameAt { get; init; }
 
+    /// <summary>When it reached this node's table, which after a partition is much later.</summary>
+    public Instant AddedAt { get; init; } = Instant.LongAgo;
+
     /// <summary>It was sent when its name had a <c>one:</c> handler, so it is a job in any case.</summary>
     public bool IsCertain { get; set; }
 

@@ -278,6 +278,7 @@ internal sealed class JobClassifier(
         {
             AcceptedAt = userEvent.AcceptedAt == 0 ? wallTime : userEvent.AcceptedAt,
             CameAt = now + -TimeSpan.FromMilliseconds(age),
+            AddedAt = now,
             AskAt = now,
         };
         if (!table.TryAdd(job))

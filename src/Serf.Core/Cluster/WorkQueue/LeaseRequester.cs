@@ -27,7 +27,7 @@ internal sealed class LeaseRequester(
     // Taken together, the nodes that wait for one sender or watch one job ask about once in this interval.
     private static readonly TimeSpan _waiterInterval = TimeSpan.FromMilliseconds(200);
 
-    // The first job of a sender that returns may come before this node learns of its return.
+    // The jobs of a sender that returns may come before this node learns of its return.
     private static readonly TimeSpan _senderTimeout = TimeSpan.FromSeconds(3);
 
     // Time for the members to hear of a node that has just joined, and for the node to hear of them.
@@ -400,9 +400,9 @@ internal sealed class LeaseRequester(
             }
 
             if (job.Sender != 0 && sender?.Member.Status != MemberStatus.Alive
-                && now < job.CameAt + _senderTimeout)
+                && now < job.AddedAt + _senderTimeout)
             {
-                at = job.CameAt + _senderTimeout;
+                at = job.AddedAt + _senderTimeout;
                 return default;
             }
 

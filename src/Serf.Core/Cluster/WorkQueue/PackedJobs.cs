@@ -69,7 +69,13 @@ internal sealed class PackedJobs
         {
             (EventId id, Instant cameAt, _, _) = _entries[_start + jobs.Count];
             last = read.Event;
-            jobs.Add(new Job(id, last, queue) { AcceptedAt = read.AcceptedAt, CameAt = cameAt, AskAt = cameAt });
+            jobs.Add(new Job(id, last, queue)
+            {
+                AcceptedAt = read.AcceptedAt,
+                CameAt = cameAt,
+                AddedAt = cameAt,
+                AskAt = cameAt,
+            });
         }
 
         return jobs;
