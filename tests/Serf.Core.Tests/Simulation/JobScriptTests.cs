@@ -7,6 +7,7 @@ using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Jobs;
 using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
 using Xunit;
 
 namespace Serf.Core.Tests.Simulation;
@@ -195,6 +196,70 @@ public sealed class JobScriptTests
 
         Assert.True(turnCount > 0);
         Assert.Equal(turnCount, shared.Sum(static job => job.Turns.Count(static turn => turn.Agent.Slot == 4)));
+        Assert.Null(script.Finish());
+    }
+
+    [Fact]
+    public void A_smaller_side_waits_with_a_job_that_came_while_it_was_not_heard()
+    {
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Worker, JobRole.Worker]).Found(3);
+        SendSlow(script, 2, count: 4, seconds: 0.2);
+        script.World.Network.Cut(2, 0, Instant.Never);
+        script.World.Network.Cut(2, 1, Instant.Never);
+        script.Run(2);
+        script.Send(2);
+        script.RunUntil(() => script.Log.Exists(static line => line.Contains("until most members answer", StringComparison.Ordinal)));
+        script.Run(0.1);
+        SimJob job = SendSlow(script, 0, count: 1, seconds: 1)[0];
+        script.RunUntil(() => job.Arrivals.Exists(static news => news.Agent.Slot == 2));
+        script.Isolate(50, 2);
+        script.Run(45);
+        script.World.Network.Heal();
+
+        Assert.Null(script.Finish());
+        Assert.Single(job.Turns);
+    }
+
+    [Fact]
+    public void An_old_job_that_arrives_before_the_news_of_its_senders_return_waits_for_that()
+    {
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Store]).Found(2);
+        script.Isolate(30, 1);
+        script.Run(20);
+        SimJob job = script.Send(1);
+        script.Run(9);
+        script.World.Network.Reject(1, 0, Instant.Never, Rejected.Packets | Rejected.OnTheWay);
+        script.RunUntil(() => job.Arrivals.Exists(static news => news.Agent.Slot == 0));
+        script.Isolate(2, 1);
+        script.Run(2);
+
+        Assert.Equal(MemberStatus.Failed, script.Host(0).StatusOf(script.Host(1).Name));
+        Assert.Empty(job.Turns);
+        script.World.Network.Reject(1, 0, script.World.Now);
+        Assert.Null(script.Finish());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_first_job_that_fails_on_an_earlier_release_is_listed(bool isEarly)
+    {
+        JobScript script = new JobScript([JobRole.Worker112, JobRole.Store]).Found(1);
+        for (int count = 0; count < 3; count++)
+        {
+            script.Agent(0).Send(ByteString.FromText("other"), [], coalesce: false, static (_, _) => { });
+        }
+
+        script.Start(1, joins: !isEarly);
+        script.Run(3);
+        SimJob job = script.Send(1);
+        job.Fails = true;
+        script.RunUntil(() => job.AcceptedAt != Instant.Never);
+        script.Join(1);
+        script.RunUntil(() => job.Turns is [{ IsDone: true }]);
+        script.Run(2);
+
+        Assert.Single(script.Host(1).Serf.Jobs.List(ByteString.FromText(SimJob.Name), JobPhase.Failed, 10));
         Assert.Null(script.Finish());
     }
 

@@ -9,7 +9,7 @@ using Serf.Swim;
 
 namespace Serf.Simulation.Jobs;
 
-/// <summary>What a machine of a <see cref="JobScript"/> is. All run the current release, except the last two kinds.</summary>
+/// <summary>What a machine of a <see cref="JobScript"/> is. All run the current release, except the last three kinds.</summary>
 internal enum JobRole
 {
     /// <summary>It runs one job at a time, and gives it up at its first failure.</summary>
@@ -22,6 +22,9 @@ internal enum JobRole
 
     /// <summary>It has a store and knows completions, but exchanges no states of jobs.</summary>
     Release112,
+
+    /// <summary>The same with a handler, of which it tells nobody.</summary>
+    Worker112,
 }
 
 /// <summary>

@@ -29,12 +29,12 @@ internal sealed class JobSettings
             machine.Release = role switch
             {
                 JobRole.FirstRelease => Releases.V1_1,
-                JobRole.Release112 => Releases.V1_12,
+                JobRole.Release112 or JobRole.Worker112 => Releases.V1_12,
                 _ => ProgramRelease.Current,
             };
             machine.Store = role == JobRole.WithoutStore ? null : machine.Store;
             machine.Retries = new HandlerRetryPolicy(0, KeepsOrder: false, TimeSpan.Zero);
-            (_versions, _concurrency) = (new int[role == JobRole.Worker ? 1 : 0], 1);
+            (_versions, _concurrency) = (new int[role is JobRole.Worker or JobRole.Worker112 ? 1 : 0], 1);
         }
         else
         {

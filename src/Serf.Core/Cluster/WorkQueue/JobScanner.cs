@@ -67,6 +67,7 @@ internal sealed class JobScanner(
     /// </summary>
     public void RecordEarlierCompletions(List<JobCompletion> completions)
     {
+        completions.FindAll(one => one.Outcome == JobOutcome.Failed && table.Find(one.Id) is null).ForEach(AddFailed);
         int index = completions.FindIndex(
             completion => completion.IsFinal && table.Find(completion.Id) is not { Queue.IsDeclared: true });
         if (index < 0 || _isLookingUp)
@@ -77,7 +78,7 @@ internal sealed class JobScanner(
         _isLookingUp = true;
         writer.Run((store, _) =>
         {
-            UserEvent? ended = store.Find(completions[index].Id, []);
+            UserEvent? ended = store.FindSent(completions[index].Id);
             return _ =>
             {
                 _isLookingUp = false;
@@ -163,6 +164,19 @@ internal sealed class JobScanner(
             }
         },
         static _ => { });
+
+    // This node may have taken the event for a handled one. A failed job must be listed, so that it can be retried.
+    private void AddFailed(JobCompletion failure) => writer.Run((store, _) =>
+    {
+        UserEvent? failed = store.FindSent(failure.Id);
+        return now =>
+        {
+            if (failed is not null && classifier.DeclareFrom(failed, now) is { } queue && Add(queue, failed, now))
+            {
+                onFound(now);
+            }
+        };
+    });
 
     private bool Add(JobQueue queue, UserEvent userEvent, Instant now)
     {
