@@ -8,6 +8,10 @@ internal sealed class OutputRecord
 {
     private readonly Dictionary<(string Handler, int Attempt, long EndedAt), int> _ends = [];
 
+    // Where the output of each attempt began.
+    private readonly Dictionary<(string Handler, int Attempt), int> _attemptStarts = [];
+    private int _lastEnd;
+
     public bool IsOfCommand { get; set; }
 
     /// <summary>All that the agents have read, whether the node still has it or not.</summary>
@@ -27,7 +31,21 @@ internal sealed class OutputRecord
 
     public bool HasResult => _ends.Count > 0;
 
-    public void NoteResult(HandlerResult result) => _ends[KeyOf(result)] = Printed.Count;
+    /// <summary>
+    /// "After a power failure, a node may repeat a run that finished in the last second." It has no trace of that
+    /// run then, and the repetition takes its attempt number and its place in the output.
+    /// </summary>
+    public List<(int From, int To)> Erased { get; } = [];
+
+    public void NoteResult(HandlerResult result)
+    {
+        if (!_attemptStarts.TryAdd((result.Command, result.Attempt), _lastEnd) && Starts.Contains(_lastEnd))
+        {
+            Erased.Add((_attemptStarts[(result.Command, result.Attempt)], _lastEnd));
+        }
+
+        _ends[KeyOf(result)] = _lastEnd = Printed.Count;
+    }
 
     /// <returns>The length of <see cref="Printed"/> at that time; null if no scheduler has reported it.</returns>
     public int? EndOf(HandlerResult result) => _ends.TryGetValue(KeyOf(result), out int end) ? end : null;

@@ -131,6 +131,7 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
         public bool Take(long skipped, ReadOnlySpan<byte> bytes)
         {
             _places ??= [0, .. record.Starts];
+            _places.AddRange(record.Erased.FindAll(run => _places.Contains(run.From)).Select(static run => run.To));
             _isAfterGap |= skipped < 0;
             ReadOnlySpan<byte> printed = CollectionsMarshal.AsSpan(record.Printed);
             int first = _places.Min();
