@@ -24,6 +24,11 @@ internal sealed class SimNetwork(SimWorld world)
     private readonly (Rejected What, Instant Until)[,] _rejects =
         new (Rejected, Instant)[world.Options.NodeCount, world.Options.NodeCount];
 
+    private readonly SimPath[] _links = new SimPath[world.Options.NodeCount];
+
+    /// <summary>The connections that all nodes have tried to open.</summary>
+    public long DialCount { get; set; }
+
     /// <summary>Probability that a packet is lost although there is no chaos.</summary>
     public double CalmLoss { get; set; }
 
@@ -35,6 +40,18 @@ internal sealed class SimNetwork(SimWorld world)
 
     /// <summary>When the last cut of any link ends or has ended.</summary>
     public Instant WholeSince { get; private set; }
+
+    /// <summary>Puts a machine behind a thin or long link.</summary>
+    /// <param name="rate">Bytes per second, in each direction.</param>
+    /// <returns>The direction towards the machine.</returns>
+    public SimLink Shape(int slot, double rate, TimeSpan roundTrip)
+    {
+        _links[slot] = new SimPath(new SimLink(rate, roundTrip / 2), new SimLink(rate, roundTrip / 2));
+        return _links[slot].Down!;
+    }
+
+    public SimPath PathOf(SimHost? from, SimHost? to) => from == to ? default
+        : new(from is null ? null : _links[from.Slot].Up, to is null ? null : _links[to.Slot].Down);
 
     public TimeSpan Latency() => world.Random.Between(world.Options.LatencyMin, world.Options.LatencyMax);
 
@@ -174,7 +191,14 @@ internal sealed class SimNetwork(SimWorld world)
     // The node that has the address on arrival gets the packet.
     private void Deliver(SimHost from, NodeAddress target, byte[] packet, TimeSpan time)
     {
+        SimPath path = PathOf(from, world.At(target));
+        if (path.IsFull(world.Now))
+        {
+            return;
+        }
+
         NodeAddress source = from.Address;
+        time += path.Carry(packet.Length + SimLink.PacketOverhead, world.Now);
         world.Schedule(time, () => world.At(target)?.Receive(source, packet));
     }
 

@@ -25,6 +25,8 @@ internal sealed class SimStream
     private StreamId _acceptorId;
     private Instant _lastToAcceptor;
     private Instant _lastToDialler;
+    private SimPipe? _pipeToAcceptor;
+    private SimPipe? _pipeToDialler;
     private bool _dead;
     private bool _diallerClosed;
     private long _responseSize;
@@ -40,13 +42,15 @@ internal sealed class SimStream
     public static SimStream Dial(SimWorld world, SimHost dialler, StreamId id, NodeAddress target)
     {
         SimStream stream = new(world, dialler, id);
+        world.Network.DialCount++;
         if (world.Network.FailsAtOnce(dialler, target))
         {
             world.Schedule(TimeSpan.Zero, () => dialler.Fail(id, $"dial tcp {target}: connect: network is unreachable"));
             return stream;
         }
 
-        world.Schedule(world.Network.Latency() + world.Network.RepetitionTime(), () => stream.Knock(target));
+        TimeSpan time = world.Network.PathOf(dialler, world.At(target)).Carry(SimLink.SegmentOverhead, world.Now);
+        world.Schedule(time + world.Network.Latency() + world.Network.RepetitionTime(), () => stream.Knock(target));
         return stream;
     }
 
@@ -61,6 +65,12 @@ internal sealed class SimStream
         _world.Report.See(CoveragePoint.StreamConnected);
         _acceptor = acceptor;
         _acceptorId = id;
+        if (_world.Network.PathOf(_dialler, acceptor) is { IsShaped: true } path)
+        {
+            _pipeToAcceptor = new SimPipe(_world, path, () => _dead);
+            _pipeToDialler = new SimPipe(_world, _world.Network.PathOf(acceptor, _dialler), () => _dead);
+        }
+
         ToDialler(() => _dialler.Connected(_diallerId));
         if (_diallerClosed)
         {
@@ -82,7 +92,7 @@ internal sealed class SimStream
             }
             else if (ReferenceEquals(from, _dialler))
             {
-                ToAcceptor(() => _acceptor!.Receive(_acceptorId, piece));
+                ToAcceptor(() => _acceptor!.Receive(_acceptorId, piece), size);
             }
             else
             {
@@ -97,7 +107,7 @@ internal sealed class SimStream
                 {
                     _receivedSize += piece.Length;
                     _dialler.Receive(_diallerId, piece);
-                });
+                }, size);
             }
         }
     }
@@ -196,21 +206,33 @@ internal sealed class SimStream
         }
     }
 
-    private void ToAcceptor(Action arrive)
+    private static void Pass(SimPipe? pipe, int size, Action<TimeSpan> onSent)
     {
-        _lastToAcceptor = NextArrival(_lastToAcceptor);
+        if (pipe is null)
+        {
+            onSent(TimeSpan.Zero);
+        }
+        else
+        {
+            pipe.Send(size, onSent);
+        }
+    }
+
+    private void ToAcceptor(Action arrive, int size = 0) => Pass(_pipeToAcceptor, size, time =>
+    {
+        _lastToAcceptor = NextArrival(_lastToAcceptor, time);
         _world.ScheduleAt(_lastToAcceptor, () => Arrive(_dialler, _acceptor!, arrive));
-    }
+    });
 
-    private void ToDialler(Action arrive)
+    private void ToDialler(Action arrive, int size = 0) => Pass(_pipeToDialler, size, time =>
     {
-        _lastToDialler = NextArrival(_lastToDialler);
+        _lastToDialler = NextArrival(_lastToDialler, time);
         _world.ScheduleAt(_lastToDialler, () => Arrive(_acceptor, _dialler, arrive));
-    }
+    });
 
-    private Instant NextArrival(Instant last)
+    private Instant NextArrival(Instant last, TimeSpan linkTime)
     {
-        Instant at = _world.Now + _world.Network.Latency() + _world.Network.RepetitionTime();
+        Instant at = _world.Now + linkTime + _world.Network.Latency() + _world.Network.RepetitionTime();
         if (_world.Chaos.IsOn && _world.Random.Happens(_world.Options.StreamDelay))
         {
             _world.Report.See(CoveragePoint.StreamDelayed);
