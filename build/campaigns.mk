@@ -19,7 +19,7 @@ PEER ?= /usr/bin/serf
 PEERS ?= 100
 
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
-  balancer eviction containers bench compare crowd ssh restart
+  balancer eviction containers bench compare crowd ssh restart links
 
 ##@ Simulator and fuzzer
 
@@ -139,6 +139,10 @@ crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cl
 
 restart: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## measure the memory for a restart in an old cluster, which is kept in artifacts/aged
 	sh build/isolated.sh python3 bench/restart.py '$(or $(SERF_BINARY),out/serf)' artifacts/aged
+
+links: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## measure slow links and overload: FILTER=burst ARGS=-h
+	sh build/isolated.sh python3 -B bench/links '$(or $(SERF_BINARY),out/serf)' \
+	  --filter='$(FILTER)' --report=artifacts/links.md $(ARGS)
 
 ssh: NODES := 8,1000
 ssh: prerequisites-test prerequisites-partition out/serf ## measure `serf run` beside pssh and clush: NODES=8,1000 ROUNDS=3 FILTER=ssh,true,lines,bytes,yes

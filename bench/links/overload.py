@@ -1,0 +1,80 @@
+"""Whether a cluster that is short of CPU time recovers from a partition."""
+import time
+
+from cluster import Cluster
+from quota import cpu_quota, cpu_seconds
+from report import Result
+from waiting import holds_within, pause
+
+AGENTS = 60
+HEADROOM = 1.5
+SETTLE_SECONDS = 20
+WINDOW_SECONDS = 15
+CUT_SECONDS = 30
+GOAL_SECONDS = 60
+LIMIT_SECONDS = 120
+STABLE_SECONDS = 15  # A cluster that is whole only for a moment has not recovered.
+
+
+class Progress:
+    """Prints what the agents did since the previous line."""
+
+    def __init__(self, cluster: Cluster, pids: list[int]) -> None:
+        self._cluster, self._pids = cluster, pids
+        self._last = self._sample()
+        self.cores = 0.0
+
+    def print_if_due(self, phase: str) -> bool:
+        if time.monotonic() - self._last[0] < WINDOW_SECONDS:
+            return False
+        before, self._last = self._last, self._sample()
+        seconds, cpu, connections, packets = (new - old for new, old in zip(self._last, before))
+        self.cores = cpu / seconds
+        views = [agent.alive_members() for agent in self._cluster.agents]
+        print(f"overload: {phase}: {connections} TCP connections and {packets} UDP packets in {seconds:.0f} s, "
+              f"{self.cores:.1%} of a core; agents see {min(views)} to {max(views)} members", flush=True)
+        return True
+
+    def watch_window(self, phase: str) -> None:
+        holds_within(2 * WINDOW_SECONDS, lambda: self.print_if_due(phase))
+
+    def _sample(self) -> tuple[float, float, int, int]:
+        network = self._cluster.network
+        return time.monotonic(), cpu_seconds(self._pids), network.tcp_connections(), network.udp_packets()
+
+
+def overload(cluster: Cluster, percent: float | None) -> list[Result]:
+    pids = [cluster.add().start().process.pid for _ in range(AGENTS)]
+    cluster.wait_until_whole()
+    pause(SETTLE_SECONDS)
+    progress = Progress(cluster, pids)
+    progress.watch_window("idle")
+    cores = percent / 100 if percent else HEADROOM * progress.cores
+    details = f"{AGENTS} agents share {cores:.1%} of a core, and need {progress.cores:.1%} when idle"
+    print(f"overload: {details}", flush=True)
+    with cpu_quota(pids, cores):
+        cluster.network.cut_in_half()
+        for _ in range(CUT_SECONDS // WINDOW_SECONDS):
+            progress.watch_window("cut")
+        cluster.network.heal()
+        seconds = _recovery(cluster, progress)
+    value = f"timeout after {LIMIT_SECONDS} s" if seconds is None else f"{seconds:.0f} s"
+    is_met = seconds is not None and seconds <= GOAL_SECONDS
+    return [Result("time until all see all", value, f"{GOAL_SECONDS} s", is_met, details)]
+
+
+def _recovery(cluster: Cluster, progress: Progress) -> float | None:
+    healed = time.monotonic()
+    whole_since: float | None = None
+    while True:
+        seconds = time.monotonic() - healed
+        progress.print_if_due(f"{seconds:.0f} s after the heal")
+        if not cluster.is_whole():
+            whole_since = None
+            if seconds > LIMIT_SECONDS:
+                return None
+        elif whole_since is None:
+            whole_since = seconds
+        elif seconds - whole_since >= STABLE_SECONDS:
+            return whole_since
+        pause(0.25)
