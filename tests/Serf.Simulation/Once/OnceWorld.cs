@@ -365,6 +365,14 @@ internal sealed class OnceWorld
 
         _world.Network.CalmLoss = _random.Swarm(0.05, 0.2);
         Machine[] minority = agreed[..((agreed.Length - 1) / 2)];
+
+        // Beside an earlier release, a set that exists needs its majority too (docs/protocol/once.md#earlier-releases).
+        while (IsLegacy && minority.Length > 0 && Array.Exists(voters, static machine => machine.Set is not null)
+            && !VoterMajority.Exists([.. voters.Except(minority).Select(static machine => machine.Agent!.Votes!)]))
+        {
+            minority = minority[1..];
+        }
+
         if (_random.Happens(0.5))
         {
             _cluster.Isolate(minority);

@@ -56,6 +56,7 @@ internal sealed class OnceCoordinator : NodePart
         VoterGossip gossip = new(node, store, _peers, legacy, OnVoterSetChanged);
         MissingVoters missing = new(node, store, _peers, legacy, absent);
         PaxosProposer proposer = new(node, store, _peers, gossip, legacy, missing, _runs);
+        VoteRelay relay = new(node, store, _peers);
         VoterRoster roster = new(node, store, _peers, members, absent);
         VoterBootstrap bootstrap = new(node, store, _peers, gossip, legacy, members);
         _succession = new VoterSuccession(node, store, _peers, gossip, bootstrap, absent);
@@ -64,13 +65,14 @@ internal sealed class OnceCoordinator : NodePart
             legacy,
             gossip,
             proposer,
-            new PaxosAcceptor(node, store, _peers, gossip, legacy, proposer, _sender),
+            new PaxosAcceptor(node, store, _peers, gossip, legacy, proposer, relay, _sender),
             new VoteTransfer(node, store, _peers, gossip, legacy, OnVoterSetChanged),
             bootstrap,
             roster,
             new VoterReconfiguration(node, store, _peers, gossip, roster, proposer),
             new VoterHandover(node, store, _peers, gossip, roster),
-            missing);
+            missing,
+            relay);
         _parts =
         [
             legacy, gossip, bootstrap, _succession, _voting.Transfer, _voting.Handover, _voting.Reconfiguration,
@@ -357,6 +359,7 @@ internal sealed class OnceCoordinator : NodePart
                 break;
             case BallotResponse response:
                 _voting?.Proposer.HandleResponse(response, from.Name);
+                _voting?.Relay.HandleResponse(response, from.Name);
                 break;
             case VotePullResponse piece:
                 _voting?.Transfer.HandleResponse(piece, from, now);
@@ -371,5 +374,5 @@ internal sealed class OnceCoordinator : NodePart
     private sealed record Voting(
         VoteStore Store, LegacyVoters Legacy, VoterGossip Gossip, PaxosProposer Proposer, PaxosAcceptor Acceptor,
         VoteTransfer Transfer, VoterBootstrap Bootstrap, VoterRoster Roster, VoterReconfiguration Reconfiguration,
-        VoterHandover Handover, MissingVoters Missing);
+        VoterHandover Handover, MissingVoters Missing, VoteRelay Relay);
 }

@@ -10,7 +10,7 @@ namespace Serf.Cluster.Once;
 /// </summary>
 internal sealed class PaxosAcceptor(
     NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy,
-    PaxosProposer proposer, MemberSender sender)
+    PaxosProposer proposer, VoteRelay relay, MemberSender sender)
 {
     public void HandleBallot(BallotRequest request, ClusterMember from, Instant now)
     {
@@ -73,7 +73,7 @@ internal sealed class PaxosAcceptor(
     }
 
     /// <summary>Counts the answer to such a request.</summary>
-    public void HandleVoteResponse(VoteResponse response, ClusterMember from)
+    public void HandleVoteResponse(VoteResponse response, ClusterMember from, WinnerState state = WinnerState.Open)
     {
         if (proposer.Find(response.Call) is not { Set: null } call)
         {
@@ -88,28 +88,28 @@ internal sealed class PaxosAcceptor(
         }
         else
         {
-            proposer.HandleResponse(new BallotResponse(response.Call, WinnerState.Open, response.Vote, []), from.Name);
+            proposer.HandleResponse(new BallotResponse(response.Call, state, response.Vote, []), from.Name);
         }
     }
 
-    private void Respond(VoteRequest request, ClusterMember to, Vote vote, int voterCount)
+    private void Respond(VoteRequest request, ClusterMember to, Vote own, int voterCount)
     {
-        VoteResponse response = new(request.Wanted.Promised.Call, vote, voterCount, node.Name);
-        if (request.Wanted.IsFinal)
+        if (!request.Wanted.IsFinal)
         {
-            return;
+            node.Later(now => relay.Confirm(request, own, Send, now));
         }
 
-        node.Later(_ =>
+        void Send(Vote vote, WinnerState state)
         {
+            VoteResponse response = new(request.Wanted.Promised.Call, vote, voterCount, node.Name);
             if (to.Name == node.Name)
             {
-                HandleVoteResponse(response, to);
+                HandleVoteResponse(response, to, state);
             }
             else
             {
                 sender.SendPacket(to, response);
             }
-        });
+        }
     }
 }

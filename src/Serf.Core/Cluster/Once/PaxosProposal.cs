@@ -85,9 +85,6 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
     /// <summary>The voters that are asked; null while there is no agreed set.</summary>
     public VoterSet? Set { get; private set; }
 
-    /// <summary>Whom the set has chosen, while a vote of all members must still confirm it.</summary>
-    public Winner? WinnerOfSet { get; set; }
-
     public int Instance { get; set; }
 
     public bool AvoidsOverlap => Set is not null && Parameters is { NameSize: > 0, AllowsOverlap: false };

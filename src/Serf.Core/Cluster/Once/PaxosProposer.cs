@@ -14,6 +14,9 @@ internal sealed class PaxosProposer(
     OnceRunTracker runs)
     : NodePart(node)
 {
+    private const string ResetAdvice = ". If they are gone for good, run 'serf once -reset-voters'. A command that "
+        + "only they have voted for can then run again";
+
     // After this time without a majority, the call's voters may have been replaced.
     private static readonly TimeSpan _staleSetTimeout = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _changeTimeout = TimeSpan.FromSeconds(5);
@@ -66,9 +69,10 @@ internal sealed class PaxosProposer(
 
     public void HandleResponse(BallotResponse response, ByteString from)
     {
-        // An earlier answer may arrive later.
+        // An earlier answer may arrive later. A relayed one with a higher promise may have a lower accepted ballot.
         if (Find(response.Token) is { } call && call.Set?.Has(from) != false
-            && call.Responses.GetValueOrDefault(from)?.Vote.Accepted.IsAbove(response.Vote.Accepted) != true)
+            && (call.Responses.GetValueOrDefault(from)?.Vote is not { } last
+                || response.Vote.Promised.IsAbove(last.Promised) || !last.Accepted.IsAbove(response.Vote.Accepted)))
         {
             (call.Responses[from], call.HasUpdates) = (response, true);
         }
@@ -110,9 +114,12 @@ internal sealed class PaxosProposer(
     private bool NeedsAllMembers(PaxosProposal call) =>
         legacy.IsInUse && call is { Decided: null, Instance: 0, Wanted.IsFinal: false };
 
-    // The set comes first, because a majority of all members may have joined after it has decided a key.
-    private VoterSet? SetFor(PaxosProposal call) =>
-        NeedsAllMembers(call) && call.WinnerOfSet is not null ? null : store.Set;
+    private VoterSet? SetFor(PaxosProposal call) => NeedsAllMembers(call) ? null : store.Set;
+
+    // In a vote of all members, only this node's own answer is sure to speak for the set (see VoteRelay).
+    private bool LacksSet(PaxosProposal call, Predicate<BallotResponse> counts) =>
+        call.Set is null && store.Set is not null
+        && !(call.Responses.TryGetValue(Node.Name, out BallotResponse? own) && counts(own));
 
     private int VoterCountOf(PaxosProposal call) => call.Set?.Voters.Length ?? legacy.VoterCountOf(call);
 
@@ -135,7 +142,7 @@ internal sealed class PaxosProposer(
             count += counts(response) && (voters?.Contains(name) != false || name == Node.Name) ? 1 : 0;
         }
 
-        return count >= VoterSet.MajorityOf(VoterCountOf(call));
+        return count >= VoterSet.MajorityOf(VoterCountOf(call)) && !LacksSet(call, counts);
     }
 
     /// <summary>Counts the answers, and advances the call to its next step.</summary>
@@ -153,13 +160,6 @@ internal sealed class PaxosProposer(
         Ballot own = call.Wanted.Promised;
         bool hasMajority = HasMajority(call, response => call.IsGranted(response.Vote));
         bool isChosen = hasMajority && call.Wanted.Accepted == own;
-        if (isChosen && !latest.IsFinal && call.Set is not null && NeedsAllMembers(call))
-        {
-            call.WinnerOfSet = call.Wanted.Winner;
-            call.Restart(set: null, NewToken(), now);
-            return false;
-        }
-
         if (latest.IsFinal || isChosen)
         {
             Winner chosen = (latest.IsFinal ? latest : call.Wanted).Winner;
@@ -178,7 +178,7 @@ internal sealed class PaxosProposer(
         if (hasMajority && (call.Set is not null || legacy.HasHeardEnough(call, now)))
         {
             // A winner that any voter has accepted may have started already.
-            Winner winner = latest.Accepted == default ? call.WinnerOfSet ?? call.Proposal : latest.Winner;
+            Winner winner = latest.Accepted == default ? call.Proposal : latest.Winner;
             call.Want(new Vote(own, own, winner), now);
         }
         else if (rival.IsAbove(own) && call.OutbidAt == Instant.Never)
@@ -230,11 +230,11 @@ internal sealed class PaxosProposer(
             return true;
         }
 
-        if (isReleased && !hasWon && call is { Set: not null, Decided: null })
+        if (isReleased && !hasWon && call.Decided is null && store.Set is not null)
         {
-            (call.Instance, call.WinnerOfSet) = (call.Instance + 1, null);
+            call.Instance++;
             call.Want(default, now);
-            call.Restart(call.Set, NewToken(), now);
+            call.Restart(store.Set, NewToken(), now);
             return false;
         }
 
@@ -318,6 +318,12 @@ internal sealed class PaxosProposer(
                 : "; a member does not answer, or waits for one that is down") + error;
         }
 
+        // A refusal that the call has outbid since may have come from this node alone.
+        if (LacksSet(call, own => !call.Wanted.Promised.IsAbove(own.Vote.Promised)))
+        {
+            return $"no majority of the voters {store.Set} has answered" + (error.Length > 0 ? error : ResetAdvice);
+        }
+
         if (IsTooSmall(call) && call.Parameters.VoterCountMin == 0)
         {
             return $"this node has {Node.Options.JoinAddressCount} addresses to join, but knows only "
@@ -347,8 +353,7 @@ internal sealed class PaxosProposer(
             + (progress.Length == 0 ? missing.Absences(silent, now) : "")
             + (call.Set is not null && progress.Length == 0
                 && silent.Exists(name => name != Node.Name || error.Length == 0)
-                ? ". If they are gone for good, run 'serf once -reset-voters'. A command that only they have "
-                    + "voted for can then run again"
+                ? ResetAdvice
                 : "");
     }
 

@@ -294,6 +294,59 @@ public sealed class OnceTests
     }
 
     [Fact]
+    public void An_earlier_release_does_not_win_a_key_of_a_set_that_does_not_know_of_it()
+    {
+        Machine voter = Form(1)[0];
+        Machine other = Form(1, lifetime: NodeLifetime.Ephemeral)[^1];
+        Assert.Equal("n0", $"{other.Set}");
+        voter.Votes.IsFull = true;
+        Machine earlier = _cluster.Add(OnceMachineKind.LegacyVoter);
+        earlier.Start();
+        earlier.Join([other]);
+        _cluster.Run(1);
+        voter.Kill();
+        voter.Votes.IsFull = false;
+        _cluster.Isolate(voter);
+        voter.Start();
+
+        Assert.Equal(OnceOutcome.Won, Call(voter, "key").Outcome);
+        Assert.Equal(OnceOutcome.NoMajority, Call(earlier, "key").Outcome);
+        Assert.Contains("-reset-voters", Call(other, "key").Detail, StringComparison.Ordinal);
+
+        // One member that reaches the set is enough.
+        _cluster.World.Network.Heal();
+        _cluster.Cut(voter.Slot, earlier.Slot);
+        voter.Join([other]);
+        Assert.Equal(new OnceResult(OnceOutcome.Taken, "n0"), Call(earlier, "key"));
+        Assert.Equal(OnceOutcome.Won, Call(earlier, "next").Outcome);
+    }
+
+    [Fact]
+    public void One_of_the_calls_at_the_same_time_wins_beside_a_set_and_an_earlier_release()
+    {
+        _ = Form(7);
+        Machine[] all = Form(3, kind: OnceMachineKind.LegacyVoter);
+        for (int count = 0; count < 20; count++)
+        {
+            List<OnceResult>[] calls = [.. all.Select(machine => machine.Call($"key{count}"))];
+            _cluster.Run(0.9);
+
+            Assert.Single(calls.Select(Assert.Single), result => result.Outcome == OnceOutcome.Won);
+        }
+    }
+
+    [Fact]
+    public void A_set_frees_a_released_key_while_an_earlier_release_votes()
+    {
+        _ = Form(7);
+        Machine[] all = Form(1, kind: OnceMachineKind.LegacyVoter);
+        all[0].Report("key", Call(all[0], "key"), OnceRunState.Released);
+
+        Assert.Equal(OnceOutcome.Won, Call(all[6], "key").Outcome);
+        Assert.Equal(OnceOutcome.Taken, Call(all[7], "key").Outcome);
+    }
+
+    [Fact]
     public void Before_an_agreed_set_restarted_nodes_and_one_that_joins_them_count_the_voters_that_they_do_not_see()
     {
         Machine[] machines = Form(7, kind: OnceMachineKind.LegacyVoter);
