@@ -40,8 +40,7 @@ def select(known: list[Measurement], patterns: list[str]) -> list[Measurement]:
     return [one for one in known if any(matches(one, pattern) for pattern in patterns)]
 
 
-def check_tools(selected: list[Measurement]) -> None:
-    tools = {"ip", "unshare", "nsenter"}.union(*(one.tools for one in selected))
+def require(tools: set[str]) -> None:
     if missing := sorted(tool for tool in tools if not shutil.which(tool)):
         packages = " ".join(sorted({PACKAGES[tool] for tool in missing}))
         sys.exit(f"Missing programs: {', '.join(missing)}\nOn Debian or Ubuntu: sudo apt-get install {packages}")
@@ -70,8 +69,9 @@ def main() -> int:
         sys.exit("This benchmark needs network namespaces: run 'make links' as root.")
     if not shutil.which(options.program):
         sys.exit(f"{options.program} is not an executable file.")
+    require({"ip", "tc", "unshare", "nsenter"})
     selected = select(measurements(options.quota), options.filter.split(","))
-    check_tools(selected)
+    require({tool for one in selected for tool in one.tools})
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
         signal.signal(number, lambda *_: interrupted.set())
 

@@ -17,10 +17,11 @@ class Agent:
         self.socket = directory / "serf.sock"
         self._program, self._log = program, directory.with_suffix(".log")
         self._log_offset = 0
+        self.failed_probes = 0  # As far as alive_members has read the log.
         self._alive: set[bytes] = set()
 
-    def serf(self, command: str, *arguments: str, seconds: float = 60) -> str:
-        return run(self._program, command, f"-rpc-addr=unix://{self.socket}", *arguments, seconds=seconds)
+    def serf(self, command: str, *arguments: str, seconds: float = 60, check: bool = True) -> str:
+        return run(self._program, command, f"-rpc-addr=unix://{self.socket}", *arguments, seconds=seconds, check=check)
 
     def start(self) -> "Agent":
         self._alive.clear()
@@ -43,6 +44,7 @@ class Agent:
             log.seek(self._log_offset)
             lines = log.read().rpartition(b"\n")[0]
         self._log_offset += len(lines)
+        self.failed_probes += lines.count(b"memberlist: Suspect ")
         for change, name in re.findall(rb"serf: EventMember(Join|Leave|Failed): (\S+)", lines):
             if change == b"Join":
                 self._alive.add(name)

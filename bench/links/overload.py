@@ -27,20 +27,22 @@ class Progress:
     def print_if_due(self, phase: str) -> bool:
         if time.monotonic() - self._last[0] < WINDOW_SECONDS:
             return False
-        before, self._last = self._last, self._sample()
-        seconds, cpu, connections, packets = (new - old for new, old in zip(self._last, before))
-        self.cores = cpu / seconds
         views = [agent.alive_members() for agent in self._cluster.agents]
+        before, self._last = self._last, self._sample()
+        seconds, cpu, connections, packets, probes = (new - old for new, old in zip(self._last, before))
+        self.cores = cpu / seconds
         print(f"overload: {phase}: {connections} TCP connections and {packets} UDP packets in {seconds:.0f} s, "
-              f"{self.cores:.1%} of a core; agents see {min(views)} to {max(views)} members", flush=True)
+              f"{self.cores:.1%} of a core, {probes} failed probes; agents see {min(views)} to {max(views)} members",
+              flush=True)
         return True
 
     def watch_window(self, phase: str) -> None:
         holds_within(2 * WINDOW_SECONDS, lambda: self.print_if_due(phase))
 
-    def _sample(self) -> tuple[float, float, int, int]:
+    def _sample(self) -> tuple[float, float, int, int, int]:
         network = self._cluster.network
-        return time.monotonic(), cpu_seconds(self._pids), network.tcp_connections(), network.udp_packets()
+        return (time.monotonic(), cpu_seconds(self._pids), network.tcp_connections(), network.udp_packets(),
+                _failed_probes(self._cluster))
 
 
 def overload(cluster: Cluster, percent: float | None) -> list[Result]:
@@ -57,24 +59,28 @@ def overload(cluster: Cluster, percent: float | None) -> list[Result]:
         for _ in range(CUT_SECONDS // WINDOW_SECONDS):
             progress.watch_window("cut")
         cluster.network.heal()
-        seconds = _recovery(cluster, progress)
-    value = f"timeout after {LIMIT_SECONDS} s" if seconds is None else f"{seconds:.0f} s"
-    is_met = seconds is not None and seconds <= GOAL_SECONDS
-    return [Result("time until all see all", value, f"{GOAL_SECONDS} s", is_met, details)]
+        return [_recovery(cluster, progress, details)]
 
 
-def _recovery(cluster: Cluster, progress: Progress) -> float | None:
+def _recovery(cluster: Cluster, progress: Progress, details: str) -> Result:
+    """Starved agents are slow to declare a failure, so a full member list counts only once probes succeed again."""
     healed = time.monotonic()
-    whole_since: float | None = None
-    while True:
+    seconds = whole_since = calm_since = 0.0
+    failed_probes = 0
+    is_stable = False
+    while not (is_stable and seconds >= GOAL_SECONDS) and seconds <= LIMIT_SECONDS:
+        pause(0.25)
         seconds = time.monotonic() - healed
         progress.print_if_due(f"{seconds:.0f} s after the heal")
         if not cluster.is_whole():
-            whole_since = None
-            if seconds > LIMIT_SECONDS:
-                return None
-        elif whole_since is None:
             whole_since = seconds
-        elif seconds - whole_since >= STABLE_SECONDS:
-            return whole_since
-        pause(0.25)
+        if (total := _failed_probes(cluster)) > failed_probes:
+            failed_probes, calm_since = total, seconds
+        is_stable = seconds - max(whole_since, calm_since) >= STABLE_SECONDS
+    return Result("time until all see all", f"{whole_since:.0f} s" if is_stable else f"timeout after {LIMIT_SECONDS} s",
+                  f"{GOAL_SECONDS} s", is_stable and whole_since <= GOAL_SECONDS,
+                  f"{details}; members were missing until {whole_since:.0f} s, probes failed until {calm_since:.0f} s")
+
+
+def _failed_probes(cluster: Cluster) -> int:
+    return sum(agent.failed_probes for agent in cluster.agents)

@@ -31,14 +31,14 @@ def wait_until(what: str, condition: Callable[[], bool], seconds: float = 60, in
         raise Failure(f"timeout: waited {seconds:.0f} s until {what}")
 
 
-def run(*words: str, stdin: str = "", seconds: float = 60) -> str:
-    """Runs a command that must succeed, and returns its output."""
+def run(*words: str, stdin: str = "", seconds: float = 60, check: bool = True) -> str:
+    """Runs a command and returns its output."""
     pause(0)
     try:
         done = subprocess.run(words, input=stdin, text=True, capture_output=True, timeout=seconds)
     except subprocess.TimeoutExpired:
         raise Failure(f"timeout: waited {seconds:.0f} s for {' '.join(words)}") from None
-    if done.returncode != 0:
+    if check and done.returncode != 0:
         raise Failure(f"{' '.join(words)}: exit code {done.returncode}: {(done.stdout + done.stderr)[-300:]}")
     return done.stdout
 
