@@ -21,7 +21,7 @@ PACKAGES = {"ip": "iproute2", "tc": "iproute2", "unshare": "util-linux", "nsente
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="bench/links", description=__doc__)
-    parser.add_argument("program", type=os.path.abspath)
+    parser.add_argument("program", type=lambda path: str(Path(path).absolute()))
     parser.add_argument("--filter", default="*", help="names or patterns, such as 'overload,burst,*/2mbit/400ms'")
     parser.add_argument("--report", type=Path, metavar="FILE", help="also write the table to this file")
     parser.add_argument("--logs", type=Path, metavar="DIRECTORY", help="keep the agents' logs there")
