@@ -7,6 +7,7 @@ using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 using Serf.Swim.Membership;
+using Serf.Swim.Requests;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;
 
@@ -69,6 +70,8 @@ internal sealed class NodeContext
     public ByteBuffer Scratch { get; } = new();
 
     public SwimNode Swim { get; }
+
+    public RequestPolicy Requests => Swim.Requests;
 
     /// <summary>Null when the node keeps no snapshot.</summary>
     public SnapshotLog? Snapshot { get; init; }

@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.Files;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
@@ -75,19 +76,38 @@ internal sealed partial class SerfNode : ISwimObserver
 
     bool ISwimObserver.TakesCall(ReadOnlySpan<byte> message, StreamCall call, Instant now)
     {
-        if (message[0] == (byte)SerfMessageType.OutputRequest && OutputRequest.Read(message[1..]) is { } output)
-        {
-            _node.Later(_ => _outputs.Responder.HandleCall(output, call));
-            return true;
-        }
-
-        if (message[0] != (byte)SerfMessageType.PieceRequest || PieceRequest.Read(message[1..]) is not { } request)
+        CallHeader? header = message[0] == (byte)SerfMessageType.Call
+            ? CallHeader.Read(message[1..], out message)
+            : CallHeader.Plain;
+        if (header is null)
         {
             return false;
         }
 
-        _node.Later(at => Files.Server.Handle(request, call, at));
-        return true;
+        bool hasHeader = !ReferenceEquals(header, CallHeader.Plain);
+        if (hasHeader)
+        {
+            call.KeepConnection();
+        }
+
+        IncomingCall incoming = new(header, call);
+        ReadOnlySpan<byte> body = message[1..];
+        switch ((SerfMessageType)message[0])
+        {
+            case SerfMessageType.OutputRequest when OutputRequest.Read(body) is { } output:
+                _node.Later(_ => _outputs.Responder.HandleCall(output, call));
+                return true;
+            case SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request:
+                _node.Later(at => Files.Server.Handle(request, call, header.RoundTrip, at));
+                return true;
+            case SerfMessageType.StoreRequest when hasHeader && StoreRequest.TryRead(body, out StoreRequest wanted):
+                _events.Stored?.Server.Respond(wanted, incoming);
+                return true;
+            case SerfMessageType type when hasHeader && JobMessage.HasType(type):
+                return _workQueue.HandleMessage(type, body, now, incoming);
+            default:
+                return false;
+        }
     }
 
     void ISwimObserver.UserMessagesEnded(Instant now) => _events.Processor.EndPacket(now);
@@ -179,10 +199,10 @@ internal sealed partial class SerfNode : ISwimObserver
                 _queries.Collector.HandleResponse(response, now);
                 return true;
             case SerfMessageType.StoreRequest when StoreRequest.TryRead(body, out StoreRequest wanted):
-                _events.Stored?.CatchUp.Respond(wanted);
+                _events.Stored?.Server.Respond(wanted, call: null);
                 return true;
             case SerfMessageType.StoreResponse when StoreResponse.TryRead(body, out StoreResponse piece):
-                _events.Stored?.CatchUp.HandleResponse(piece, now);
+                _events.Stored?.Fetcher.HandleResponse(piece, now);
                 return true;
             case SerfMessageType.ResultRequest or SerfMessageType.ResultResponse or SerfMessageType.OutputRequest
                 or SerfMessageType.OutputResponse or SerfMessageType.Indirect:
@@ -195,7 +215,7 @@ internal sealed partial class SerfNode : ISwimObserver
                 return _queries.Responder.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query
                 or SerfMessageType.QueryResponse or SerfMessageType.StoreRequest or SerfMessageType.StoreResponse
-                or SerfMessageType.PieceRequest:
+                or SerfMessageType.PieceRequest or SerfMessageType.Call:
                 return false;
             default:
                 _node.ThrottledLog.Write(

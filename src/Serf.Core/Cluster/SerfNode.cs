@@ -108,7 +108,7 @@ internal sealed partial class SerfNode
             _operations.Leave, _membership.Tracker, _membership.Intents, .. _reconnect.Parts, _broadcasts,
             .. _events.Parts, _dispatcher, gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
             .. _queries.Parts, _results, _once, _workQueue, _membership.Persisted, .. _events.Stored?.Parts ?? [],
-            Files, _outputs, _succession,
+            Files, _outputs, _succession, gossip.Peers.Transfers, _broadcasts.Bursts,
         ];
         SetClocks(memberClock, snapshot);
     }

@@ -101,6 +101,7 @@ internal sealed class PacketHandler(
                 status = indirectPings.HandleIndirectPing(ask, now);
                 break;
             case MessageType.Ack when IsOk(status = WireCodec.Read(body, out Ack ack)):
+                node.Requests.RecordAck(node.Packet.Source, ack.SequenceNumber, now);
                 if (!probes.HandleAck(ack, now) && !pings.HandleAck(ack.SequenceNumber, now))
                 {
                     indirectPings.HandleAck(ack.SequenceNumber);

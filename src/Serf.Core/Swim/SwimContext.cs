@@ -3,6 +3,7 @@ using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim.FailureDetection;
 using Serf.Swim.Membership;
+using Serf.Swim.Requests;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;
 
@@ -24,6 +25,7 @@ internal sealed class SwimContext
         Members = new MemberTable(options.EagerGossip);
         Sampler = new MemberSampler(this);
         Packet = new IncomingPacket(this);
+        Requests = new RequestPolicy(this);
         _random = new Prng(seed);
     }
 
@@ -58,6 +60,8 @@ internal sealed class SwimContext
     public IncomingPacket Packet { get; }
 
     public LocalLag Lag { get; } = new();
+
+    public RequestPolicy Requests { get; }
 
     /// <summary>Scratch memory for one message. Any call of another part may overwrite it.</summary>
     public ByteBuffer Scratch { get; } = new();

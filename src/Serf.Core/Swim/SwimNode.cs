@@ -6,6 +6,7 @@ using Serf.Swim.Gossip;
 using Serf.Swim.Gossip.Eager;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
+using Serf.Swim.Requests;
 using Serf.Wire.Framing;
 
 namespace Serf.Swim;
@@ -24,6 +25,7 @@ internal sealed class SwimNode : IGossipNode
     private readonly List<GossipQueue> _updatesQueues = [];
     private readonly List<GossipQueue> _urgentQueues = [];
     private readonly UserMessages _messages;
+    private readonly CallClient _calls;
     private readonly LocalClaims _own;
     private readonly FailureClaimHandler _failureClaims;
     private readonly LocalAddressChange _moves;
@@ -71,6 +73,7 @@ internal sealed class SwimNode : IGossipNode
         _streams = new StreamTable(_node);
         _exchanges = new PushPullScheduler(_node, _streams);
         _messages = new UserMessages(_node, packet, _streams);
+        _calls = new CallClient(_node, _streams, _messages);
 
         _health = new LocalHealth(options.AwarenessMaxMultiplier, _node.Metrics);
         ClaimApplier accepted = new(_node, Broadcasts);
@@ -103,7 +106,7 @@ internal sealed class SwimNode : IGossipNode
         _exchange = new PushPullExchange(_node, _streams, _exchanges, merge);
         _comparison = new DeltaExchange(_node, _streams, _exchanges, _exchange, merge);
         StreamServer server = new(_node, _streams, _exchange, _comparison, responses, _messages);
-        _streams.Users = [server, _exchange, probes, _messages, _comparison];
+        _streams.Users = [server, _exchange, probes, _messages, _comparison, _calls];
         _parts =
         [
             _indirectPings, _streams, _moves, _pings, probes, _failureClaims, _deathAnnouncer, _probes, _confirmations,
@@ -113,6 +116,8 @@ internal sealed class SwimNode : IGossipNode
     }
 
     public SwimOptions Options => _node.Options;
+
+    public RequestPolicy Requests => _node.Requests;
 
     /// <summary>The node itself. Null before <see cref="Start"/>.</summary>
     public SwimMember Self => _node.Self;
@@ -371,9 +376,25 @@ internal sealed class SwimNode : IGossipNode
     /// long.</returns>
     public StreamId SendUserMessageStream(
         in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> onCompleted,
-        bool isPacked = false, TimeSpan responseTimeout = default) => IsRunningAt(now)
-        ? _messages.SendStream(target, message, now, onCompleted, isPacked, responseTimeout)
-        : StreamId.None;
+        bool isPacked = false) =>
+        IsRunningAt(now) ? _messages.SendStream(target, message, now, onCompleted, isPacked) : StreamId.None;
+
+    /// <inheritdoc cref="CallClient.TryBegin"/>
+    public bool Call(in NodeAddress target, OutgoingCall call, Instant now) =>
+        IsRunningAt(now) && _calls.TryBegin(target, call, now);
+
+    /// <summary>Passes the response to a call to the layer above, like any other user message.</summary>
+    public void Dispatch(ReadOnlySpan<byte> response, Instant now)
+    {
+        if (IsRunningAt(now))
+        {
+            _node.Observer.UserMessage(response, now);
+            _node.Observer.UserMessagesEnded(now);
+        }
+    }
+
+    /// <inheritdoc cref="StreamTable.ReceivingUntil"/>
+    public Instant ReceivingUntil(in NodeAddress peer) => _streams.ReceivingUntil(peer);
 
     /// <summary>Sends claims about living members to a member that has just returned.</summary>
     public void SendMembersTo(SwimMember member, Instant now)

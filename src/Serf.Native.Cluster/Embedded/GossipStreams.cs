@@ -202,6 +202,13 @@ internal sealed class GossipStreams(INodeHost host) : IDisposable
                 Fail(connection, "write", error);
                 return;
             }
+
+            // On a thin link, a long message takes longer than the timeout.
+            if (connection.IsClosing && _closing.Remove(connection))
+            {
+                connection.CloseBy = host.Now + _closeTimeout;
+                _closing.Add(connection);
+            }
         }
 
         if (!connection.IsConnected)

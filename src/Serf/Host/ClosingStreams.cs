@@ -7,7 +7,7 @@ namespace Serf.Host;
 
 /// <summary>
 /// Closes connections gracefully: their queue is written, and the peer closes its side. A connection is
-/// aborted if that takes too long, or if too many other connections are closing.
+/// aborted if that makes no progress for a while, or if too many other connections are closing.
 /// </summary>
 internal sealed class ClosingStreams : ILoopTimer
 {
@@ -17,7 +17,7 @@ internal sealed class ClosingStreams : ILoopTimer
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     // In the order of their deadlines.
-    private readonly List<(StreamDriver Driver, Instant Deadline)> _closing = [];
+    private readonly List<(StreamDriver Driver, Instant Deadline, long UnsentSize)> _closing = [];
 
     /// <summary>Connections that were still open at the last call of <see cref="Advance"/>, and later
     /// ones.</summary>
@@ -39,14 +39,23 @@ internal sealed class ClosingStreams : ILoopTimer
             _closing.RemoveAt(0);
         }
 
-        _closing.Add((driver, MonotonicClock.Now + _timeout));
+        _closing.Add((driver, MonotonicClock.Now + _timeout, driver.UnsentSize));
     }
 
     public void Advance(Instant now)
     {
-        for (int index = 0; index < _closing.Count && _closing[index].Deadline <= now; index++)
+        while (NextDeadline <= now)
         {
-            _closing[index].Driver.Abort();
+            (StreamDriver driver, _, long unsentSize) = _closing[0];
+            _closing.RemoveAt(0);
+            if (driver.UnsentSize > 0 && driver.UnsentSize < unsentSize)
+            {
+                _closing.Add((driver, now + _timeout, driver.UnsentSize));
+            }
+            else
+            {
+                driver.Abort();
+            }
         }
 
         _closing.RemoveAll(static closing => closing.Driver.IsClosed);

@@ -112,6 +112,9 @@ internal sealed class StreamDriver
     /// </summary>
     public long PendingSize => (long)_written.Length + _queued.Length;
 
+    /// <summary>Those of these bytes that the kernel has not taken yet.</summary>
+    public long UnsentSize => PendingSize - _sentSize;
+
     /// <summary>Records, of <see cref="Add"/>, that the kernel has not yet accepted.</summary>
     public int PendingRecordCount => _writtenRecordCount + _queuedRecordCount;
 

@@ -17,7 +17,7 @@ namespace Serf.Simulation.Everything;
 
 /// <summary>
 /// The world with everything on: all workloads at once, under all faults, and then in calm. A new workload or fault
-/// needs one line here. Times are in seconds.
+/// needs one line here. Odd seeds have thin and long links. Times are in seconds.
 /// </summary>
 internal sealed class FullWorld(
     ulong seed, SortedDictionary<string, int> sights, ExcuseTally excuses, bool logs = false)
@@ -78,6 +78,11 @@ internal sealed class FullWorld(
         }
 
         cluster.Form(count);
+        if (seed % 2 == 1)
+        {
+            LinkFaults.MixSpeeds(cluster);
+        }
+
         cluster.Run(3);
 
         cluster.World.Chaos.Resume();

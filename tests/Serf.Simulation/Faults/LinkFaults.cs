@@ -23,6 +23,21 @@ internal static class LinkFaults
             agent => Break(cluster, agent.Machine.Slot, random.Below(cluster.Machines.Count), random.Between(0, 25)));
     }
 
+    /// <summary>Puts some machines behind links of 128 kbit/s to 50 Mbit/s, and up to 800 ms from each other.</summary>
+    public static void MixSpeeds(SimCluster cluster)
+    {
+        SimRandom random = cluster.Random;
+        cluster.See("mixed link speeds");
+        foreach (Machine machine in cluster.Machines.Where(_ => random.Below(5) < 2))
+        {
+            double rate = 16_000 * Math.Pow(390, random.Between(0, 1));
+            TimeSpan roundTrip = TimeSpan.FromMilliseconds(Math.Max(random.Between(-100, 400), 0));
+            cluster.World.Network.Shape(machine.Slot, rate, roundTrip);
+            cluster.Agents.First().Note(
+                $"the link of {machine} has {rate / 125:F0} kbit/s and {roundTrip.TotalMilliseconds:F0} ms");
+        }
+    }
+
     /// <summary>Cuts a link in either direction, or in both.</summary>
     public static void Break(SimCluster cluster, int one, int other, double seconds)
     {

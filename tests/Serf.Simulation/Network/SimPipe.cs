@@ -24,6 +24,11 @@ internal sealed class SimPipe(SimWorld world, SimPath path, Func<bool> isAbandon
     /// <param name="onSent">Receives the time until the bytes arrive.</param>
     public void Send(int size, Action<TimeSpan> onSent)
     {
+        for (; size > SegmentSize; size -= SegmentSize)
+        {
+            _unsent.Enqueue((SegmentSize, static _ => { }));
+        }
+
         _unsent.Enqueue((size, onSent));
         Pump();
     }
@@ -41,7 +46,7 @@ internal sealed class SimPipe(SimWorld world, SimPath path, Func<bool> isAbandon
             }
 
             (int size, Action<TimeSpan> onSent) = _unsent.Dequeue();
-            TimeSpan time = path.Carry(size + (SimLink.SegmentOverhead * (1 + (size / SegmentSize))), world.Now);
+            TimeSpan time = path.Carry(size + SimLink.SegmentOverhead, world.Now);
             _unackedSize += size;
             world.Schedule(time + path.Delay, () => HandleAck(size));
             onSent(time);

@@ -14,8 +14,10 @@ namespace Serf.Cluster.Events;
 /// here and there, and by the next state exchange it is older than the 512 times that an exchange carries.
 /// While there is a gap, the node therefore asks other members for all events since the gap.
 /// </summary>
+/// <param name="isFetching">Whether events are arriving from the store of a member.</param>
 internal sealed class EventGapDetector(
-    NodeContext node, UserEventState eventState, EventBufferRetention retention, IMemberView members)
+    NodeContext node, UserEventState eventState, EventBufferRetention retention, IMemberView members,
+    Func<Instant, bool> isFetching)
     : NodePart(node)
 {
     // How often missing events are asked for. Several members are asked before the timeout, and whole
@@ -31,6 +33,9 @@ internal sealed class EventGapDetector(
     private ulong _completeTo = 1;
     private Instant _answeredAt = new(long.MinValue);
     private int _lastAsked = -1;
+
+    // The member whose state is awaited, and when another one is asked unless that state is arriving.
+    private (ClusterMember? Member, Instant OverdueAt) _open;
 
     /// <summary>Events that existed and never arrived.</summary>
     public ulong MissedCount { get; private set; }
@@ -69,6 +74,12 @@ internal sealed class EventGapDetector(
     {
         DueAt = Instant.Never;
         SkipComplete();
+        if (isFetching(now) || (_open.Member is { } asked && now < Node.Swim.ReceivingUntil(asked.Address)))
+        {
+            Postpone(now);
+            return;
+        }
+
         while (_clockSamples.TryPeek(out (ulong Clock, Instant At) oldest)
             && (oldest.Clock <= _completeTo || now - oldest.At >= _timeout))
         {
@@ -81,7 +92,7 @@ internal sealed class EventGapDetector(
             return;
         }
 
-        if (_clockSamples.Count > 0)
+        if (_clockSamples.Count > 0 && (_open.Member is null || _open.OverdueAt <= now))
         {
             Ask(now);
         }
@@ -160,6 +171,19 @@ internal sealed class EventGapDetector(
         }
     }
 
+    // The time in which data arrives does not count towards the timeout.
+    private void Postpone(Instant now)
+    {
+        for (int count = _clockSamples.Count; count > 0; count--)
+        {
+            (ulong clock, Instant at) = _clockSamples.Dequeue();
+            _clockSamples.Enqueue((clock, at + _interval));
+        }
+
+        retention.Postpone();
+        DueAt = now + _interval;
+    }
+
     private void SampleClock(Instant now)
     {
         _clockSamples.Enqueue((eventState.Clock.Time, now));
@@ -219,10 +243,12 @@ internal sealed class EventGapDetector(
     {
         retention.Postpone();
         List<ClusterMember> others = members.FindOthers(static member => member.Status == MemberStatus.Alive);
-        if (others.Count > 0)
+        if (others.Count > 0 && Node.Requests.MayDial(now))
         {
             _lastAsked = _lastAsked < 0 ? Node.Random.Next(others.Count) : _lastAsked + 1;
-            Node.Swim.PushPull(others[_lastAsked % others.Count].Address, join: false, now);
+            ClusterMember member = others[_lastAsked % others.Count];
+            _open = (member, now + Node.Requests.StallTimeoutOf(member.Address));
+            Node.Swim.PushPull(member.Address, join: false, now, _ => _open = _open.Member == member ? default : _open);
         }
     }
 

@@ -21,7 +21,6 @@ internal sealed class FileFetch : TimedPart
     private static readonly TimeSpan _insistTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _slowTime = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _slowDelay = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan _silenceMax = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _spread = TimeSpan.FromMicroseconds(100);
     private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(50));
 
@@ -55,7 +54,6 @@ internal sealed class FileFetch : TimedPart
     {
         get
         {
-            // A member that sends a byte now and then keeps its request open.
             Instant next = _progressAt + _stallMax;
             _lanes.ForEach(lane => next = Instant.Min(next, lane.DueAt));
             return next;
@@ -67,6 +65,13 @@ internal sealed class FileFetch : TimedPart
 
     public override void Advance(Instant now)
     {
+        // On a thin link, all lanes may take that long for their first piece.
+        if (now >= _progressAt + _stallMax
+            && _lanes.Exists(lane => lane.Asked is { } member && _node.Swim.ReceivingUntil(member.Address) > now))
+        {
+            _progressAt = now + -(_stallMax - _slowTime);
+        }
+
         if (now >= _progressAt + _stallMax)
         {
             string doubt =
@@ -137,12 +142,11 @@ internal sealed class FileFetch : TimedPart
         _hasAsked = true;
         PieceSources.Source? source = (isFirst ? _sources.Sender(now) : null)
             ?? _sources.Pick(lane.Insists, now - lane.ProgressAt, now);
-        lane.AskedAt = now;
+        (lane.AskedAt, lane.Asked) = (now, source?.Member);
         using ByteBuffer message = new();
         request.Write(message);
         if (source is null || !_peers.Call(
-            source.Member.Address, message.Written, _silenceMax, now,
-            (response, at) => Handle(lane, request, source, response, at)))
+            source.Member, message.Written, now, (outcome, at) => Handle(lane, request, source, outcome.Response, at)))
         {
             Pause(lane, now);
         }
@@ -153,6 +157,7 @@ internal sealed class FileFetch : TimedPart
 
     private void Handle(Lane lane, PieceRequest request, PieceSources.Source source, ByteBuffer? message, Instant now)
     {
+        lane.Asked = null;
         PieceResponse? response = message is null || _isOver ? null : PieceResponse.Read(message.Written);
         _sources.Measure(source, now - lane.AskedAt, hasPiece: message?.Written.Length > FileManifest.PieceSize);
         if (response is { Status: PieceStatus.Piece } piece)
@@ -250,6 +255,9 @@ internal sealed class FileFetch : TimedPart
         public Instant DueAt { get; set; }
 
         public Instant AskedAt { get; set; }
+
+        /// <summary>Null unless a request is open.</summary>
+        public ClusterMember? Asked { get; set; }
 
         public Instant ProgressAt { get; set; }
 

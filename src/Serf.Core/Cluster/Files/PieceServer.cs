@@ -19,7 +19,8 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
     /// <summary>The bytes of all pieces that were sent.</summary>
     public long SentSize { get; private set; }
 
-    public void Handle(PieceRequest request, StreamCall call, Instant now)
+    /// <param name="roundTrip">To the requester; zero if it is not known.</param>
+    public void Handle(PieceRequest request, StreamCall call, TimeSpan roundTrip, Instant now)
     {
         if (call.IsClosed || store?.Find(request.Id) is not { } set)
         {
@@ -46,7 +47,7 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
             Respond(call, isGrowing ? PieceStatus.NothingYet : PieceStatus.NotFetching);
         }
         else if ((!isForManifest && !request.Insists && HasSentItsShare(set, piece))
-            || _slots.TryTake(call.Peer, now) is not { } slot)
+            || _slots.TryTake(call.Peer, now, roundTrip) is not { } slot)
         {
             Respond(call, PieceStatus.Busy);
         }
@@ -87,7 +88,7 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
     /// <param name="piece">Null for the manifest.</param>
     private void Send(FileSet set, int? piece, StreamCall call, SendingSlots.Slot slot)
     {
-        // The slot is free when the disk has read the piece and the requester has closed the stream.
+        // The slot is free when the disk has read the piece and the requester has received it.
         int openCount = 2;
         bool isMeasured = false;
         call.OnClosed = () => node.Later(now =>

@@ -20,13 +20,6 @@ internal sealed class BroadcastQueues : NodePart
     /// </summary>
     public const int KeptEventCountMax = 64;
 
-    /// <summary>
-    /// Sent events that wait until gossip repeats them. Above 25,000 events a second no event stays long
-    /// enough to be repeated. Otherwise most packets would carry repetitions, and a member detects a missing
-    /// event from the following events anyway.
-    /// </summary>
-    private const int EventRepeatCountMax = 256;
-
     // A queue that the last packet had no room for gets at least 1/4 of the next packet.
     private const int SharePart = 4;
 
@@ -47,8 +40,11 @@ internal sealed class BroadcastQueues : NodePart
         _intents = NewLane("Intent", Metric.IntentQueueDepth, isNew: true);
         _queries = NewLane("Query", Metric.QueryQueueDepth);
         _events = NewLane(
-            "Event", Metric.EventQueueDepth, repeatCountMax: EventRepeatCountMax);
+            "Event", Metric.EventQueueDepth, repeatCountMax: EventBursts.RepeatCountMax);
+        Bursts = new EventBursts(node, members, _events.Queue);
     }
+
+    public EventBursts Bursts { get; }
 
     public int IntentCount => _intents.Queue.Count;
 
@@ -121,6 +117,7 @@ internal sealed class BroadcastQueues : NodePart
         }
         else
         {
+            Bursts.Record(message, Node.Swim.Now);
             _events.Queue.Add(message, endsAtEcho: endsAtEcho);
             if (EventCount >= 2 * KeptEventCountMax && !_members.HasOtherAlive)
             {

@@ -18,6 +18,17 @@ internal interface IMemberMessage
     void Write(ReadOnlySpan<byte> from, ByteBuffer output);
 }
 
+/// <summary>How one attempt of a request travels.</summary>
+internal enum RequestRoute : byte
+{
+    /// <summary>The retry budget is used up. The attempt counts as lost.</summary>
+    None,
+    Packet,
+
+    /// <summary>No packet comes back from the member.</summary>
+    PacketAndStream,
+}
+
 /// <summary>
 /// Sends the messages of results, the work queue and <c>serf once</c> to one member: in a packet, over TCP, or
 /// back to this node. A message may get lost, so the caller repeats its requests.
@@ -42,6 +53,31 @@ internal sealed class MemberSender(
         {
             _ = TryStream(to, message, now, static (_, _) => { });
         }
+    }
+
+    /// <summary>Asks the request policy how a request may be sent.</summary>
+    /// <param name="attempt">How often it was sent before.</param>
+    public RequestRoute RouteTo(ClusterMember to, int attempt, Instant now)
+    {
+        if (to.Name == node.Name)
+        {
+            return RequestRoute.Packet;
+        }
+
+        if (!node.Requests.MaySend(attempt, now))
+        {
+            return RequestRoute.None;
+        }
+
+        // One lost packet is no reason to ask.
+        if (attempt > 1 && node.Requests.NeedsPing(to.Address, now) && node.Requests.MaySend(attempt, now))
+        {
+            _ = node.Swim.Ping(to.Name.Span, to.Address, now, static _ => { });
+        }
+
+        return attempt > 0 && node.Requests.IsSilent(to.Address, now) && node.Requests.MayDial(now)
+            ? RequestRoute.PacketAndStream
+            : RequestRoute.Packet;
     }
 
     /// <summary>Sends a message of a type that is always short.</summary>

@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Swim.PushPull;
 
@@ -10,6 +11,11 @@ namespace Serf.Cluster.Gossip;
 /// </summary>
 internal sealed class PeerClient(NodeContext node)
 {
+    public PeerTransfers Transfers => field ??= new PeerTransfers(node, this);
+
+    /// <summary>The member and this node know the <see cref="CallHeader"/>.</summary>
+    public bool TakesCalls(ClusterMember member) => member.Release.IsAtLeast119 && node.Options.Release.IsAtLeast119;
+
     /// <param name="name">Only a node with this name answers.</param>
     /// <param name="isRelayed">As for <see cref="Swim.SwimNode.Ping"/>.</param>
     /// <param name="onCompleted">Called with whether the node answered in time.</param>
@@ -49,14 +55,25 @@ internal sealed class PeerClient(NodeContext node)
         node.Swim.SendUserMessageStream(address, message, now, Later(onCompleted), isPacked);
 
     /// <summary>Sends a request over a connection, and waits there for the response.</summary>
-    /// <param name="timeout">The longest time without a byte.</param>
-    /// <param name="onCompleted">Receives the response, which it disposes of; null if there is none.</param>
+    /// <param name="onCompleted">Disposes of the response, if there is one.</param>
+    /// <param name="workTime">See <see cref="PieceFetch.WorkTime"/>.</param>
     /// <returns>False if no connection was opened; <paramref name="onCompleted"/> is not called then.</returns>
     public bool Call(
-        in NodeAddress address, ReadOnlySpan<byte> request, TimeSpan timeout, Instant now,
-        Action<ByteBuffer?, Instant> onCompleted) =>
-        StreamId.None != node.Swim.SendUserMessageStream(
-            address, request, now, Later((outcome, at) => onCompleted(outcome.Response, at)), isPacked: true, timeout);
+        ClusterMember member, ReadOnlySpan<byte> request, Instant now, Action<PeerOutcome, Instant> onCompleted,
+        CallHeader? header = null, TimeSpan workTime = default)
+    {
+        using ByteBuffer message = new();
+        if (TakesCalls(member))
+        {
+            header = (header ?? CallHeader.Plain) with { RoundTrip = node.Requests.RoundTripTo(member.Address) };
+            header.Write(message);
+        }
+
+        message.Write(request);
+        TimeSpan timeout = node.Requests.StallTimeoutOf(member.Address);
+        OutgoingCall call = new(message.Written.ToArray(), timeout, workTime, TakesCalls(member), Later(onCompleted));
+        return node.Swim.Call(member.Address, call, now);
+    }
 
     private Action<PeerOutcome> Later(Action<PeerOutcome, Instant> onCompleted) =>
         outcome => node.Later(now => onCompleted(outcome, now));

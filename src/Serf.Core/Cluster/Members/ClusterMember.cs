@@ -94,6 +94,9 @@ internal sealed class ClusterMember(ByteString name)
     /// <summary>The member has said that it stores neither events nor votes.</summary>
     public bool LacksStore { get; set; }
 
+    /// <summary>The member has said in its latest hello that it has an event store.</summary>
+    public bool AnnouncesStore { get; set; }
+
     /// <summary>
     /// The member has an event store, or may have one because it runs Serf.Native. A node without the eager
     /// flag does not show its release.

@@ -36,9 +36,11 @@ internal sealed class EventReplay(
         && LamportClock.Believed(view.EventTime) <= eventState.Clock.Time
         && CountOthers(view.Statuses) is { } others && (others <= 1 || view.EventTime <= 1);
 
-    /// <summary>This node has an event store, and contacts a member that had one at their last exchange.</summary>
-    private bool DialsStore => stored is not null && node.Swim.DialledPeer is { } address
-        && members.FindOthers(member => member.KeepsEvents && member.Address == address).Count > 0;
+    /// <summary>The member that this node contacts; null if this node has no event store.</summary>
+    private ClusterMember? DialledMember => stored is not null && node.Swim.DialledPeer is { } address
+        && members.FindOthers(member => member.Address == address) is [{ } dialled, ..]
+            ? dialled
+            : null;
 
     /// <summary>Adds only the events of these times.</summary>
     public void AddOnly(ref SerfPushPull state, List<ulong> times)
@@ -79,8 +81,9 @@ internal sealed class EventReplay(
             gaps.AddRequest(sent, from);
         }
 
-        eventState.Buffer.CopyTo(
-            sent, mayHealPartition && !DialsStore ? 0 : from, eventState.Clock.Time, FetchedByPeerFrom());
+        ClusterMember? dialled = DialledMember;
+        from = mayHealPartition && dialled is not { KeepsEvents: true } ? 0 : from;
+        eventState.Buffer.CopyTo(sent, from, eventState.Clock.Time, FetchedByPeerFrom(dialled));
         Add(sent, ref state);
     }
 
@@ -184,12 +187,13 @@ internal sealed class EventReplay(
     }
 
     /// <returns>
-    /// The time from which the peer that this node answers fetches the events from this node's store, and ignores
+    /// The time from which the peer fetches the events from this node's store, and ignores
     /// those in the state: see <see cref="MergeFromStore"/>. The highest number if it does not.
     /// </returns>
-    private ulong FetchedByPeerFrom() =>
-        stored is not null && WireCodec.TryReadState(node.Swim.AnsweredState, out SerfPushPullView view)
-        && StoreDigest.Read(view.Store) is not null
+    private ulong FetchedByPeerFrom(ClusterMember? dialled) =>
+        stored is not null && (WireCodec.TryReadState(node.Swim.AnsweredState, out SerfPushPullView view)
+            ? StoreDigest.Read(view.Store) is not null
+            : dialled is { AnnouncesStore: true })
             ? StoreDigest.WholeFromOf(stored.Writer.Lineages, stored.Writer.Floor)
             : ulong.MaxValue;
 

@@ -33,6 +33,28 @@ internal sealed partial class EventStore
         return found;
     }
 
+    /// <summary>Lists the events of a range of Lamport times, block by block, until there are more than enough.</summary>
+    /// <param name="to">Exclusive.</param>
+    public List<EventId> ListIds(ulong from, ulong to, int enoughCount)
+    {
+        List<EventId> ids = [];
+        int index = Sums.IndexFrom(BlockChecksums.BlockOf(from));
+        while (index < Sums.Count && ids.Count <= enoughCount && Sums.At(index).Block * BlockChecksums.BlockSize < to)
+        {
+            ulong block = Sums.At(index++).Block;
+            _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
+            {
+                if (RecordContent.Of(record) is { IsKnown: true, Id: EventId id }
+                    && BlockChecksums.BlockOf(id.Time) == block && id.Time >= from && id.Time < to)
+                {
+                    ids.Add(id);
+                }
+            });
+        }
+
+        return ids;
+    }
+
     /// <summary>Visits the completions of the jobs of a block of Lamport times, in their order.</summary>
     /// <param name="block">See <see cref="BlockChecksums.BlockOf"/>.</param>
     public void VisitCompletions(ulong block, Action<JobCompletion> visit) =>

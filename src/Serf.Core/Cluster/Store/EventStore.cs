@@ -288,13 +288,16 @@ internal sealed partial class EventStore
     /// Events that peers receive under another time are copied under that time. All other events from this
     /// time on are omitted.
     /// </param>
+    /// <param name="known">The <see cref="EventId.Mixed"/> of events that are left out.</param>
     /// <returns>The first time whose events were not copied.</returns>
     public ulong CopyTimes(
-        ulong from, ulong to, int sizeMax, ByteBuffer output, ulong hiddenFrom = ulong.MaxValue)
+        ulong from, ulong to, int sizeMax, ByteBuffer output, ulong hiddenFrom = ulong.MaxValue,
+        HashSet<ulong>? known = null)
     {
         List<(ulong Time, int Start, int Size)> found = [];
         using ByteBuffer records = new();
         int start = output.Length;
+        int count = 0;
         from = Math.Max(from, Floor);
         for (int index = Sums.IndexFrom(BlockChecksums.BlockOf(from)); index < Sums.Count; index++)
         {
@@ -307,12 +310,16 @@ internal sealed partial class EventStore
             found.Clear();
             records.Clear();
             Collect(block, (from, to, hiddenFrom), found, records);
+            found.RemoveAll(one => known?.Contains(IdAt(records.Written[one.Start..]).Mixed) == true);
             found.Sort();
             for (int next = 0; next < found.Count; next++)
             {
                 (ulong time, int offset, int size) = found[next];
                 bool isNewTime = next == 0 || found[next - 1].Time != time;
-                if (isNewTime && output.Length - start + size > sizeMax && output.Length > start)
+
+                // The receiver must have room for the events of several pieces while they wait for its disk.
+                bool isFull = ++count > Limits.StoreWaitingCountMax / 4 || output.Length - start + size > sizeMax;
+                if (isNewTime && isFull && output.Length > start)
                 {
                     return time;
                 }

@@ -1,5 +1,7 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Replication;
@@ -16,15 +18,13 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="onFetched">Runs when a member's table has been fetched.</param>
 /// <param name="onAsked">Runs when a member has asked for a part of this node's table, or has stored all of it.</param>
 internal sealed class JobAntiEntropy(
-    NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, JobClassifier classifier,
-    JobUpdater updater, UnsentEvents? unsent, Action<Instant> onFetched,
-    Action<QueuePeer, TableSection, Instant> onAsked)
+    NodeContext node, UserEventState eventState, QueuePeers peers, PeerTransfers transfers, JobTable table,
+    JobClassifier classifier, JobUpdater updater, UnsentEvents? unsent, Action<Instant> onFetched,
+    Action<QueuePeer, TableSection, IncomingCall?, Instant> onAsked)
     : NodePart(node)
 {
     /// <summary>Members whose tables wait to be fetched. Any further table is much like theirs.</summary>
     private const int CandidateCountMax = 3;
-
-    private static readonly TimeSpan _responseTimeout = TimeSpan.FromSeconds(3);
 
     // Tables always differ while jobs come and go.
     private static readonly TimeSpan _delay = TimeSpan.FromSeconds(1);
@@ -68,17 +68,26 @@ internal sealed class JobAntiEntropy(
     }
 
     /// <summary>A member is gone. It is asked only if it sends another hello.</summary>
-    public void Forget(ByteString member) => _candidates.RemoveAll(peer => peer.Member.Name == member);
+    public void Forget(ByteString member, Instant now)
+    {
+        _candidates.RemoveAll(peer => peer.Member.Name == member);
+        if (_transfer is { Peer.Member: { Status: MemberStatus.Failed } source } && source.Name == member)
+        {
+            transfers.Cancel(_transfer.Fetch!);
+            (_transfer, DueAt) = (null, now);
+        }
+    }
 
     /// <summary>Answers a member.</summary>
-    public void HandleRequest(JobTableRequest request, QueuePeer peer, Instant now)
+    /// <param name="call">Null if the response needs a connection of its own.</param>
+    public void HandleRequest(JobTableRequest request, QueuePeer peer, IncomingCall? call, Instant now)
     {
         if (!IsSettled)
         {
             return;
         }
 
-        onAsked(peer, request.Section, now);
+        onAsked(peer, request.Section, call, now);
         if (request.Section == TableSection.Stored)
         {
             return;
@@ -91,9 +100,17 @@ internal sealed class JobAntiEntropy(
             table.Queues.FindAll(static one => one.DroppedCount > 0).ForEach(queue => queue.Write(records));
         }
 
-        EventId? next = Copy(request, records);
+        EventId? next = Copy(request, call?.Header, records);
         List<QueueEntry> queues = request.Section == TableSection.Tombstones ? Entries() : [];
-        peers.Stream(peer, new JobTableResponse(request.Token, next, queues, records.Written.ToArray()), now);
+        JobTableResponse response = new(request.Token, next, queues, records.Written.ToArray());
+        if (call is null)
+        {
+            peers.Stream(peer, response, now);
+        }
+        else
+        {
+            call.Respond(Node.Name, response);
+        }
     }
 
     public void HandleResponse(JobTableResponse piece, QueuePeer peer, Instant now)
@@ -103,6 +120,7 @@ internal sealed class JobAntiEntropy(
             return;
         }
 
+        transfers.Complete(transfer.Fetch!);
         piece.Queues.ForEach(entry => classifier.Merge(entry, now));
         Add(piece.Records, transfer.IsHandover, now);
         if (piece.Next is { } next && EventId.Compare(next, transfer.From) > 0)
@@ -164,8 +182,15 @@ internal sealed class JobAntiEntropy(
 
     private void Ask(Transfer transfer, Instant now)
     {
-        transfer = transfer with { Token = Node.Random.NextUInt64() };
-        (_transfer, DueAt) = (transfer, now + _responseTimeout);
+        PieceFetch fetch = new(transfer.Peer.Member, "jobs", at => DueAt = at)
+        {
+            Known = transfer.Section == TableSection.Tombstones || transfer.From == default
+                ? []
+                : JobsFrom(transfer.From, BlockChecksums.BlockOf(transfer.From.Time), transfer.Section)
+                    .ConvertAll(HashOf),
+        };
+        transfer = transfer with { Token = Node.Random.NextUInt64(), Fetch = fetch };
+        (_transfer, DueAt) = (transfer, Instant.Never);
         BlockChecksums own = SumsOf(transfer.Section);
         List<(ulong Block, ulong Sum)> sums = [];
         for (int index = own.IndexFrom(BlockChecksums.BlockOf(transfer.From.Time));
@@ -175,11 +200,7 @@ internal sealed class JobAntiEntropy(
         }
 
         List<QueueEntry> queues = transfer.Section == TableSection.Tombstones ? Entries() : [];
-        peers.Stream(
-            transfer.Peer,
-            new JobTableRequest(transfer.Token, transfer.Section, transfer.From, queues, sums),
-            now,
-            failed: at => DueAt = _transfer == transfer ? at : DueAt);
+        transfers.Begin(fetch, new JobTableRequest(transfer.Token, transfer.Section, transfer.From, queues, sums), now);
     }
 
     private void Finish(Transfer transfer, Instant now)
@@ -200,8 +221,10 @@ internal sealed class JobAntiEntropy(
     }
 
     /// <returns>The first ID that has not fitted; null if all have.</returns>
-    private EventId? Copy(JobTableRequest request, ByteBuffer records)
+    private EventId? Copy(JobTableRequest request, CallHeader? header, ByteBuffer records)
     {
+        int sizeMax = (header ?? CallHeader.Plain).PieceSize;
+        HashSet<ulong> knownJobs = [.. header?.Known ?? []];
         HashSet<(ulong Block, ulong Sum)> known = [.. request.Sums];
         BlockChecksums own = SumsOf(request.Section);
         for (int index = own.IndexFrom(BlockChecksums.BlockOf(request.From.Time)); index < own.Count; index++)
@@ -214,7 +237,7 @@ internal sealed class JobAntiEntropy(
 
             if (request.Section == TableSection.Tombstones)
             {
-                if (records.Length >= Limits.StorePieceSize)
+                if (records.Length >= sizeMax)
                 {
                     return new EventId(block * BlockChecksums.BlockSize, 0);
                 }
@@ -223,12 +246,18 @@ internal sealed class JobAntiEntropy(
                 continue;
             }
 
-            List<Job> jobs =
-                table.JobsOf(block, one => one.IsDeclared == (request.Section == TableSection.Jobs));
-            jobs.RemoveAll(job => EventId.Compare(job.Id, request.From) < 0);
-            foreach (Job job in jobs)
+            // A requester that has jobs of this block lists them when it asks for the block itself.
+            EventId first = new(Math.Max(block * BlockChecksums.BlockSize, 1), 0);
+            if (header is not null && EventId.Compare(first, request.From) > 0
+                && request.Sums.Exists(sum => sum.Block == block && sum.Sum != 0))
             {
-                if (records.Length >= Limits.StorePieceSize)
+                return first;
+            }
+
+            List<Job> jobs = JobsFrom(request.From, block, request.Section);
+            foreach (Job job in jobs.FindAll(job => !knownJobs.Contains(HashOf(job))))
+            {
+                if (records.Length >= sizeMax)
                 {
                     return job.Id;
                 }
@@ -239,6 +268,12 @@ internal sealed class JobAntiEntropy(
 
         return null;
     }
+
+    private static ulong HashOf(Job job) => job.Id.Mixed ^ job.State.Mixed;
+
+    private List<Job> JobsFrom(EventId from, ulong block, TableSection section) => table
+        .JobsOf(block, queue => queue.IsDeclared == (section == TableSection.Jobs))
+        .FindAll(job => EventId.Compare(job.Id, from) >= 0);
 
     private void Add(ReadOnlySpan<byte> records, bool isHandover, Instant now)
     {
@@ -273,5 +308,7 @@ internal sealed class JobAntiEntropy(
         QueuePeer Peer, TableSection Section, EventId From, TableSection Last, bool IsHandover)
     {
         public ulong Token { get; init; }
+
+        public PieceFetch? Fetch { get; init; }
     }
 }

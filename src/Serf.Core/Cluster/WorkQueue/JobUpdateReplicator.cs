@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Gossip;
 using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
@@ -101,6 +100,11 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
             return;
         }
 
+        if (cursor.SendCount == 1)
+        {
+            Node.Requests.RecordResponse(peer.Member.Address, cursor.SentAt, now);
+        }
+
         (cursor.Next, cursor.SendCount, cursor.RepeatAt) = (cursor.SentEnd, 0, now);
         if (EndOfBatch(Math.Max(cursor.Next, _first)) < End)
         {
@@ -128,7 +132,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
                 {
                     // A member that has missed this node's join drops its updates, and would repeat its jobs.
                     if (cursor.SendCount == 2 && peer is { Hello: null, ReplicatesJobs: true }
-                        && introductionCount++ < IntroductionCountMax)
+                        && introductionCount++ < IntroductionCountMax && Node.Requests.MayDial(now))
                     {
                         Node.Swim.PushPull(peer.Member.Address, join: false, now);
                     }
@@ -164,7 +168,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
         }
 
         int attempt = cursor.SendCount++;
-        cursor.RepeatAt = now + MemberSender.Repetition.DelayAfter(attempt);
+        cursor.RepeatAt = now + Node.Requests.RetryDelay(peer.Member.Address, attempt);
         List<JobUpdate> updates = _updates.GetRange((int)(from - _first), (int)(cursor.SentEnd - from));
         JobMessage message = peer.ReplicatesJobs && updates.Exists(static update => update.State is not null)
             ? new JobUpdates(TokenOf(cursor), updates)

@@ -24,7 +24,7 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
     /// </summary>
     public static readonly TimeSpan LeaseTime = TimeSpan.FromSeconds(3);
 
-    // How long a notified node has to ask for the job. After that, twice as many other nodes are notified.
+    // How long a notified node has to ask for the job, beyond its round trip. Then twice as many are notified.
     private static readonly TimeSpan _notifyTimeout = TimeSpan.FromMilliseconds(10);
 
     // A lease that expired this long ago is dropped: the completion of its job may never reach this node.
@@ -209,7 +209,8 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
         notified.ForEach(peer => peers.Send(peer, notification, now));
         if (!_notifying.Contains(list))
         {
-            (list.NotifiedCount, list.NotifyAt) = (count, now + _notifyTimeout);
+            TimeSpan roundTrip = notified is [{ } first, ..] ? first.RoundTrip : default;
+            (list.NotifiedCount, list.NotifyAt) = (count, now + _notifyTimeout + roundTrip);
             _notifying.Add(list);
         }
     }

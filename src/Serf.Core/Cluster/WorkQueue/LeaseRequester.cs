@@ -20,9 +20,9 @@ internal sealed class LeaseRequester(
     // A handler waits this long for one answer before it asks other members, too.
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(100);
 
-    // A job that another node has is left alone for at least this long. Not shorter than
-    // LeaseRound.Lifetime: a claim to which this node has agreed must be over before this node asks.
-    private static readonly TimeSpan _takenDelay = LeaseRound.Lifetime;
+    // A job that another node has is left alone for at least this long. A claim to which this node has
+    // agreed is then usually over. If not, its owner objects or gives it up.
+    private static readonly TimeSpan _takenDelay = LeaseRound.LifetimeMin;
 
     // Taken together, the nodes that wait for one sender or watch one job ask about once in this interval.
     private static readonly TimeSpan _waiterInterval = TimeSpan.FromMilliseconds(200);
@@ -184,6 +184,11 @@ internal sealed class LeaseRequester(
 
         round.Awaited.Remove(from);
         from.EndSilence();
+        if (round.SendCount == 1)
+        {
+            Node.Requests.RecordResponse(from.Member.Address, round.BegunAt, now);
+        }
+
         bool isToSender = round.Request.Kind == LeaseRequestKind.Take;
         if (isToSender)
         {
@@ -242,7 +247,7 @@ internal sealed class LeaseRequester(
         {
             if (guard.TakesFrom(now) != Instant.Never)
             {
-                round.Awaited.RemoveWhere(peer => peer.IsSilent(now));
+                round.Awaited.RemoveWhere(peer => peer.IsSilent(now) && round.BegunAt + (2 * peer.RoundTrip) <= now);
                 FinishIfComplete(round, [], now);
             }
         }
@@ -432,22 +437,27 @@ internal sealed class LeaseRequester(
         // A claim lists more jobs than it claims, so that a node that was away learns sooner which jobs are
         // done.
         jobs[..(target is null ? count : jobs.Count)].ForEach(job => job.Round = round);
-        round.Awaited.UnionWith(
-            target is null ? peers.Alive.FindAll(peer => !jobs.TrueForAll(peer.HasStoppedAfter)) : [target]);
+        List<QueuePeer> asked =
+            target is null ? peers.Alive.FindAll(peer => !jobs.TrueForAll(peer.HasStoppedAfter)) : [target];
+        asked.ForEach(round.Await);
         _rounds.Add(round);
     }
 
     private void Send(LeaseRound round, Instant now)
     {
-        round.Postpone(now);
+        Instant repeatAt = now;
         foreach (QueuePeer peer in round.Target is { } target ? [target] : peers.Alive)
         {
             if (round.Awaited.Contains(peer))
             {
-                peer.RecordAsked(round.Token, now);
-                peers.Send(peer, round.Request, now, round.SendCount - 1);
+                peer.RecordAsked(round, now);
+                peers.Send(peer, round.Request, now, round.SendCount);
+                TimeSpan delay = Node.Requests.RetryDelay(peer.Member.Address, round.SendCount, isUrgent: true);
+                repeatAt = Instant.Max(repeatAt, now + delay);
             }
         }
+
+        round.RecordSent(repeatAt > now ? repeatAt : round.EndAt);
     }
 
     private void End(LeaseRound round)

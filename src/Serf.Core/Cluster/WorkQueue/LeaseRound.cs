@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Gossip;
 using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
@@ -12,12 +11,22 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="target">Null for all members.</param>
 internal sealed class LeaseRound(
     JobConsumer consumer, LeaseRequest request, List<Job> jobs, QueuePeer? target, Instant now)
-    : PendingRequest(_backoff, request.Token, now)
 {
-    /// <summary>Later answers are ignored, because they may be stale.</summary>
-    public static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
+    /// <summary>The <see cref="Lifetime"/> on a fast network. For distant members it is up to twice as long.</summary>
+    public static readonly TimeSpan LifetimeMin = TimeSpan.FromSeconds(1);
 
-    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(20), Lifetime);
+    private const double RoundTripCount = 2.5;
+
+    /// <summary>Later answers are ignored, because they may be stale.</summary>
+    public TimeSpan Lifetime { get; private set; } = LifetimeMin;
+
+    public ulong Token => Request.Token;
+
+    /// <summary>How often the request was sent.</summary>
+    public int SendCount { get; private set; }
+
+    /// <summary>When it is sent next.</summary>
+    public Instant SendAt { get; private set; } = now;
 
     public JobConsumer Consumer { get; } = consumer;
 
@@ -37,5 +46,13 @@ internal sealed class LeaseRound(
     /// <summary>The jobs that the round still covers.</summary>
     public List<Job> Left => Jobs.FindAll(job => job.Round == this);
 
-    public void Postpone(Instant now) => ScheduleRepeat(now, now, EndAt);
+    public void Await(QueuePeer peer)
+    {
+        Awaited.Add(peer);
+        TimeSpan needed = LifetimeMin * Math.Min(peer.RoundTrip * RoundTripCount / LifetimeMin, 2);
+        Lifetime = needed > Lifetime ? needed : Lifetime;
+    }
+
+    /// <summary>Counts a transmission, and schedules the next one.</summary>
+    public void RecordSent(Instant repeatAt) => (SendCount, SendAt) = (SendCount + 1, Instant.Min(repeatAt, EndAt));
 }

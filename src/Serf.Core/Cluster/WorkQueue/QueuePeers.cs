@@ -17,13 +17,13 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     // After a longer pause between two requests, the silence timer restarts.
     private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(5);
 
-    // How long a member may leave updates unconfirmed before it counts as out of reach.
+    // How long a member may leave updates unconfirmed, beyond two round trips, before it counts as out of reach.
     private static readonly TimeSpan _ackTimeout = TimeSpan.FromSeconds(1.5);
 
     // How long messages go over TCP to a member whose packets were not answered.
     private static readonly TimeSpan _streamTime = TimeSpan.FromSeconds(10);
 
-    private Instant _streamUntil = Instant.LongAgo;
+    private Instant _streamedAt = Instant.LongAgo;
     private Instant _silentSince = Instant.Never;
     private Instant _askedAt;
     private uint _askedIncarnation;
@@ -61,6 +61,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
         {
             field = value;
             Member.LacksStore = value?.Has(HelloTraits.HasStore | HelloTraits.HasOnlyVotes) == false;
+            Member.AnnouncesStore = value?.Has(HelloTraits.HasStore) == true;
         }
     }
 
@@ -83,6 +84,8 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>The connections to the member that are open in place of packets.</summary>
     public int StreamCount { get; set; }
 
+    public TimeSpan RoundTrip => Member.Name == node.Name ? default : node.Requests.RoundTripTo(Member.Address);
+
     private uint Incarnation => node.Swim.Find(Member.Name.Span)?.Incarnation ?? 0;
 
     public bool IsSilent(Instant now) => _silentSince + _timeout <= now && IsSameSilence(now);
@@ -95,16 +98,18 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
 
     /// <summary>The member answers no requests, or confirms no updates.</summary>
     public bool IsUnresponsive(Instant now) =>
-        IsSilent(now) || (UpdateCursor is { SendCount: > 0 } cursor && cursor.SentAt + _ackTimeout <= now);
+        IsSilent(now)
+        || (UpdateCursor is { SendCount: > 0 } cursor && cursor.SentAt + _ackTimeout + (2 * RoundTrip) <= now);
 
     /// <summary>The member has sent a <see cref="StreamedMessage"/>.</summary>
-    public void RecordStreamed(Instant now) => _streamUntil = now + _streamTime;
+    public void RecordStreamed(Instant now) => _streamedAt = now;
 
-    public bool NeedsStream(Instant now) => now < _streamUntil;
+    public bool NeedsStream(Instant now) =>
+        now < _streamedAt + _streamTime && node.Requests.LinkTo(Member.Address).AnsweredAt < _streamedAt;
 
-    public void RecordAsked(ulong token, Instant now)
+    public void RecordAsked(LeaseRound round, Instant now)
     {
-        _awaited = now < _awaited.Until ? _awaited : (token, now + LeaseRound.Lifetime);
+        _awaited = now < _awaited.Until ? _awaited : (round.Token, now + round.Lifetime);
         _silentSince = _silentSince != Instant.Never && IsSameSilence(now) ? _silentSince : now;
         (_askedAt, _askedIncarnation) = (now, Incarnation);
     }
@@ -134,9 +139,6 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
 
     /// <inheritdoc cref="StreamCountMax"/>
     private const int StreamsPerMemberMax = 8;
-
-    // A message that was sent this often without an answer also goes over TCP.
-    private const int PacketAttemptCount = 3;
 
     private readonly Dictionary<ClusterMember, QueuePeer> _byMember = [];
     private readonly Dictionary<uint, QueuePeer> _byHash = [];
@@ -196,12 +198,18 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
         : job.State.Phase;
 
     /// <summary>
-    /// Sends a message that may get lost: in a packet, and over TCP if it is too long or packets stay unanswered.
+    /// Sends a message that may get lost: in a packet, and over TCP if it is too long or no packet comes back.
     /// </summary>
     /// <param name="attempt">How often the message was sent before.</param>
     public void Send(QueuePeer peer, JobMessage message, Instant now, int attempt = 0)
     {
-        bool isUnanswered = attempt >= PacketAttemptCount;
+        RequestRoute route = sender.RouteTo(peer.Member, attempt, now);
+        if (route == RequestRoute.None)
+        {
+            return;
+        }
+
+        bool isUnanswered = route == RequestRoute.PacketAndStream;
         if (!sender.TrySendPacket(peer.Member, message))
         {
             Stream(peer, message, now);

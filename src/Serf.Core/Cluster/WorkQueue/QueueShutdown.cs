@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -22,7 +23,7 @@ internal sealed class QueueShutdown(
     private static readonly TimeSpan _anyTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(10);
 
-    // How long a member may pause while it fetches the table.
+    // How long a member may pause while it fetches the table, beyond the round trips of two connections.
     private static readonly TimeSpan _handoverTimeout = TimeSpan.FromSeconds(2);
 
     private readonly List<QueuePeer> _asked = [];
@@ -30,6 +31,7 @@ internal sealed class QueueShutdown(
     private Instant _endAt = Instant.Never;
     private Instant _idleSince = Instant.Never;
     private Instant _handoverUntil = Instant.LongAgo;
+    private IncomingCall? _lastCall;
     private bool _isHandedOver;
 
     private bool IsIdle => attempts.Held.Count == 0 && collisions.IsIdle;
@@ -54,11 +56,11 @@ internal sealed class QueueShutdown(
         DueAt = now;
     }
 
-    public void RecordAsked(QueuePeer peer, TableSection section, Instant now)
+    public void RecordAsked(QueuePeer peer, TableSection section, IncomingCall? call, Instant now)
     {
         if (_asked.Contains(peer))
         {
-            _handoverUntil = now + _handoverTimeout;
+            (_handoverUntil, _lastCall) = (now + TimeoutOf(peer), call);
             _isHandedOver |= section == TableSection.Stored;
         }
     }
@@ -66,13 +68,20 @@ internal sealed class QueueShutdown(
     public override void Advance(Instant now)
     {
         _idleSince = IsIdle ? Instant.Min(_idleSince, now) : Instant.Never;
+        if (_lastCall is { Stream.IsClosed: false })
+        {
+            // The member is still receiving a piece.
+            _handoverUntil = now + TimeoutOf(_asked[^1]);
+        }
+
         if (IsIdle && !_isHandedOver && _handoverUntil <= now)
         {
             HandOver(now);
         }
 
         (int all, int behind) = replicator.CountPeers();
-        bool isTold = _idleSince + (behind == 0 ? default : behind < all ? _allTimeout : _anyTimeout) <= now;
+        Instant dueAt = _idleSince + (behind < all ? _allTimeout : _anyTimeout);
+        bool isTold = IsIdle && replicator.Lacking(replicator.End).TrueForAll(peer => dueAt + peer.RoundTrip <= now);
         DueAt = now + _interval;
 
         // A table that is being fetched is worth more than the limit, which is meant for the runs.
@@ -89,6 +98,8 @@ internal sealed class QueueShutdown(
         }
     }
 
+    private static TimeSpan TimeoutOf(QueuePeer peer) => _handoverTimeout + (4 * peer.RoundTrip);
+
     private void HandOver(Instant now)
     {
         List<QueuePeer> stores = peers.Others.FindAll(peer => peer.ReplicatesJobs && !_asked.Contains(peer)
@@ -103,7 +114,7 @@ internal sealed class QueueShutdown(
         }
 
         _asked.Add(next);
-        _handoverUntil = now + _handoverTimeout;
+        _handoverUntil = now + TimeoutOf(next);
         peers.Stream(
             next,
             registry.HelloFor(next, HelloTraits.HandsOver | HelloTraits.Reply, now),

@@ -98,7 +98,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _responses = new LeaseResponder(_peers, _table, Grantor, Collisions, _requester);
         _shutdown = new QueueShutdown(node, _peers, _table, _attempts, _replicator, Collisions, _registry);
         _antiEntropy = new JobAntiEntropy(
-            node, eventState, _peers, _table, _classifier, _updater, stored?.Unsent, Inform, _shutdown.RecordAsked);
+            node, eventState, _peers, peers.Transfers, _table, _classifier, _updater, stored?.Unsent, Inform,
+            _shutdown.RecordAsked);
         Administration = new QueueAdministration(
             node, _peers, _table, _classifier, _updater, _attempts, _registry, _guard, _requester, _replicator,
             _scanner, _unhandled);
@@ -201,7 +202,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
         if (isGone)
         {
-            _antiEntropy.Forget(name);
+            _antiEntropy.Forget(name, now);
         }
 
         _replicator.Schedule(now);
@@ -352,13 +353,13 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     public void Close() => _table.Journal?.Sync();
 
     /// <returns>False if the message cannot be decoded.</returns>
-    public bool HandleMessage(SerfMessageType type, ReadOnlySpan<byte> body, Instant now)
+    public bool HandleMessage(SerfMessageType type, ReadOnlySpan<byte> body, Instant now, IncomingCall? call = null)
     {
         JobMessage? message = JobMessage.Read(type, body, out ReadOnlySpan<byte> name);
         if (message is not null && !Node.Name.Equals(name) && _peers.FindUnfailed(name) is { } from)
         {
             OnStoreSeen(now);
-            Dispatch(message, from, now);
+            Dispatch(message, from, now, call);
         }
 
         return message is not null;
@@ -422,7 +423,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     private void HandleOwnMessage(IMemberMessage message, ClusterMember self, Instant now) =>
         Dispatch((JobMessage)message, _peers.Of(self), now);
 
-    private void Dispatch(JobMessage message, QueuePeer from, Instant now)
+    private void Dispatch(JobMessage message, QueuePeer from, Instant now, IncomingCall? incoming = null)
     {
         switch (message)
         {
@@ -462,7 +463,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
                 HandleHello(hello, from, now);
                 break;
             case JobTableRequest request when from.ReplicatesJobs:
-                _antiEntropy.HandleRequest(request, from, now);
+                _antiEntropy.HandleRequest(request, from, incoming, now);
                 break;
             case JobTableResponse piece:
                 _antiEntropy.HandleResponse(piece, from, now);

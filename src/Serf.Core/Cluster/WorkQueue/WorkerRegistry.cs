@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -219,7 +218,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
             int attempt = peer.Greeting.SendCount;
             if ((attempt == 0 || peer.Greeting.RepeatAt <= now) && sentCount++ < BurstCount)
             {
-                TimeSpan delay = MemberSender.Repetition.DelayAfter(attempt) * slowdown;
+                TimeSpan delay = Node.Requests.RetryDelay(peer.Member.Address, attempt) * slowdown;
                 peer.Greeting = new HelloState(false, attempt + 1, now + delay);
                 Send(peer, HelloTraits.None, now, attempt);
             }

@@ -108,6 +108,12 @@ internal sealed class Metric
     /// <summary>A probe whose ping got no answer in time. The original has no such key.</summary>
     public static readonly Metric PingLost = new("memberlist.ping.lost", MetricKind.Counter);
 
+    /// <summary>A retry or repair that the budget has refused. The original has no such key.</summary>
+    public static readonly Metric RetryThrottled = new("serf.retry.throttled", MetricKind.Counter);
+
+    /// <summary>A request for events, jobs or votes that got no response. The original has no such key.</summary>
+    public static readonly Metric TransferFailed = new("serf.transfer.failed", MetricKind.Counter);
+
     /// <summary>One exchange of states that this node began.</summary>
     public static readonly Metric PushPullTime = new("memberlist.pushPullNode", MetricKind.Sample);
 

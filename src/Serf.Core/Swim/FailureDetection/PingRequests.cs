@@ -32,7 +32,7 @@ internal sealed class PingRequests(SwimContext node, PingSender sender) : SwimPa
             return 0;
         }
 
-        Await(number, now, Node.Options.ProbeTimeout, onCompleted);
+        Await(number, now, Node.Requests.PingTimeoutOf(address), onCompleted);
         return number;
     }
 
@@ -57,7 +57,7 @@ internal sealed class PingRequests(SwimContext node, PingSender sender) : SwimPa
         // A ping that the system refuses ends like a lost one. The relays may still get through.
         uint number = sender.NextNumber();
         sender.SendPing(address, name, number);
-        Await(number, now, Node.Options.ProbeTimeout, onCompleted);
+        Await(number, now, Node.Requests.PingTimeoutOf(address), onCompleted);
         if (isRelayed)
         {
             int count = Node.Options.IndirectChecks;

@@ -31,12 +31,16 @@ internal sealed class PingSender(SwimContext node, GossipPeerSet gossipPeers, Ou
     }
 
     /// <returns>False if the system refused the packet.</returns>
-    public bool SendPing(in NodeAddress target, ReadOnlySpan<byte> name, uint number) =>
-        Send(target, Encode(name, number), gossipPeers.WaitsForTicks(name, target));
+    public bool SendPing(in NodeAddress target, ReadOnlySpan<byte> name, uint number)
+    {
+        node.Requests.RecordPing(target, number, node.Now);
+        return Send(target, Encode(name, number), gossipPeers.WaitsForTicks(name, target));
+    }
 
     /// <summary>Sends a ping together with the suspicion, so that the member can refute at once.</summary>
     public bool SendPingToSuspect(SwimMember target, uint number)
     {
+        node.Requests.RecordPing(target.Address, number, node.Now);
         packet.Begin(target);
         packet.Add(Encode(target.Name.Span, number));
         packet.Add(node.Encode(node.Accuse(target.Name.Span, target.Incarnation)));

@@ -79,7 +79,9 @@ internal sealed class Prober(
             Node.Lag, Node.Options.ProbeInterval * Math.Max(1, Node.Options.AwarenessMaxMultiplier));
         probe.Begin(user, target, sender.NextNumber(), isConfirmation, allowance, now);
         probe.End = now + health.Scale(isConfirmation ? Node.Options.ProbeTimeout : Node.Options.ProbeInterval);
-        probe.DirectEnd = Instant.Min(now + Node.Options.ProbeTimeout, probe.End);
+        TimeSpan timeout = Node.Requests.PingTimeoutOf(probe.Address);
+        probe.End += timeout - Node.Options.ProbeTimeout;
+        probe.DirectEnd = Instant.Min(now + timeout, probe.End);
         _all.Add(probe);
         if (health.Score > 0)
         {
@@ -116,6 +118,7 @@ internal sealed class Prober(
         SwimMember? target = Node.Members.Find(probe.Name.Span);
         if (target is not null && probe.Phase == Probe.Step.Direct && now <= probe.DirectEnd)
         {
+            Node.Requests.RecordAck(probe.Address, probe.Number, now);
             rates.RecordResponse(target, probe.Address, isInTime: true);
             Node.Observer.PingCompleted(target, now - probe.BegunAt, ack.Payload, now);
         }

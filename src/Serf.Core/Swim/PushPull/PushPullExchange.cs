@@ -64,7 +64,7 @@ internal sealed class PushPullExchange(
         DialledPeer = stream.Peer;
         SendState(stream, stream.IsJoin);
         DialledPeer = null;
-        streams.ExtendTime(stream, now);
+        streams.AwaitResponse(stream, node.Options.TcpTimeout, now);
     }
 
     void IStreamHandler.Complete(SwimStream stream, Instant now)

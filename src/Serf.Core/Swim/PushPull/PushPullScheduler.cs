@@ -83,7 +83,7 @@ internal sealed class PushPullScheduler(SwimContext node, StreamTable streams) :
         Node.Log.Write(LogLevel.Debug, $"memberlist: Initiating push/pull sync with: {name} {target}");
         SwimStream stream = new(kind, target, Node.Options)
         {
-            PeerName = name, IsJoin = isJoin, OnCompleted = onCompleted, BegunAt = now,
+            PeerName = name, IsJoin = isJoin, OnCompleted = onCompleted,
         };
         return streams.Dial(stream, now + Node.Options.TcpTimeout);
     }

@@ -4,8 +4,8 @@ using Serf.Primitives;
 namespace Serf.Swim.PushPull;
 
 /// <summary>
-/// A user message over a stream that stays open for one response. The requester closes it, or the stream's timeout
-/// does.
+/// A user message over a stream that stays open for one response. It ends with the requester's receipt, or with
+/// the stream.
 /// </summary>
 internal sealed class StreamCall(UserMessages messages, SwimStream stream)
 {
@@ -16,12 +16,16 @@ internal sealed class StreamCall(UserMessages messages, SwimStream stream)
     /// <summary>Runs in the middle of the gossip layer's work.</summary>
     public Action? OnClosed { get; set; }
 
-    /// <summary>Sends the response, without compression. It is dropped if the stream has ended.</summary>
-    public void Respond(ReadOnlySpan<byte> message)
+    /// <summary>The requester will send a receipt, and perhaps further calls.</summary>
+    public void KeepConnection() => stream.IsKept = true;
+
+    /// <summary>Sends the response. It is dropped if the call has ended.</summary>
+    /// <param name="isPacked">It is not worth compressing.</param>
+    public void Respond(ReadOnlySpan<byte> message, bool isPacked = true)
     {
         if (!IsClosed)
         {
-            messages.Write(stream, message, isPacked: true);
+            messages.Write(stream, message, isPacked);
         }
     }
 

@@ -38,7 +38,7 @@ internal sealed class StreamServer(
                 ServePing(stream, now);
                 break;
             case MessageType.User:
-                if (stream.Call is null && ServeUserMessage(stream, now))
+                if ((stream.Call is null || stream.IsKept) && ServeUserMessage(stream, now))
                 {
                     return;
                 }
@@ -54,7 +54,7 @@ internal sealed class StreamServer(
 
     void IStreamHandler.Ended(SwimStream stream, string? error, Instant now)
     {
-        if (error is not null && stream.Call is null)
+        if (error is not null && stream is { Call: null, IsKept: false })
         {
             string prefix = stream.Reader.Error == StreamError.UnknownType ? "" : "failed to receive: ";
             Report(stream, prefix + error, now);
@@ -73,10 +73,19 @@ internal sealed class StreamServer(
         }
     }
 
-    /// <returns>Whether the stream stays open for a response.</returns>
+    /// <returns>Whether the stream stays open for a response, or for the next call.</returns>
     private bool ServeUserMessage(SwimStream stream, Instant now)
     {
         ReadOnlySpan<byte> message = UserMessages.Read(stream);
+        bool isReceipt = message.IsEmpty && stream.Call is not null;
+        stream.Call?.Close();
+        stream.Call = null;
+        if (isReceipt && streams.HasRoomForIdle)
+        {
+            streams.AwaitNext(stream, now);
+            return true;
+        }
+
         if (message.IsEmpty)
         {
             return false;
@@ -86,6 +95,11 @@ internal sealed class StreamServer(
         if (node.Observer.TakesCall(message, call, now))
         {
             stream.Call = call;
+            if (stream.IsKept)
+            {
+                streams.AwaitNext(stream, now);
+            }
+
             return true;
         }
 

@@ -28,6 +28,14 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
     /// </summary>
     public const int StreamTotalSizeMax = 256 * 1024 * 1024;
 
+    /// <summary>
+    /// Bytes per second that keep a message from timing out. A byte now and then must not hold a stream open.
+    /// </summary>
+    private const int ReceiveRateMin = 1000;
+
+    /// <summary>Bytes per second at which a message of this node is taken to leave: 64 kbit/s.</summary>
+    private const int SendRateMin = 8000;
+
     private readonly Dictionary<long, SwimStream> _all = [];
     private readonly DeadlineIndex<SwimStream> _deadlines = new();
     private readonly GossipStreamWriter _writer = new(
@@ -49,6 +57,21 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
     /// </summary>
     public bool CanDial => _all.Count - _acceptedCount < StreamCountMax;
 
+    /// <summary>An accepted stream may wait for a further call.</summary>
+    public bool HasRoomForIdle => _acceptedCount <= StreamCountMax / 4;
+
+    /// <summary>Until then a long message counts as arriving from the peer's host.</summary>
+    public Instant ReceivingUntil(in NodeAddress peer)
+    {
+        Instant until = Instant.LongAgo;
+        foreach (SwimStream stream in _all.Values)
+        {
+            until = stream.Peer.HasSameIp(peer) ? Instant.Max(until, stream.ReceivingUntil) : until;
+        }
+
+        return until;
+    }
+
     public StreamId Accept(in NodeAddress source, Instant now)
     {
         if (_acceptedCount >= StreamCountMax)
@@ -68,6 +91,7 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
     /// <summary>Opens a stream to its peer.</summary>
     public StreamId Dial(SwimStream stream, Instant deadline)
     {
+        stream.BegunAt = Node.Now;
         Add(stream, deadline);
         Node.Effects.OpenStream(stream.Id, stream.Peer);
         return stream.Id;
@@ -79,6 +103,7 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
         {
             stream.IsConnected = true;
             stream.Local = local;
+            Node.Requests.RecordHandshake(stream.Peer, now - stream.BegunAt);
             UserOf(stream).Connected(stream, now);
         }
     }
@@ -87,35 +112,9 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
 
     public void Received(StreamId id, ReadOnlySpan<byte> bytes, Instant now)
     {
-        if (!_all.TryGetValue(id.Value, out SwimStream? stream) || bytes.IsEmpty)
+        while (!bytes.IsEmpty && _all.TryGetValue(id.Value, out SwimStream? stream))
         {
-            return;
-        }
-
-        if (stream.Kind is StreamKind.PushPull or StreamKind.Comparison && !stream.HasReceived)
-        {
-            // The peer has read this node's state, and begins to answer.
-            ExtendTime(stream, now);
-        }
-
-        if (stream.ResponseTimeout > TimeSpan.Zero)
-        {
-            _deadlines.Set(stream, now + stream.ResponseTimeout);
-        }
-
-        stream.HasReceived = true;
-        ReadStatus status = stream.Reader.Receive(bytes);
-        if (status == ReadStatus.NeedMore)
-        {
-            Count(stream, now);
-        }
-        else if (status == ReadStatus.Ok)
-        {
-            Complete(stream, now);
-        }
-        else
-        {
-            Reject(stream, now);
+            bytes = bytes[^Read(stream, bytes, now)..];
         }
     }
 
@@ -144,6 +143,15 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
     {
         while (_deadlines.First is { } stream && stream.Deadline <= now)
         {
+            // On a thin link, the responses to other calls may hold this one up.
+            Instant until = stream.OwnCall is null ? stream.ReceivingUntil : ReceivingUntil(stream.Peer);
+            if (until > now)
+            {
+                _deadlines.Set(stream, until);
+                continue;
+            }
+
+            stream.HasTimedOut = true;
             Close(stream, $"{(stream.IsConnected ? "read" : "dial")} tcp {stream.Peer}: i/o timeout", now);
         }
     }
@@ -152,11 +160,21 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
     public void ExtendTime(SwimStream stream, Instant now) =>
         _deadlines.Set(stream, now + Node.Options.TcpTimeout);
 
+    /// <summary>Limits the time until the first byte of a response, from when the peer has the whole request.</summary>
+    public void AwaitResponse(SwimStream stream, TimeSpan timeout, Instant now) =>
+        _deadlines.Set(stream, now + timeout + TimeSpan.FromSeconds(stream.SentSize / SendRateMin));
+
     /// <summary>The peer has one more message for the accepted stream.</summary>
     public void AwaitNext(SwimStream stream, Instant now)
     {
         _acceptedSize -= stream.CountedSize;
         stream.CountedSize = 0;
+        if (stream is { IsKept: true, IsServedPushPull: true })
+        {
+            stream.IsServedPushPull = false;
+            _servedPushPullCount--;
+        }
+
         stream.ReadNext();
         ExtendTime(stream, now);
     }
@@ -196,7 +214,7 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
     public int EndMessage(SwimStream stream, ByteBuffer output)
     {
         _writer.End();
-        int size = output.Length;
+        int size = stream.SentSize = output.Length;
         Node.Metrics.Add(Metric.StreamSent, size);
         Node.Effects.SendStream(stream.Id, output);
         return size;
@@ -257,6 +275,36 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
         _servedPushPullCount -= stream.IsServedPushPull ? 1 : 0;
         stream.Reader.Dispose();
         stream.Call?.Close();
+    }
+
+    /// <returns>How many of the last bytes belong to the next message.</returns>
+    private int Read(SwimStream stream, ReadOnlySpan<byte> bytes, Instant now)
+    {
+        if (stream.Kind is StreamKind.PushPull or StreamKind.Comparison && !stream.HasReceived)
+        {
+            // The peer has read this node's state, and begins to answer.
+            ExtendTime(stream, now);
+        }
+
+        stream.HasReceived = true;
+        switch (stream.Reader.Receive(bytes))
+        {
+            case ReadStatus.NeedMore:
+                TimeSpan earned = TimeSpan.FromSeconds((double)bytes.Length / ReceiveRateMin);
+                stream.ReceivingUntil = Instant.Min(
+                    Instant.Max(stream.ReceivingUntil, now) + earned,
+                    now + (stream.OwnCall?.Timeout ?? Node.Options.TcpTimeout));
+                Count(stream, now);
+                return 0;
+            case ReadStatus.Ok:
+                int surplusSize = stream.IsKept ? stream.Reader.SurplusSize : 0;
+                stream.ReceivingUntil = Instant.LongAgo;
+                Complete(stream, now);
+                return surplusSize;
+            default:
+                Reject(stream, now);
+                return 0;
+        }
     }
 
     private void Complete(SwimStream stream, Instant now)

@@ -16,16 +16,19 @@ internal enum StreamKind : byte
     /// <summary>This node pings a member that did not answer packets.</summary>
     Ping,
 
-    /// <summary>This node sends a user message, which may have a response.</summary>
+    /// <summary>This node sends a user message.</summary>
     UserMessage,
 
     /// <summary>This node compares its state with a peer's, and both send what differs.</summary>
     Comparison,
+
+    /// <summary>This node sends user messages that have a response.</summary>
+    Call,
 }
 
 /// <summary>
-/// One TCP connection, for one message each way, or two from the dialling side in a comparison. It has time
-/// limits (<c>docs/protocol/wire.md#time-limits-of-streams</c>).
+/// One TCP connection, for one message each way, two from the dialling side in a comparison, or a series of calls.
+/// It has time limits (<c>docs/protocol/wire.md#time-limits-of-streams</c>).
 /// </summary>
 internal sealed class SwimStream : DeadlineEntry
 {
@@ -87,8 +90,19 @@ internal sealed class SwimStream : DeadlineEntry
     /// <summary>Own exchange: this node itself has accepted the connection.</summary>
     public bool IsToItself { get; set; }
 
-    /// <summary>Own exchange: when it began.</summary>
-    public Instant BegunAt { get; init; }
+    /// <summary>When this node dialled it.</summary>
+    public Instant BegunAt { get; set; }
+
+    /// <summary>The size of the last message that this node has sent.</summary>
+    public int SentSize { get; set; }
+
+    /// <summary>The bytes of unfinished messages have earned the stream this much time.</summary>
+    public Instant ReceivingUntil { get; set; } = Instant.LongAgo;
+
+    public bool HasTimedOut { get; set; }
+
+    /// <summary>It stays open between calls.</summary>
+    public bool IsKept { get; set; }
 
     /// <summary>Own user message: its bytes.</summary>
     public byte[] Message { get; init; } = [];
@@ -96,11 +110,8 @@ internal sealed class SwimStream : DeadlineEntry
     /// <summary><see cref="Message"/> is compressed already.</summary>
     public bool IsPacked { get; init; }
 
-    /// <summary>Own user message: how long its response may be silent; zero if none comes.</summary>
-    public TimeSpan ResponseTimeout { get; init; }
-
-    /// <summary>Own user message: its response.</summary>
-    public ByteBuffer? Response { get; set; }
+    /// <summary>The call of this node that waits for its response.</summary>
+    public OutgoingCall? OwnCall { get; set; }
 
     /// <summary>Accepted: the user message that waits for its response, or for the peer to close.</summary>
     public StreamCall? Call { get; set; }

@@ -24,12 +24,11 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
         return packet.Send(compresses);
     }
 
-    /// <param name="responseTimeout">See <see cref="SwimStream.ResponseTimeout"/>.</param>
     /// <returns><see cref="StreamId.None"/> if peers would refuse the message, or too many streams are
     /// open.</returns>
     public StreamId SendStream(
         in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> onCompleted,
-        bool isPacked, TimeSpan responseTimeout = default)
+        bool isPacked)
     {
         if (message.Length > Limits.StreamSizeMax || !streams.CanDial)
         {
@@ -39,10 +38,8 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
         SwimStream stream = new(StreamKind.UserMessage, target, node.Options)
         {
             Message = message.ToArray(), OnCompleted = onCompleted, IsPacked = isPacked,
-            ResponseTimeout = responseTimeout,
         };
-        return streams.Dial(
-            stream, now + (responseTimeout > TimeSpan.Zero ? responseTimeout : node.Options.TcpTimeout));
+        return streams.Dial(stream, now + node.Options.TcpTimeout);
     }
 
     /// <returns>The user message that a stream has brought; empty if it is damaged.</returns>
@@ -67,22 +64,11 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
 
     void IStreamHandler.Connected(SwimStream stream, Instant now)
     {
-        // Without a response, the message is considered sent when the host has its bytes, and the host limits the
-        // time for writing them.
+        // The message is considered sent when the host has its bytes, and the host limits the time for writing them.
         Write(stream, stream.Message, stream.IsPacked);
-        if (stream.ResponseTimeout == TimeSpan.Zero)
-        {
-            streams.Close(stream, null, now);
-        }
-    }
-
-    void IStreamHandler.Complete(SwimStream stream, Instant now)
-    {
-        stream.Response = new ByteBuffer();
-        stream.Response.Write(Read(stream));
         streams.Close(stream, null, now);
     }
 
     void IStreamHandler.Ended(SwimStream stream, string? error, Instant now) =>
-        stream.OnCompleted!(new PeerOutcome(error, Response: stream.Response));
+        stream.OnCompleted!(new PeerOutcome(error));
 }

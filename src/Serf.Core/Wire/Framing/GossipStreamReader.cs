@@ -93,6 +93,9 @@ internal sealed class GossipStreamReader : IDisposable
     public ReadOnlySpan<byte> Body =>
         _stage == Stage.Complete ? _received.Written[_bodyStart.._position] : default;
 
+    /// <summary>The bytes that have come after the complete message, unless it was only compressed.</summary>
+    public int SurplusSize { get => IsInside ? field : _received.Length - _position; private set; }
+
     /// <summary>Bytes of memory that the stream takes, up to twice the size of its content.</summary>
     public int MemorySize => _received.Capacity;
 
@@ -262,6 +265,7 @@ internal sealed class GossipStreamReader : IDisposable
         frame[..FrameHeadSize].CopyTo(associated);
         _label.CopyTo(associated[FrameHeadSize..]);
         EncryptedSize = (int)size;
+        SurplusSize = frame.Length - FrameHeadSize - EncryptedSize;
         int start = _bodyStart - 1 + FrameHeadSize;
         string? error = _encryption!.OpenEnd(
             _received, start, EncryptedSize, associated[..(FrameHeadSize + _label.Length)]);

@@ -347,6 +347,7 @@ internal enum SerfMessageType : byte
     Indirect = 219,
     PieceRequest = 220,
     PieceResponse = 221,
+    Call = 222,
 }
 
 /// <summary>

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Files;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
@@ -223,6 +224,7 @@ internal static class MessageDecoder
             SerfMessageType.Indirect => ("indirect", ReadOwn(type, body, decoded)),
             SerfMessageType.PieceRequest => ("fileRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.PieceResponse => ("filePiece", ReadFilePiece(message, decoded)),
+            SerfMessageType.Call => ("call", ReadOwn(type, body, decoded, depth)),
             _ when JobMessage.HasType(type) =>
                 JobMessageDecoder.Read(type, body, decoded),
             _ => ((string?)null, (string?)null),
@@ -376,7 +378,7 @@ internal static class MessageDecoder
     /// Messages specific to Serf.Native (<c>docs/protocol/extensions.md</c>). They are not encoded as maps,
     /// so their field names are defined here.
     /// </summary>
-    private static string? ReadOwn(SerfMessageType type, ReadOnlySpan<byte> body, DecodedObject decoded)
+    private static string? ReadOwn(SerfMessageType type, ReadOnlySpan<byte> body, DecodedObject decoded, int depth = 0)
     {
         List<DecodedField>? fields = type switch
         {
@@ -403,6 +405,13 @@ internal static class MessageDecoder
             [
                 new(indirect.IsForwarded ? "Relay" : "To", ByteString.Copy(indirect.Node)),
                 ReadInner("inner", indirect.Inner, depth: 0),
+            ],
+            SerfMessageType.Call when CallHeader.Read(body, out ReadOnlySpan<byte> inner) is { } header =>
+            [
+                new("RoundTrip", (long)header.RoundTrip.TotalMilliseconds),
+                new("PieceSize", (long)header.PieceSize),
+                new("Known", (long)header.Known.Count),
+                ReadInner("inner", inner, depth),
             ],
             SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>
             [

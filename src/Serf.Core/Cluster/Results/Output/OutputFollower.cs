@@ -29,7 +29,6 @@ internal sealed class OutputFollower(
     private static readonly Backoff _repetition = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(1));
     private static readonly Backoff _fullSink = new(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(250));
     private static readonly TimeSpan _burstDelay = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan _callTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _callPause = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan _busyPause = TimeSpan.FromSeconds(1);
 
@@ -258,7 +257,7 @@ internal sealed class OutputFollower(
         new OutputRequest(source.Token, source.Id, StartOf(source), IsImmediate: true).Write(Node.Name.Span, request);
         _callCount++;
         if (source.IsDone || members.Find(source.Name.Span) is not { } member
-            || !peers.Call(member.Address, request.Written, _callTimeout, now, OnCompleted))
+            || !peers.Call(member, request.Written, now, (outcome, at) => OnCompleted(outcome.Response, at)))
         {
             OnCompleted(null, now);
         }

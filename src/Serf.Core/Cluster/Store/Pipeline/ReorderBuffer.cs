@@ -38,6 +38,29 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
     public ulong LastOf(uint sender) => _last.GetValueOrDefault(sender);
 
     /// <summary>
+    /// The waiting events of a range of Lamport times, except each sender's first. A fetched copy of that one may
+    /// not have to wait: see <see cref="FetchedFrom"/>.
+    /// </summary>
+    /// <param name="to">Exclusive.</param>
+    public List<EventId> ListIds(ulong from, ulong to)
+    {
+        List<EventId> ids = [];
+        foreach (WaitingEvents events in _waiting.Values)
+        {
+            UserEvent first = events.First;
+            foreach ((UserEvent waiting, _) in events)
+            {
+                if (waiting != first && waiting.LamportTime >= from && waiting.LamportTime < to)
+                {
+                    ids.Add(waiting.Id);
+                }
+            }
+        }
+
+        return ids;
+    }
+
+    /// <summary>
     /// Looks in the store for the previous events of senders about which nothing is remembered.
     /// </summary>
     /// <param name="events">
@@ -241,6 +264,9 @@ internal sealed class WaitingEvents() : SortedSet<(UserEvent Event, Instant Sinc
     /// this.
     /// </summary>
     public Instant Since { get; set; }
+
+    /// <summary>The time until the search gives up counts from here. It stands still while events are fetched.</summary>
+    public Instant CountedFrom { get => Instant.Max(field, Since); set; } = Instant.LongAgo;
 
     /// <summary>When the search for this event began. Only answers to later requests count.</summary>
     public Instant WantedSince(Instant now)

@@ -51,17 +51,22 @@ internal sealed class StoredDelivery
         Writer = new StoreWriter(node, store.Store, store.Runner, eventState, dispatcher, OnRejected);
         _lastTime = Writer.LastTimes.GetValueOrDefault(_sender);
         _reorderBuffer = new ReorderBuffer(eventState, Writer);
-        EventFetcher fetcher = new(node, eventState, Writer, _reorderBuffer, peers, broadcasts);
-        _gapRecovery = new GapRecovery(node, eventState, Writer, _reorderBuffer, fetcher, members, peers);
+        Fetcher = new EventFetcher(node, eventState, Writer, _reorderBuffer, peers, broadcasts);
+        _gapRecovery = new GapRecovery(node, eventState, Writer, _reorderBuffer, Fetcher, members, peers);
         Unsent = new UnsentEvents(
             node, store.Store, eventState, Writer, recordOwn, members, broadcasts, _sender, _unwritten);
-        CatchUp = new CatchUp(node, eventState, Writer, _reorderBuffer, fetcher, _gapRecovery, Unsent, members, peers);
+        CatchUp = new CatchUp(node, eventState, Writer, _reorderBuffer, Fetcher, Unsent, members);
+        Server = new EventServer(Writer, Unsent, members, peers);
         SegmentRecovery missing = new(node, Writer, CatchUp, members, peers);
         Provisional = new ProvisionalEvents(node, eventState, Writer, Unsent, members, _sender, SendCopy);
-        Parts = [Writer, _gapRecovery, CatchUp, missing, Unsent, Provisional];
+        Parts = [Writer, Fetcher, _gapRecovery, CatchUp, missing, Unsent, Provisional];
     }
 
     public StoreWriter Writer { get; }
+
+    public EventFetcher Fetcher { get; }
+
+    public EventServer Server { get; }
 
     public CatchUp CatchUp { get; }
 

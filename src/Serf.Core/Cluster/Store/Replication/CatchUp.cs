@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
@@ -21,10 +20,8 @@ internal sealed class CatchUp(
     StoreWriter writer,
     ReorderBuffer reorderBuffer,
     EventFetcher fetcher,
-    GapRecovery search,
     UnsentEvents unsent,
-    IMemberView members,
-    PeerClient peers)
+    IMemberView members)
     : NodePart(node)
 {
     /// <summary>
@@ -33,19 +30,9 @@ internal sealed class CatchUp(
     /// </summary>
     private const int SettledCountMax = 1024;
 
-    /// <summary>Requests of peers for events that wait for the disk.</summary>
-    private const int ResponseCountMax = 64;
-
     // How long a node that is behind waits for a state exchange. After that it continues without the events
     // that it may have missed.
     private static readonly TimeSpan _contactTimeout = TimeSpan.FromSeconds(5);
-
-    // How long a peer may take to send requested events. After that another member is asked.
-    private static readonly TimeSpan _responseTimeout = TimeSpan.FromSeconds(10);
-
-    // If events wait for an earlier one of their sender, the node gives up on a silent peer after this time.
-    // The next peer that exchanges states takes its place.
-    private static readonly TimeSpan _shortResponseTimeout = TimeSpan.FromSeconds(3);
 
     // How often the log shows the progress of a catch-up.
     private static readonly TimeSpan _reportInterval = TimeSpan.FromSeconds(2);
@@ -76,7 +63,6 @@ internal sealed class CatchUp(
     private Instant _giveUpAt = Instant.Never;
     private Instant _reportAt = Instant.Never;
     private int _tryCount;
-    private int _responseCount;
     private ulong _fetchedBefore;
 
     /// <summary>Live events wait until the node has received what it missed.</summary>
@@ -188,8 +174,9 @@ internal sealed class CatchUp(
             member.SharedSince = joinedSince;
         }
 
+        // If events wait for an earlier one of their sender, this peer takes the place of a silent one.
         if (_transfer is { } current
-            && (IsBehind || reorderBuffer.Count == 0 || now - current.AskedAt < _shortResponseTimeout))
+            && (IsBehind || reorderBuffer.Count == 0 || now < current.StalledAt || fetcher.IsFlowing(now)))
         {
             return;
         }
@@ -217,7 +204,7 @@ internal sealed class CatchUp(
         }
 
         reorderBuffer.FetchedFrom = Math.Max(wantedFrom, floor);
-        StoreTransfer transfer = new(peer, Node.Random.NextUInt64()) { TakenFrom = from };
+        StoreTransfer transfer = new(peer) { TakenFrom = from };
         FindDifferences(transfer, writer.HasDamage ? Math.Max(peer.Floor, writer.Floor) : from, now);
         if (transfer.Ranges.Count == 0 || writer.IsRejected)
         {
@@ -264,53 +251,6 @@ internal sealed class CatchUp(
         if (isCaughtUp && _transfer is null)
         {
             Finish(now);
-        }
-    }
-
-    /// <summary>Sends a peer the events that it asked for.</summary>
-    public void Respond(in StoreRequest request)
-    {
-        if (_responseCount >= ResponseCountMax || members.Find(request.Node) is not { } member)
-        {
-            return;
-        }
-
-        _responseCount++;
-        (ulong token, ulong from, ulong to) = (request.Token, request.From, request.To);
-        ulong hiddenFrom = unsent.HiddenFrom;
-        NodeAddress address = member.Address;
-        writer.Run((store, _) =>
-        {
-            using ByteBuffer records = new();
-            ulong next = store.CopyTimes(from, to, Limits.StorePieceSize, records, hiddenFrom);
-            ByteBuffer message = new();
-            message.WriteByte((byte)SerfMessageType.StoreResponse);
-            StoreResponse.Write(token, next, records.Written, message);
-            return at =>
-            {
-                _responseCount--;
-                peers.Send(address, message.Written, at, static (_, _) => { }, isPacked: true);
-                message.Dispose();
-            };
-        });
-    }
-
-    /// <summary>Accepts a piece that this node asked for.</summary>
-    public void HandleResponse(in StoreResponse piece, Instant now)
-    {
-        if (search.HandleResponse(piece, now) || _transfer is not { IsAsked: true } transfer
-            || piece.Token != transfer.Token)
-        {
-            return;
-        }
-
-        (transfer.IsAsked, transfer.IsTaking) = (false, true);
-        ulong next = piece.Next;
-        Instant giveUpAt = _giveUpAt;
-        _giveUpAt = Instant.Never;
-        if (!fetcher.TryTake(piece, transfer.Peer.Node, transfer.TakenFrom, now, at => EndPiece(transfer, next, at)))
-        {
-            (transfer.IsAsked, transfer.IsTaking, _giveUpAt) = (true, false, giveUpAt);
         }
     }
 
@@ -390,7 +330,7 @@ internal sealed class CatchUp(
 
             ulong start = Math.Max(from, block * BlockChecksums.BlockSize);
             ulong end = index == sums.Count - 1 ? ulong.MaxValue : (block + 1) * BlockChecksums.BlockSize;
-            transfer.Ranges.Add((start, end));
+            transfer.Add(start, end);
             transfer.Blocks.Add((block, sum));
         }
     }
@@ -406,10 +346,18 @@ internal sealed class CatchUp(
 
         (ulong from, ulong to) = transfer.Ranges[0];
         transfer.IsAsked = true;
-        transfer.AskedAt = now;
-        _giveUpAt = now + _responseTimeout;
-        fetcher.Ask(
-            member, transfer.Token, from, to, now, at => _giveUpAt = _transfer == transfer ? at : _giveUpAt);
+        transfer.StalledAt = now + Node.Requests.StallTimeoutOf(member.Address);
+        _giveUpAt = Instant.Never;
+        EventRequest request = new(member, from, to)
+        {
+            TakenFrom = transfer.TakenFrom,
+
+            // The peer's disk may be slow, and only a few other members are tried.
+            WorkTime = Node.Swim.Options.TcpTimeout / 2,
+            OnTaken = (taken, at) => EndPiece(transfer, taken.Next, at),
+            OnFailed = at => _giveUpAt = _transfer == transfer ? at : _giveUpAt,
+        };
+        fetcher.Ask(request, now);
     }
 
     // The events of a piece wait for the disk.
@@ -427,7 +375,7 @@ internal sealed class CatchUp(
             return;
         }
 
-        transfer.IsTaking = false;
+        transfer.IsAsked = false;
         transfer.UnwrittenCount++;
         writer.Follow((error, at) =>
         {
@@ -454,7 +402,7 @@ internal sealed class CatchUp(
         }
 
         int unwrittenCountMax = transfer.Ranges.Count > 0 ? UnwrittenCountMax : 1;
-        if (transfer.IsAsked || transfer.IsTaking || transfer.UnwrittenCount >= unwrittenCountMax)
+        if (transfer.IsAsked || transfer.UnwrittenCount >= unwrittenCountMax)
         {
             return;
         }

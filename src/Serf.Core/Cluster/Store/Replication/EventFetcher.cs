@@ -6,7 +6,6 @@ using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Swim.PushPull;
 using Serf.Wire.Framing;
 using Serf.Wire.Messages;
 
@@ -15,50 +14,73 @@ namespace Serf.Cluster.Store.Replication;
 /// <summary>
 /// Fetches events from the stores of other members (<c>docs/protocol/extensions.md#event-stores</c>). They
 /// are handled like live events: each waits for its sender's previous event, and the store keeps the events
-/// that it lacks.
+/// that it lacks. One request is open at a time, unless its member is silent, and it names the events that this node
+/// has. So each event crosses the link once, whichever parts want it.
 /// </summary>
 internal sealed class EventFetcher(
     NodeContext node, UserEventState eventState, StoreWriter writer, ReorderBuffer reorderBuffer, PeerClient peers,
     BroadcastQueues broadcasts)
+    : NodePart(node)
 {
     // The maximum number of events of one piece that are gossiped to members that may lack them too. If there
     // are more, none is gossiped: they were not lost by chance, and the other stores will fetch them.
     private const int SpreadCountMax = 64;
 
-    /// <summary>Asks a member for the events of a range of Lamport times.</summary>
-    /// <param name="token">Echoed in the answer.</param>
-    /// <param name="failed">Runs if the request does not reach the member.</param>
-    public void Ask(
-        ClusterMember member, ulong token, ulong from, ulong to, Instant now, Action<Instant> failed)
+    // The same in bytes. More than that is also a sign of a transfer in progress.
+    private const int SpreadSizeMax = 8 * 1024;
+
+    // A request names one known event for this many bytes of its piece, so it has a quarter of that size at most.
+    private const int SizePerKnown = 32;
+
+    // Known events that 128 kbit/s carry in a second.
+    private const double KnownRate = 2000;
+
+    // A handshake, the request, and one to spare.
+    private const int TimeoutCount = 3;
+
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(100);
+
+    private readonly Queue<EventRequest> _queued = new();
+    private readonly List<EventRequest> _open = [];
+    private Instant _flowsUntil = Instant.LongAgo;
+
+    /// <summary>A further request would have to wait.</summary>
+    public bool IsBusy(Instant now) => _open.Exists(request => now < request.OverdueAt) || IsReceiving(now);
+
+    /// <summary>Events are arriving, so none that is missing may count as lost.</summary>
+    public bool IsFlowing(Instant now) => now < _flowsUntil || IsReceiving(now);
+
+    public void Ask(EventRequest request, Instant now)
     {
-        using ByteBuffer message = new();
-        message.WriteByte((byte)SerfMessageType.StoreRequest);
-        new StoreRequest { Token = token, From = from, To = to, Node = node.Name.Span }.Write(message);
-        StreamId stream = peers.Send(member.Address, message.Written, now, (outcome, at) =>
-        {
-            if (outcome.Error is not null)
-            {
-                failed(at);
-            }
-        });
-        if (stream == StreamId.None)
-        {
-            failed(now);
-        }
+        _queued.Enqueue(request);
+        Advance(now);
     }
 
-    /// <summary>Handles a member's answer.</summary>
-    /// <param name="from">Events of earlier Lamport times are used only to repair damaged files.</param>
-    /// <param name="taken">Runs when the events wait for the disk, or for earlier ones.</param>
-    /// <returns>False if the answer is damaged.</returns>
-    public bool TryTake(
-        in StoreResponse piece, ByteString member, ulong from, Instant now, Action<Instant> taken)
+    public override void Advance(Instant now)
     {
+        if (!IsBusy(now) && _queued.TryDequeue(out EventRequest? request))
+        {
+            _open.Add(request);
+            Prepare(request, now);
+        }
+
+        DueAt = _queued.Count == 0 ? Instant.Never : now + _interval;
+    }
+
+    /// <summary>Takes a member's answer, even if the part that has asked has turned to another member.</summary>
+    public void HandleResponse(in StoreResponse piece, Instant now)
+    {
+        ulong token = piece.Token;
+        if (_open.Find(one => one.Token == token) is not { Fetch: { IsClosed: false } fetch } request)
+        {
+            return;
+        }
+
         using ByteBuffer unpacked = new();
         if (piece.RawSize > 0 && !Lz4Block.TryUnpack(piece.Packed, piece.RawSize, unpacked))
         {
-            node.ThrottledLog.Write(now, LogLevel.Warn, $"serf: Refusing damaged events of {member}");
-            return false;
+            Node.ThrottledLog.Write(now, LogLevel.Warn, $"serf: Refusing damaged events of {request.Member.Name}");
+            return;
         }
 
         List<UserEvent> events = [];
@@ -66,7 +88,7 @@ internal sealed class EventFetcher(
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
             if (EventRecord.TryRead(record, out EventRecord eventRecord)
-                && node.Accepts(eventRecord, eventState.Clock.Time, now))
+                && Node.Accepts(eventRecord, eventState.Clock.Time, now))
             {
                 events.Add(eventRecord.ToEvent(EventStore.NoPosition, events.Count > 0 ? events[^1] : null));
             }
@@ -78,18 +100,79 @@ internal sealed class EventFetcher(
             writer.Run(store => store.Repair(all));
         }
 
-        events.RemoveAll(userEvent => userEvent.LamportTime < from);
+        peers.Transfers.Complete(fetch);
+        events.RemoveAll(userEvent => userEvent.LamportTime < request.TakenFrom);
+        (request.Next, request.HasEvents, request.OverdueAt) = (piece.Next, events.Count > 0, Instant.Never);
         reorderBuffer.Recall(events, now, at =>
         {
-            Add(events, at);
-            taken(at);
+            Add(events, request.Member, at);
+            _open.Remove(request);
+            request.OnTaken(request, at);
+            Advance(at);
         });
-        return true;
     }
 
-    private void Add(List<UserEvent> events, Instant now)
+    private bool IsReceiving(Instant now) => _open.Exists(one => now < Node.Swim.ReceivingUntil(one.Member.Address));
+
+    private TimeSpan PatienceWith(ClusterMember member) => Node.Requests.TimeoutOf(member.Address) * TimeoutCount;
+
+    // Finds the events of the range that this node has.
+    private void Prepare(EventRequest request, Instant now)
+    {
+        int countMax = Math.Min(
+            peers.Transfers.PieceSizeFor(request.Member, now) / SizePerKnown, CallHeader.KnownCountMax);
+        if (!peers.TakesCalls(request.Member) || writer.HasDamage)
+        {
+            Send(request, [], countMax, now);
+            return;
+        }
+
+        List<EventId> known = reorderBuffer.ListIds(request.From, request.To);
+        if (request.From > writer.TimeMax && request.From >= eventState.FetchedUntil)
+        {
+            Send(request, known, countMax, now);
+            return;
+        }
+
+        writer.Follow((_, _) => writer.Run((store, _) =>
+        {
+            known.AddRange(store.ListIds(request.From, request.To, countMax));
+            return at => Send(request, known, countMax, at);
+        }));
+    }
+
+    private void Send(EventRequest request, List<EventId> known, int countMax, Instant now)
+    {
+        known.Sort(EventId.Compare);
+        ulong to = known.Count > countMax ? Math.Max(known[countMax].Time, request.From + 1) : request.To;
+
+        // The store may have an awaited event without its sender. The member's copy releases the events after it.
+        HashSet<ulong> awaited = [.. reorderBuffer.Waiting.ConvertAll(static one => one.MissingTime)];
+        known.RemoveAll(id => id.Time >= to || awaited.Contains(id.Time));
+        request.Token = Node.Random.NextUInt64();
+        request.OverdueAt = now + PatienceWith(request.Member) + TimeSpan.FromSeconds(known.Count / KnownRate);
+        request.Fetch = new PieceFetch(request.Member, "events", Fail)
+        {
+            Known = known.ConvertAll(static id => id.Mixed),
+            WorkTime = request.WorkTime,
+        };
+        using ByteBuffer message = new();
+        message.WriteByte((byte)SerfMessageType.StoreRequest);
+        new StoreRequest { Token = request.Token, From = request.From, To = to, Node = Node.Name.Span }.Write(message);
+        peers.Transfers.Begin(request.Fetch, message.Written, now);
+
+        void Fail(Instant at)
+        {
+            _open.Remove(request);
+            request.OnFailed(at);
+            Advance(at);
+        }
+    }
+
+    private void Add(List<UserEvent> events, ClusterMember member, Instant now)
     {
         List<UserEvent> update = [];
+        int size = 0;
         foreach (UserEvent userEvent in events)
         {
             // Gossip may bring the event again, as a duplicate.
@@ -98,14 +181,19 @@ internal sealed class EventFetcher(
             if (eventState.Offer(userEvent) == EventVerdict.New)
             {
                 update.Add(userEvent);
+                size += userEvent.WireName.Length + (userEvent.Payload?.Length ?? 0);
             }
 
             reorderBuffer.Add(userEvent, now);
         }
 
-        // This node was not behind, but still lacked these events. Other members may lack them too.
-        if (!eventState.IsCatchingUp && update.Count <= SpreadCountMax)
+        if (update.Count > SpreadCountMax || (update.Count > 1 && size > SpreadSizeMax))
         {
+            _flowsUntil = now + PatienceWith(member);
+        }
+        else if (!eventState.IsCatchingUp)
+        {
+            // This node was not behind, but still lacked these events. Other members may lack them too.
             update.ForEach(broadcasts.AddEvent);
         }
     }

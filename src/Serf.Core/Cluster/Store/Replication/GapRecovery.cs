@@ -33,9 +33,6 @@ internal sealed class GapRecovery(
     // always missing, and each request asks for all of them.
     private static readonly TimeSpan _steadyInterval = TimeSpan.FromSeconds(1);
 
-    // A member that has not answered is asked again after this time.
-    private static readonly TimeSpan _repeatInterval = TimeSpan.FromSeconds(2);
-
     // How long an event must be missing before it can be considered lost. Until then it may still be in
     // flight to the members that were asked.
     private static readonly TimeSpan _shortTimeout = TimeSpan.FromSeconds(1);
@@ -94,16 +91,22 @@ internal sealed class GapRecovery(
             return;
         }
 
+        if (fetcher.IsFlowing(now))
+        {
+            waiting.ForEach(one => one.CountedFrom = Instant.Max(one.CountedFrom, _searchingSince) + _interval);
+            return;
+        }
+
         FindMembers(waiting);
         Instant answered = AnsweredAt();
         waiting.RemoveAll(one => TryGiveUp(one, answered, now));
-        if (_rateUsedUntil - now < ResponseCountMax * _steadyInterval)
-        {
-            Ask(waiting, answered, now);
-        }
-        else
+        if (_rateUsedUntil - now >= ResponseCountMax * _steadyInterval)
         {
             _dueAt = now + (_steadyInterval / 2);
+        }
+        else if (!fetcher.IsBusy(now))
+        {
+            Ask(waiting, answered, now);
         }
     }
 
@@ -112,33 +115,6 @@ internal sealed class GapRecovery(
     /// answers.
     /// </summary>
     public void Restart() => _lastAt = Instant.LongAgo;
-
-    /// <summary>Accepts a piece that a peer has sent.</summary>
-    /// <returns>False if this part has not asked for it.</returns>
-    public bool HandleResponse(in StoreResponse piece, Instant now)
-    {
-        ulong token = piece.Token;
-        if (_reachable.Find(one => RequestsTo(one)?.Token == token) is not { } member
-            || RequestsTo(member) is not { } requests)
-        {
-            return false;
-        }
-
-        ulong next = piece.Next;
-        _ = fetcher.TryTake(piece, member.Name, Math.Max(requests.From, eventState.TimeMin), now, at =>
-        {
-            if (requests.Token == token && next > requests.Next && next < requests.End)
-            {
-                requests.Next = next;
-                AskFor(member, requests, at);
-            }
-            else if (requests.Token == token)
-            {
-                AskForNext(member, requests, at);
-            }
-        });
-        return true;
-    }
 
     // Before that, gossip is expected to bring the event.
     private bool IsDue(WaitingEvents waiting, Instant now) => waiting.Since + _askDelay <= now;
@@ -180,7 +156,7 @@ internal sealed class GapRecovery(
     private bool TryGiveUp(WaitingEvents waiting, Instant answered, Instant now)
     {
         Instant since = WantedSince(waiting, now);
-        TimeSpan time = now - Instant.Max(waiting.Since, _searchingSince);
+        TimeSpan time = now - Instant.Max(waiting.CountedFrom, _searchingSince);
         bool isLate = time >= _longTimeout;
 
         // While packets arrive in one direction only, a node that has restarted gets events of members that
@@ -250,14 +226,18 @@ internal sealed class GapRecovery(
 
     /// <param name="since">When the event was first missing.</param>
     private bool MayAsk(ClusterMember member, Instant since, Instant now) =>
-        RequestsTo(member) is not { } asked || (asked.AnsweredAt < since
-            && (asked.AskedAt < since || now - asked.AskedAt >= _repeatInterval));
+        RequestsTo(member) is not { } asked || (asked.AnsweredAt < since && asked.RepeatAt <= now);
 
     private void Ask(ClusterMember member, Instant now)
     {
+        if (!Node.Requests.MayDial(now))
+        {
+            return;
+        }
+
         _rateUsedUntil = Instant.Max(_rateUsedUntil, now) + _steadyInterval;
         GapRequests requests = _requests[member] = RequestsTo(member) ?? new GapRequests();
-        requests.AskedAt = now;
+        requests.RepeatAt = now + Node.Requests.StallTimeoutOf(member.Address);
         if (member.SharedSince is { } since && requests.Token is null)
         {
             Begin(member, requests, since, now);
@@ -275,7 +255,11 @@ internal sealed class GapRecovery(
             }
             else if (outcome.Error is null)
             {
-                requests.AnsweredAt = Instant.Max(requests.AnsweredAt, now);
+                requests.RecordAnswer(now);
+            }
+            else
+            {
+                RecordFailure(member, requests, at);
             }
         });
     }
@@ -307,9 +291,10 @@ internal sealed class GapRecovery(
             if (IsDue(one, now) && one.MissingTime >= requests.From
                 && requests.Tried.Count < FetchCountMax && requests.Tried.Add(group))
             {
-                requests.Next = Math.Max(group * GroupSize, requests.From);
-                requests.End = (group + 1) * GroupSize;
-                AskFor(member, requests, now);
+                // A member that leaves out known events is asked for all later ones too. That fills further gaps,
+                // and finds the end of a burst, whose loss nothing else reveals.
+                ulong end = peers.TakesCalls(member) ? ulong.MaxValue : (group + 1) * GroupSize;
+                AskFor(member, requests, one, (Math.Max(StartOfGap(one), requests.From), end), now);
                 return;
             }
         }
@@ -317,7 +302,7 @@ internal sealed class GapRecovery(
         requests.Token = null;
         if (requests.Tried.Count < FetchCountMax)
         {
-            requests.AnsweredAt = Instant.Max(requests.AnsweredAt, requests.BegunAt);
+            requests.RecordAnswer(requests.BegunAt);
         }
         else
         {
@@ -327,17 +312,66 @@ internal sealed class GapRecovery(
         }
     }
 
-    private void AskFor(ClusterMember member, GapRequests requests, Instant now) => fetcher.Ask(
-        member, requests.Token!.Value, requests.Next, requests.End, now, static _ => { });
+    // Goes back from the missing event, while each group has a time without any event.
+    private ulong StartOfGap(WaitingEvents waiting)
+    {
+        ulong start = waiting.MissingTime / GroupSize * GroupSize;
+        ulong first = Math.Max(reorderBuffer.LastOf(waiting.Sender) + 1, eventState.Floor);
+        for (ulong time = start; time > first && time + GroupSize > start; time--)
+        {
+            start = eventState.Buffer.Holds(time - 1) ? start : time - 1;
+        }
+
+        return start;
+    }
+
+    private void AskFor(
+        ClusterMember member, GapRequests requests, WaitingEvents waiting, (ulong From, ulong To) range, Instant now)
+    {
+        ulong? token = requests.Token;
+        requests.RepeatAt = now + Node.Requests.StallTimeoutOf(member.Address);
+        EventRequest request = new(member, range.From, range.To)
+        {
+            TakenFrom = Math.Max(requests.From, eventState.TimeMin),
+            OnTaken = Continue,
+            OnFailed = at => RecordFailure(member, requests, at),
+        };
+        fetcher.Ask(request, now);
+
+        void Continue(EventRequest taken, Instant at)
+        {
+            if (requests.Token != token)
+            {
+                return;
+            }
+
+            bool wantsMore = taken.HasEvents || (waiting.Count > 0 && waiting.MissingTime >= taken.Next);
+            if (wantsMore && taken.Next > range.From && taken.Next < range.To)
+            {
+                AskFor(member, requests, waiting, (taken.Next, range.To), at);
+            }
+            else
+            {
+                AskForNext(member, requests, at);
+            }
+        }
+    }
+
+    private void RecordFailure(ClusterMember member, GapRequests requests, Instant now) =>
+        requests.RepeatAt = now + Node.Requests.RetryDelay(member.Address, ++requests.FailureCount);
 }
 
 /// <summary>The requests of <see cref="GapRecovery"/> to one member, sent one at a time.</summary>
 internal sealed class GapRequests
 {
-    public Instant AskedAt { get; set; } = Instant.LongAgo;
+    /// <summary>The member is not asked again before this time.</summary>
+    public Instant RepeatAt { get; set; } = Instant.LongAgo;
+
+    /// <summary>The requests that have failed in a row.</summary>
+    public int FailureCount { get; set; }
 
     /// <summary>The member lacks all events that were missing at this time.</summary>
-    public Instant AnsweredAt { get; set; } = Instant.LongAgo;
+    public Instant AnsweredAt { get; private set; } = Instant.LongAgo;
 
     /// <summary>Belongs to the current requests. Null if the member has answered all of them.</summary>
     public ulong? Token { get; set; }
@@ -347,14 +381,11 @@ internal sealed class GapRequests
     /// <summary>Earlier events are not fetched.</summary>
     public ulong From { get; private set; }
 
-    /// <summary>The first Lamport time of the last request.</summary>
-    public ulong Next { get; set; }
-
-    /// <summary>The first Lamport time after that request's group.</summary>
-    public ulong End { get; set; }
-
     /// <summary>All groups of Lamport times that were asked for.</summary>
     public HashSet<ulong> Tried { get; } = [];
+
+    public void RecordAnswer(Instant askedAt) =>
+        (AnsweredAt, RepeatAt, FailureCount) = (Instant.Max(AnsweredAt, askedAt), Instant.LongAgo, 0);
 
     public void Begin(ulong from, ulong token, Instant now)
     {

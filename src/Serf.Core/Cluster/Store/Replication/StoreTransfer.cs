@@ -4,11 +4,9 @@ using Serf.Primitives;
 namespace Serf.Cluster.Store.Replication;
 
 /// <summary>The events that <see cref="CatchUp"/> fetches from one peer.</summary>
-internal sealed class StoreTransfer(StoreDigest peer, ulong token)
+internal sealed class StoreTransfer(StoreDigest peer)
 {
     public StoreDigest Peer { get; } = peer;
-
-    public ulong Token { get; } = token;
 
     /// <summary>Earlier events are used only to repair damaged files.</summary>
     public required ulong TakenFrom { get; init; }
@@ -19,16 +17,27 @@ internal sealed class StoreTransfer(StoreDigest peer, ulong token)
     /// <summary>The blocks that differed at the beginning, with the peer's sums.</summary>
     public List<(ulong Block, ulong Sum)> Blocks { get; } = [];
 
-    /// <summary>The peer has not answered the last request yet.</summary>
+    /// <summary>The events of the last request are not yet queued for the disk.</summary>
     public bool IsAsked { get; set; }
 
-    public Instant AskedAt { get; set; }
-
-    /// <summary>The last answer has come, and its events are not yet queued for the disk.</summary>
-    public bool IsTaking { get; set; }
+    /// <summary>From then on another peer may take its place, unless events are arriving.</summary>
+    public Instant StalledAt { get; set; }
 
     /// <summary>Pieces whose events wait for the disk.</summary>
     public int UnwrittenCount { get; set; }
+
+    /// <summary>Adds a range after the others. Adjacent ones are merged, so that a piece can span them.</summary>
+    public void Add(ulong from, ulong to)
+    {
+        if (Ranges is [.., (ulong first, ulong end)] && end == from)
+        {
+            Ranges[^1] = (first, to);
+        }
+        else
+        {
+            Ranges.Add((from, to));
+        }
+    }
 
     /// <summary>Takes the times of a piece out of the first range.</summary>
     /// <param name="next">The first time that the piece does not cover.</param>

@@ -44,7 +44,7 @@ internal sealed class EagerQueue
     }
 
     /// <summary>Messages that may wait for a repetition. Further ones push out the oldest.</summary>
-    public int RepeatCountMax { get; init; } = int.MaxValue;
+    public int RepeatCountMax { get; set; } = int.MaxValue;
 
     public int Count => UnsentCount + _lines[1].Count + _lines[2].Count + _lines[TickStage].Count;
 

@@ -224,6 +224,10 @@ internal sealed class MetricsPage(
         Add("serf_probe_seconds_count", probes.Count);
         Begin("serf_lost_pings_total", Counter, "Pings that timed out.");
         Add("serf_lost_pings_total", totals[Metric.PingLost.Index].Count);
+        Begin("serf_throttled_retries_total", Counter, "Retries and repairs that were put off to limit the load.");
+        Add("serf_throttled_retries_total", totals[Metric.RetryThrottled.Index].Count);
+        Begin("serf_failed_transfers_total", Counter, "Requests for events, jobs or votes that got no response.");
+        Add("serf_failed_transfers_total", totals[Metric.TransferFailed.Index].Count);
         Begin("serf_udp_received_bytes_total", Counter, "Gossip bytes received over UDP.");
         Add("serf_udp_received_bytes_total", totals[Metric.PacketReceived.Index].Sum);
         Begin("serf_udp_sent_bytes_total", Counter, "Gossip bytes sent over UDP.");

@@ -1,0 +1,43 @@
+using System;
+using Serf.Primitives;
+using Serf.Swim.FailureDetection;
+
+namespace Serf.Swim.Requests;
+
+/// <summary>
+/// A token bucket for all retries and repairs of a node, as in Finagle: it gains a share of each first attempt, and a
+/// steady reserve. Both its size and its reserve shrink while the node's timers run late. A token pays for one packet.
+/// </summary>
+internal sealed class RetryBudget(LocalLag lag)
+{
+    public const int ConnectionCost = 10;
+
+    private const double TokenCountMax = 1000;
+    private const double TokensPerSecond = 200;
+    private const double TokensPerRequest = 0.2;
+
+    // A LocalLag.Pause of this length halves the budget.
+    private static readonly TimeSpan _halvingPause = TimeSpan.FromMilliseconds(100);
+
+    private double _tokenCount = TokenCountMax;
+    private Instant _filledAt;
+
+    /// <summary>A request is sent for the first time.</summary>
+    public void Deposit() => _tokenCount += TokensPerRequest;
+
+    public bool TryWithdraw(int cost, Instant now)
+    {
+        double share = 1 / (1 + (lag.Pause(now) / _halvingPause));
+        double reserve = share * TokensPerSecond * Math.Max((now - _filledAt).TotalSeconds, 0);
+        (_tokenCount, _filledAt) = (Math.Min(_tokenCount + reserve, share * TokenCountMax), now);
+
+        // An overdraft is allowed, or packets would never leave enough for a connection.
+        if (_tokenCount <= 0)
+        {
+            return false;
+        }
+
+        _tokenCount -= cost;
+        return true;
+    }
+}
