@@ -103,6 +103,8 @@ internal sealed partial class SerfNode : ISwimObserver
             case SerfMessageType.StoreRequest when hasHeader && StoreRequest.TryRead(body, out StoreRequest wanted):
                 _events.Stored?.Server.Respond(wanted, incoming);
                 return true;
+            case SerfMessageType.Once when hasHeader:
+                return _once.HandleCall(body, incoming);
             case SerfMessageType type when hasHeader && JobMessage.HasType(type):
                 return _workQueue.HandleMessage(type, body, now, incoming);
             default:

@@ -120,6 +120,7 @@ internal sealed class LegacyVoters(
         (VoterCountOf(call) > Math.Max(KnownCountOf(call), VoterCountDefault)
             ? "; other agents remember voters that this one does not know"
             : "")
+        + (store.IsNew ? "; this agent is new, and votes once it has fetched the votes of the others" : "")
         + (Others().Count == 0 && call.Parameters.VoterCountMin == 0 ? "; a node alone needs -of=1" : "");
 
     /// <summary>

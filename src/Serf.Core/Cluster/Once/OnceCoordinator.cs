@@ -51,6 +51,8 @@ internal sealed class OnceCoordinator : NodePart
             return;
         }
 
+        store.IsNew = node.Options.Release.IsAtLeast119
+            && store is { IsNew: true } or { Id: 0, IsInherited: false, Set: null };
         store.Id = store.Id != 0 ? store.Id : node.Random.NextUInt64() | 1;
         LegacyVoters legacy = new(node, store, members, absent, _sender);
         VoterGossip gossip = new(node, store, _peers, legacy, OnVoterSetChanged);
@@ -66,7 +68,7 @@ internal sealed class OnceCoordinator : NodePart
             gossip,
             proposer,
             new PaxosAcceptor(node, store, _peers, gossip, legacy, proposer, relay, _sender),
-            new VoteTransfer(node, store, _peers, gossip, legacy, OnVoterSetChanged),
+            new VoteTransfer(node, store, _peers, gossip, legacy, peers.Transfers, OnVoterSetChanged),
             bootstrap,
             roster,
             new VoterReconfiguration(node, store, _peers, gossip, roster, proposer),
@@ -168,6 +170,7 @@ internal sealed class OnceCoordinator : NodePart
 
         if (Agrees)
         {
+            _voting?.Transfer.OnLeave(leaver, now);
             _voting?.Bootstrap.OnMemberChanged(now);
             _voting?.Reconfiguration.Reconsider(now);
         }
@@ -239,13 +242,35 @@ internal sealed class OnceCoordinator : NodePart
     {
         // Only members get answers. Otherwise a forged request could direct them at a victim.
         OnceMessage? message = OnceMessage.Read(body, out ReadOnlySpan<byte> name);
-        if (message is not null && Agrees && !Node.Name.Equals(name)
-            && _peers.Find(ByteString.Copy(name)) is { AgreesOnVoters: true } from)
+        if (message is not null && SenderOf(ByteString.Copy(name)) is { } from)
         {
             Dispatch(message, from, now);
         }
 
         return message is not null;
+    }
+
+    /// <returns>False if the message is no request for votes.</returns>
+    public bool HandleCall(ReadOnlySpan<byte> body, IncomingCall call)
+    {
+        if (OnceMessage.Read(body, out ReadOnlySpan<byte> sender) is not VotePull pull)
+        {
+            return false;
+        }
+
+        ByteString name = ByteString.Copy(sender);
+        Node.Later(now =>
+        {
+            if (_voting is not null && SenderOf(name) is { } from)
+            {
+                _voting.Transfer.HandlePull(pull, from, call, now);
+            }
+            else
+            {
+                call.Respond(Node.Name, _voting?.Gossip.Status(now) ?? new(Id: 0, 0, VoterTraits.None, null));
+            }
+        });
+        return true;
     }
 
     public void HandleVoteRequest(VoteRequest request)
@@ -256,6 +281,7 @@ internal sealed class OnceCoordinator : NodePart
         }
 
         _voting?.Acceptor.HandleVoteRequest(request, from);
+        _voting?.Transfer.Wake(Node.Swim.Now);
         if (_voting is null && !request.Wanted.IsFinal)
         {
             _sender.SendPacket(from, new VoteResponse(request.Wanted.Promised.Call, default, 0, Node.Name));
@@ -295,6 +321,9 @@ internal sealed class OnceCoordinator : NodePart
             }
         }
     }
+
+    private ClusterMember? SenderOf(ByteString name) =>
+        Agrees && name != Node.Name && _peers.Find(name) is { AgreesOnVoters: true } member ? member : null;
 
     private EventRejection? Obstacle()
     {
@@ -355,7 +384,7 @@ internal sealed class OnceCoordinator : NodePart
                 HandleVoteRequest(request);
                 break;
             case VotePull pull when _voting is not null:
-                _voting.Transfer.HandlePull(pull, from, now);
+                _voting.Transfer.HandlePull(pull, from, call: null, now);
                 break;
             case BallotResponse response:
                 _voting?.Proposer.HandleResponse(response, from.Name);

@@ -142,6 +142,9 @@ internal enum VoterTraits
     /// The node has just come from another lineage, or from none, with keys that are taken.
     /// </summary>
     HasForeignVotes = 16,
+
+    /// <inheritdoc cref="VoteStore.IsNew"/>
+    New = 32,
 }
 
 /// <summary>Tells a member which set of voters this node knows.</summary>

@@ -64,7 +64,7 @@ internal sealed class OnceRunTracker(
         }
 
         // The call may be chosen although it has given up.
-        if (result.Outcome != OnceOutcome.Won && call.Set is not null
+        if (result.Outcome != OnceOutcome.Won && store?.Set is not null
             && (call.Wanted.Winner.Call == ticket.Call || result.Outcome == OnceOutcome.Busy))
         {
             string text =

@@ -65,6 +65,13 @@ internal sealed class PaxosAcceptor(
     {
         store.IsInherited |= store.Set is null;
         legacy.RecordVoter(from, isVoter: true);
+
+        // New stores could be a majority that knows none of the keys.
+        if (store.IsNew && !request.Wanted.IsFinal)
+        {
+            return;
+        }
+
         store.Cast(request, vote => Respond(request, from, vote, store.Voters.Count + 1));
         if (request.Wanted.IsFinal)
         {

@@ -16,8 +16,8 @@ internal sealed class VoteStore
     /// <summary>Keys of a voter that has fetched the votes of all others. It refuses none of them.</summary>
     private const int ImportedKeyCountMax = Limits.VoterCountMax * Limits.OnceKeyReserveCountMax;
 
-    /// <summary>The votes in one message of a transfer.</summary>
-    private const int PieceSize = 1 << 20;
+    /// <summary>Each piece of a transfer sorts all votes, so a fast link gets few and large ones.</summary>
+    private const int FullPieceSize = 1 << 20;
 
     private const byte Version = 1;
     private const byte HeadKind = 1;
@@ -81,6 +81,9 @@ internal sealed class VoteStore
     /// <summary>This node has been in a cluster with a release that has no agreed set.</summary>
     public bool IsInherited { get; set; }
 
+    /// <summary>The store began empty, knows no set, and has not fetched the votes of the members yet.</summary>
+    public bool IsNew { get; set; }
+
     /// <summary>The other nodes that count as voters while there is no agreed set, in any order.</summary>
     public IReadOnlySet<ByteString> Voters => _voters;
 
@@ -97,6 +100,9 @@ internal sealed class VoteStore
 
     // Seconds for which this store's agents have run. A wall clock may jump, and would free all keys.
     private long Now => _clockOffset + (_steadyTime() / 1000);
+
+    /// <summary>One of the <see cref="Voters"/> has a release that knows no agreed set.</summary>
+    public bool IsEarlier(ByteString name) => _earlierVoters.Contains(name);
 
     public Vote Find(ByteString key) => _votes.Find(key, Now).Vote;
 
@@ -196,7 +202,7 @@ internal sealed class VoteStore
         }
 
         Id = isOtherLineage && !Array.Exists(set.Voters, voter => voter.Id == Id) ? freshId : Id;
-        (Set, ReadyEpoch) = (set, isOtherLineage ? 0 : ReadyEpoch);
+        (Set, ReadyEpoch, IsNew) = (set, isOtherLineage ? 0 : ReadyEpoch, false);
         WriteStanding(_journal.Unwritten);
         _journal.Flush();
     }
@@ -209,10 +215,10 @@ internal sealed class VoteStore
         _journal.Flush();
     }
 
-    /// <summary>This node has the votes that it needs for the current set.</summary>
+    /// <summary>This node has the votes that it needs for the current set, or without one.</summary>
     public void RecordReady()
     {
-        ReadyEpoch = Set!.Epoch;
+        (ReadyEpoch, IsNew) = (Set?.Epoch ?? 0, false);
         WriteStanding(_journal.Unwritten);
         _journal.Flush();
     }
@@ -220,8 +226,9 @@ internal sealed class VoteStore
     /// <summary>Copies votes for another voter, in the order of their keys.</summary>
     /// <param name="after">Only later keys are wanted.</param>
     /// <returns>The last key that has fitted; empty if all have.</returns>
-    public ByteString Export(ByteString after, ByteBuffer output)
+    public ByteString Export(ByteString after, int pieceSize, ByteBuffer output)
     {
+        pieceSize = pieceSize < Limits.StorePieceSize ? pieceSize : Math.Max(pieceSize, FullPieceSize);
         List<KeyValuePair<ByteString, KeptVote>> votes = [.. _votes.All];
         votes.RemoveAll(one => one.Key <= after || one.Value.Until < Now);
         votes.Sort(static (left, right) => left.Key.CompareTo(right.Key));
@@ -230,7 +237,7 @@ internal sealed class VoteStore
             Varint.WriteText(key.Span, output);
             kept.Vote.Write(output);
             WriteDetails(kept with { Until = kept.Until - Now + 1 }, output);
-            if (output.Length >= PieceSize)
+            if (output.Length >= pieceSize)
             {
                 return key;
             }
@@ -342,6 +349,7 @@ internal sealed class VoteStore
         Varint.Write(ReadyEpoch, output);
         Varint.Write(IsInherited ? 1UL : 0, output);
         VoterSet.Write(Set, output);
+        output.Write(IsNew ? [1] : []);
         StoreRecord.End(start, output);
     }
 
@@ -398,6 +406,7 @@ internal sealed class VoteStore
                 VoterStamp? before = Set?.Stamp;
                 (Id, ReadyEpoch, IsInherited) = (parts.Number(), parts.Number(), parts.Number() != 0);
                 Set = VoterSet.Read(ref parts);
+                IsNew = parts.Rest is [1, ..];
                 if (Set?.Stamp != before)
                 {
                     _votes.Remove(default);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
@@ -13,12 +14,10 @@ namespace Serf.Cluster.Once;
 /// <param name="onReady">Runs when this node has become able to vote.</param>
 internal sealed class VoteTransfer(
     NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy,
-    Action<Instant> onReady)
+    PeerTransfers transfers, Action<Instant> onReady)
     : NodePart(node)
 {
     private const int PullCountMax = 8;
-
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
 
     private readonly List<Pull> _pulls = [];
 
@@ -27,7 +26,11 @@ internal sealed class VoteTransfer(
     private readonly Dictionary<Voter, Instant> _imported = [];
     private VoterStamp _stamp;
 
-    private bool IsNeeded => store.Set?.Has(gossip.Self) == true && !gossip.Votes;
+    // The fetched members whose stores were not new.
+    private int _holderCount;
+
+    private bool IsNeeded =>
+        store.Set is { } set ? set.Has(gossip.Self) && !gossip.Votes : store.IsNew && legacy.IsInUse;
 
     /// <summary>The set or the members have changed.</summary>
     public void Wake(Instant now) => DueAt = IsNeeded ? now : DueAt;
@@ -37,119 +40,162 @@ internal sealed class VoteTransfer(
     {
         if (status.Has(VoterTraits.HasForeignVotes) && gossip.Votes
             && status.Set?.Lineage == store.Set!.Lineage
-            && !(_imported.TryGetValue(new Voter(from, status.Id), out Instant until) && now < until)
-            && !_pulls.Exists(pull => pull.Source == from))
+            && !(_imported.TryGetValue(new Voter(from, status.Id), out Instant until) && now < until))
         {
-            Ask(new Pull(from, IsForeign: true), now);
+            Add(from, isForeign: true, now);
+        }
+
+        if (store.IsNew || IsReady(status))
+        {
+            Wake(now);
         }
     }
 
-    public void HandlePull(VotePull pull, ClusterMember from, Instant now)
+    /// <summary>Without a set, nothing else hands over the keys of a member that leaves.</summary>
+    public void OnLeave(ByteString name, Instant now)
+    {
+        if (store.Set is null && legacy.IsInUse && name != Node.Name && Node.Options.Release.IsAtLeast119)
+        {
+            Add(name, isForeign: !store.IsNew || _fetched.Contains(name), now);
+        }
+    }
+
+    /// <param name="call">Null if the response needs a connection of its own.</param>
+    public void HandlePull(VotePull pull, ClusterMember from, IncomingCall? call, Instant now)
     {
         gossip.HandleStatus(pull.Status, from, now);
         VoterStatus status = gossip.Status(now);
         using ByteBuffer votes = new();
-        ByteString last = store.Export(pull.After, votes);
+        ByteString last = store.Export(pull.After, (call?.Header ?? CallHeader.Plain).PieceSize, votes);
         VotePullResponse piece = new(pull.Token, last, status, votes.Written.ToArray());
-        store.Save(() => Node.Later(at => peers.Send(from.Name, piece, at, isStreamed: true)));
+        store.Save(() => Node.Later(at =>
+        {
+            if (call is null)
+            {
+                peers.Send(from.Name, piece, at, isStreamed: true);
+            }
+            else
+            {
+                call.Respond(Node.Name, piece);
+            }
+        }));
     }
 
     public void HandleResponse(VotePullResponse piece, ClusterMember from, Instant now)
     {
         gossip.HandleStatus(piece.Status, from, now);
         ForgetOtherSet();
-        if (_pulls.Find(one => one.Token == piece.Token && one.Source == from.Name) is not { } pull
-            || store.Set is not { } set || piece.Status.Set?.Stamp != set.Stamp)
+        if (_pulls.Find(one => one.Token == piece.Token && one.Source == from.Name) is not { Fetch: { } fetch } pull
+            || piece.Status.Set?.Stamp != store.Set?.Stamp)
         {
             return;
         }
 
-        _pulls.Remove(pull);
+        transfers.Complete(fetch);
         store.Import(piece.Votes, wantsOpen: !pull.IsForeign);
+        DueAt = now;
 
         // Only a source that was ready before its first piece has handed over all that it has fetched.
+        VoterStatus first = pull.First = pull.After.IsEmpty ? piece.Status : pull.First!;
         Voter source = new(from.Name, piece.Status.Id);
-        bool isReady = (pull.After.IsEmpty || pull.IsReady) && piece.Status.ReadyEpoch == set.Epoch;
-        bool isSame = pull.After.IsEmpty || pull.SourceId == source.Id;
-        if (!isSame || piece.Last > pull.After)
+        bool hasMore = piece.Last > pull.After && (pull.IsForeign || IsReady(first) || Counts(source));
+
+        // One source that has become ready saves the votes of several others.
+        bool startsOver = first.Id != source.Id || (hasMore && !pull.IsForeign && !IsReady(first)
+            && IsReady(piece.Status) && (store.Set!.Epoch == 1 || _fetched.Count + 1 < store.Set.SourceCount));
+        if (hasMore || startsOver)
         {
-            ByteString after = isSame ? piece.Last : default;
-            Ask(pull with { After = after, IsReady = isReady, SourceId = source.Id }, now);
+            (pull.After, pull.Token) = (startsOver ? default : piece.Last, Node.Random.NextUInt64());
+            (pull.FailureCount, pull.AskAt) = (0, now);
+            TryAsk(pull, now);
+            return;
         }
-        else if (pull.IsForeign)
+
+        _pulls.Remove(pull);
+        if (pull.IsForeign)
         {
             new List<Voter>(_imported.Keys)
                 .FindAll(one => _imported[one] <= now)
                 .ForEach(one => _imported.Remove(one));
             _imported[source] = now + VoterGossip.ForeignTime;
         }
-        else if (isReady)
+        else if (IsReady(first))
         {
             Finish(now);
         }
-        else
+        else if (Counts(source) && _fetched.Add(source.Name) && !first.Has(VoterTraits.New))
         {
-            CountFetched(source, set);
-            DueAt = _fetched.Contains(source.Name) ? now : DueAt;
+            _holderCount++;
         }
     }
 
     public override void Advance(Instant now)
     {
         ForgetOtherSet();
-        List<Pull> late = _pulls.FindAll(pull => pull.Until <= now);
-        _pulls.RemoveAll(pull => pull.Until <= now);
-        late.FindAll(pull => pull.IsForeign && OncePeers.IsLive(peers.Find(pull.Source)))
-            .ForEach(pull => Ask(pull, now));
-        DueAt = _pulls.Count > 0 || IsNeeded ? now + (_timeout / 4) : Instant.Never;
-        if (!IsNeeded)
+        if (IsNeeded && Counts(gossip.Self))
         {
-            return;
+            _fetched.Add(Node.Name);
         }
 
-        VoterSet set = store.Set!;
-        CountFetched(gossip.Self, set);
-        if (HasEnough(set))
+        if (IsNeeded && HasEnough())
         {
             Finish(now);
-            return;
         }
 
-        List<Voter> voters = [.. set.Previous, .. set.Voters];
-        List<ClusterMember> sources = set.Epoch == 1
-            ? peers.Live
-            : voters.ConvertAll(voter => peers.Find(voter.Name)!)
-                .FindAll(member => member is not null && member.Name != Node.Name);
+        List<ClusterMember> sources = IsNeeded ? Sources() : [];
+        List<ClusterMember> useful = sources.FindAll(IsUseful);
+        peers.Some(useful, PullCountMax).ForEach(source => Add(source.Name, isForeign: false, now));
+        _pulls.RemoveAll(pull => !pull.IsOpen && !useful.Exists(source => source.Name == pull.Source)
+            && !(pull.IsForeign && peers.Find(pull.Source) is { } member && peers.MayVote(member)
+                && OncePeers.IsLive(member)));
+        _pulls.ForEach(pull => TryAsk(pull, now));
 
         // A source may become ready through members that this node does not reach.
-        gossip.Ask(sources.FindAll(source => _fetched.Contains(source.Name) && set.Has(source.Name)), now);
-        foreach (ClusterMember source in peers.Some(sources, sources.Count))
-        {
-            bool isReady = peers.StatusOf(source.Name) is { } status && status.Set?.Stamp == set.Stamp
-                && status.ReadyEpoch == set.Epoch;
-            if (_pulls.Count < PullCountMax && (isReady || !_fetched.Contains(source.Name))
-                && !_pulls.Exists(pull => pull.Source == source.Name))
-            {
-                Pull? earlier = late.Find(pull => pull.Source == source.Name);
-                Ask(earlier ?? new Pull(source.Name, IsForeign: false), now);
-            }
-        }
+        gossip.Ask(sources.FindAll(source => store.Set?.Has(source.Name) == true && !IsUseful(source)), now);
+        DueAt = _pulls.Count > 0 || IsNeeded ? now + Node.Requests.RetryDelay(default, attempt: 1) : Instant.Never;
     }
 
-    private void CountFetched(Voter source, VoterSet set)
+    private List<ClusterMember> Sources()
     {
-        if (set.Epoch == 1 || Array.IndexOf(set.Previous, source) >= 0)
+        if (store.Set is not { Epoch: > 1 } set)
         {
-            _fetched.Add(source.Name);
+            return peers.Live;
         }
+
+        List<Voter> voters = [.. set.Voters.Length > set.Previous.Length ? set.Voters : set.Previous];
+        return voters.ConvertAll(voter => peers.Find(voter.Name)!)
+            .FindAll(member => member is { AgreesOnVoters: true } && member.Name != Node.Name);
     }
 
-    // The first set takes what all live members know. After an upgrade they must also be a majority, as they
-    // had to be for a call.
-    private bool HasEnough(VoterSet set) => set.Epoch > 1
-        ? _fetched.Count >= set.SourceCount
-        : !set.InheritsVotes || (peers.Live.TrueForAll(member => _fetched.Contains(member.Name))
-            && (set.Generation > 0 || _fetched.Count >= VoterSet.MajorityOf(legacy.Others().Count + 1)));
+    private bool IsUseful(ClusterMember source) => peers.StatusOf(source.Name) is not { } status || IsReady(status)
+        || (!_fetched.Contains(source.Name) && Counts(new Voter(source.Name, status.Id)));
+
+    private bool IsReady(VoterStatus status) =>
+        store.Set is { } set && status.Set?.Stamp == set.Stamp && status.ReadyEpoch == set.Epoch;
+
+    private bool Counts(Voter source) =>
+        store.Set is not { Epoch: > 1 } set || Array.IndexOf(set.Previous, source) >= 0;
+
+    private bool HasEnough()
+    {
+        if (store.Set is { Epoch: > 1 })
+        {
+            return _fetched.Count >= store.Set.SourceCount;
+        }
+
+        bool hasAllLive = peers.Live.TrueForAll(member => _fetched.Contains(member.Name));
+        if (store.Set is not { } set)
+        {
+            // Half of the members that may have votes, and can hand them over.
+            return hasAllLive && _holderCount
+                >= legacy.Missing().FindAll(name => !store.IsEarlier(name) && !_fetched.Contains(name)).Count;
+        }
+
+        // The first set takes what all live members know. After an upgrade they must also be a majority, as they
+        // had to be for a call.
+        return !set.InheritsVotes
+            || (hasAllLive && (set.Generation > 0 || _fetched.Count >= VoterSet.MajorityOf(legacy.Others().Count + 1)));
+    }
 
     private void ForgetOtherSet()
     {
@@ -158,25 +204,44 @@ internal sealed class VoteTransfer(
             _imported.Clear();
             _stamp = set.Stamp;
             _fetched.Clear();
-            _pulls.Clear();
+            Cancel(static _ => true);
         }
     }
 
-    private void Ask(Pull pull, Instant now)
+    private void Add(ByteString source, bool isForeign, Instant now)
     {
         ForgetOtherSet();
+        if (!_pulls.Exists(pull => pull.Source == source))
+        {
+            _pulls.Add(new Pull(source, isForeign) { Token = Node.Random.NextUInt64(), AskAt = now });
+            DueAt = now;
+        }
+    }
 
-        // A busy voter needs longer for a large piece.
-        pull = pull with { Token = Node.Random.NextUInt64(), Timeout = pull.Timeout + _timeout };
-        _pulls.Add(pull with { Until = now + (pull.Timeout < 5 * _timeout ? pull.Timeout : 5 * _timeout) });
-        peers.Send(
-            pull.Source, new VotePull(pull.Token, pull.After, gossip.Status(now)), now, isStreamed: true);
-        DueAt = Instant.Min(DueAt, now + (_timeout / 4));
+    // All sources have much the same votes. So only one at a time gets past its first piece: it may be enough.
+    private void TryAsk(Pull pull, Instant now)
+    {
+        List<Pull> open = _pulls.FindAll(static one => one.IsOpen);
+        if (pull.IsOpen || now < pull.AskAt || open.Count >= PullCountMax || peers.Find(pull.Source) is not { } source
+            || (pull.First is not null && open.Exists(static one => one is { First: not null, FailureCount: 0 })))
+        {
+            return;
+        }
+
+        pull.Fetch = new PieceFetch(source, "votes", at =>
+            (pull.AskAt, DueAt) = (at + Node.Requests.RetryDelay(source.Address, pull.FailureCount++, true), at));
+        transfers.Begin(pull.Fetch, new VotePull(pull.Token, pull.After, gossip.Status(now)), now);
+    }
+
+    private void Cancel(Predicate<Pull> match)
+    {
+        _pulls.FindAll(pull => pull.IsOpen && match(pull)).ForEach(pull => transfers.Cancel(pull.Fetch!));
+        _pulls.RemoveAll(match);
     }
 
     private void Finish(Instant now)
     {
-        _pulls.Clear();
+        Cancel(static pull => !pull.IsForeign);
         if (IsNeeded)
         {
             store.RecordReady();
@@ -184,21 +249,27 @@ internal sealed class VoteTransfer(
         }
     }
 
-    /// <param name="IsForeign">
-    /// The source has votes of another lineage. This node does not wait for them.
-    /// </param>
-    private sealed record Pull(ByteString Source, bool IsForeign)
+    private sealed class Pull(ByteString source, bool isForeign)
     {
-        public ulong Token { get; init; }
+        public ByteString Source => source;
 
-        public ByteString After { get; init; }
+        /// <summary>The source has keys that were decided without this node, which does not wait for them.</summary>
+        public bool IsForeign => isForeign;
 
-        public ulong SourceId { get; init; }
+        /// <summary>It stays the same for a piece, so that a late response counts.</summary>
+        public ulong Token { get; set; }
 
-        public bool IsReady { get; init; }
+        public ByteString After { get; set; }
 
-        public TimeSpan Timeout { get; init; }
+        /// <summary>The status in the first piece.</summary>
+        public VoterStatus? First { get; set; }
 
-        public Instant Until { get; init; }
+        public PieceFetch? Fetch { get; set; }
+
+        public bool IsOpen => Fetch is { IsClosed: false };
+
+        public int FailureCount { get; set; }
+
+        public Instant AskAt { get; set; }
     }
 }

@@ -51,6 +51,7 @@ internal sealed class VoterGossip(
             | (IsFit ? VoterTraits.Fit : 0)
             | (store.Set is null && legacy.Missing().Count > 0 ? VoterTraits.MissesMember : 0)
             | (store.IsInherited ? VoterTraits.Inherited : 0)
+            | (store.IsNew ? VoterTraits.New : 0)
             | (now < _foreignUntil ? VoterTraits.HasForeignVotes : 0),
         store.Set);
 

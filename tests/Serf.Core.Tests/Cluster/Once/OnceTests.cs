@@ -335,6 +335,60 @@ public sealed class OnceTests
         }
     }
 
+    [Theory]
+    [InlineData(true, OnceOutcome.Taken)]
+    [InlineData(false, OnceOutcome.NoMajority)]
+    internal void Without_a_set_newcomers_vote_only_with_the_votes_of_the_others(bool meetsHolder, OnceOutcome outcome)
+    {
+        _ = Form(1, kind: OnceMachineKind.LegacyVoter);
+        Machine[] old = Form(2);
+        Assert.Equal(OnceOutcome.Won, Call(old[1], "key").Outcome);
+        old[1].Retire();
+        _cluster.Run(10);
+        Machine[] added = [_cluster.Add(), _cluster.Add()];
+        Array.ForEach(meetsHolder ? added[..1] : [], machine => Restart(machine, OnceMachineKind.Voter));
+        old[2].Kill();
+        Array.ForEach(added, machine => machine.Start());
+        Array.ForEach(added, machine => machine.Join(old));
+        _cluster.Run(1);
+        Array.ForEach(added, machine => Restart(machine, OnceMachineKind.Voter));
+        old[0].Retire();
+        _cluster.Run(10);
+
+        OnceResult result = Call(added[1], "key");
+        Assert.Equal(outcome, result.Outcome);
+        Assert.StartsWith(meetsHolder ? "n1" : "0 of ", result.Detail, StringComparison.Ordinal);
+
+        Restart(old[2], OnceMachineKind.Voter);
+        Assert.Equal(OnceOutcome.Taken, Call(added[1], "key").Outcome);
+    }
+
+    [Fact]
+    public void Without_a_set_the_keys_of_a_member_that_retires_stay_taken()
+    {
+        _ = Form(1, kind: OnceMachineKind.LegacyVoter);
+        Machine[] all = Form(4);
+        Array.ForEach(all[3..], machine => machine.Kill());
+        Assert.Equal(OnceOutcome.Won, Call(all[1], "key").Outcome);
+        Array.ForEach(all[3..], machine => Restart(machine, OnceMachineKind.Voter));
+        Array.ForEach(all[1..3], machine => machine.Retire());
+        _cluster.Run(10);
+        all[0].Kill();
+
+        Assert.Equal(OnceOutcome.Taken, Call(all[3], "key").Outcome);
+    }
+
+    [Fact]
+    public void A_call_that_gives_up_releases_its_key_while_an_earlier_release_votes()
+    {
+        _ = Form(3);
+        Machine[] all = Form(1, kind: OnceMachineKind.LegacyVoter);
+        ByteString key = ByteString.FromText("key");
+        Assert.Empty(all[0].Call("key", waits: () => all[0].Agent!.Votes!.Find(key).Accepted == default));
+
+        Assert.Equal(OnceOutcome.Won, Call(all[1], "key").Outcome);
+    }
+
     [Fact]
     public void A_set_frees_a_released_key_while_an_earlier_release_votes()
     {
