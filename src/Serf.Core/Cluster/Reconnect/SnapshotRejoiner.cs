@@ -41,6 +41,7 @@ internal sealed class SnapshotRejoiner(
     private Group? _logged;
     private int _waveSize = 1;
     private bool _hasRejoined;
+    private bool _isRenamed;
 
     /// <summary>The node has met nobody, and some of its last peers have neither answered nor failed to.</summary>
     public bool IsFirstRound => _last.UntriedCount > 0 && !absent.HasMetMember;
@@ -79,6 +80,7 @@ internal sealed class SnapshotRejoiner(
         }
 
         _hasRejoined |= members.HasOtherAlive;
+        _isRenamed |= absent.FormerNames.Count > 0;
         if (_hasRejoined)
         {
             _former.Waiting.Clear();
@@ -190,7 +192,8 @@ internal sealed class SnapshotRejoiner(
         }
     }
 
-    // A node of another cluster may have the address by now. It does not answer a ping for another name.
+    // A node of another cluster may have the address by now. It does not answer a ping for another name. But the
+    // peers of a renamed node may have new names too.
     private void PingMissing(Instant now)
     {
         int pingCount = 0;
@@ -207,7 +210,7 @@ internal sealed class SnapshotRejoiner(
             if (peer.DueAt <= now && pingCount++ < PingsPerWave)
             {
                 peer.DueAt = now + (_lastPeerDelayMin * ++peer.PingCount);
-                _ = peers.Ping(peer.Known.Name, peer.Known.Address, now, (isAnswered, at) =>
+                _ = peers.Ping(_isRenamed ? default : peer.Known.Name, peer.Known.Address, now, (isAnswered, at) =>
                 {
                     if (isAnswered)
                     {
