@@ -108,6 +108,9 @@ internal abstract class WorldHost(SwimWorld world, NodeAddress address) : ISwimE
         });
     }
 
+    /// <summary>Selects messages on streams that never arrive.</summary>
+    public Predicate<byte[]>? DropsMessage { get; set; }
+
     public void SendStream(StreamId stream, ByteBuffer output)
     {
         Damage(output.WrittenForUpdate);
@@ -117,7 +120,7 @@ internal abstract class WorldHost(SwimWorld world, NodeAddress address) : ISwimE
             SentOnStreams.Add(bytes.ToArray());
         }
 
-        if (DropsStreams)
+        if (DropsStreams || DropsMessage?.Invoke(bytes.ToArray()) == true)
         {
             return;
         }

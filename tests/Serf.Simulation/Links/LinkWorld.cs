@@ -20,10 +20,16 @@ internal enum LinkWork
     Restart,
     Jobs,
     File,
+
+    /// <summary>A catch-up during which the link fails for a while.</summary>
+    CutCatchUp,
+
+    /// <summary>A catch-up from members of release 1.18, which need two connections for each piece.</summary>
+    EarlierCatchUp,
 }
 
 /// <summary>
-/// Three machines without faults, one of them behind a thin or long link. Bytes, time and connections must stay in
+/// Three machines, one of them behind a thin or long link. Bytes, time and connections must stay in
 /// proportion to the work, and events must stay in order. Consecutive seeds go through all kinds of work and link.
 /// </summary>
 internal sealed class LinkWorld : AgentObserver
@@ -94,6 +100,7 @@ internal sealed class LinkWorld : AgentObserver
         machines[0].Handlers.Add($"user:{_note}=true");
         files.Equip(Distant, handlerCount: 1);
         Distant.Handlers.Add($"one:{_job}=work");
+        machines[0].Release = machines[1].Release = _work == LinkWork.EarlierCatchUp ? Releases.V1_18 : Distant.Release;
         _cluster.Form(2);
 
         // The stores differ for good in what was sent before the third machine joined.
@@ -121,11 +128,11 @@ internal sealed class LinkWorld : AgentObserver
             case LinkWork.Burst:
                 Measure(LimitFor(size), () => Send(_note, _count), HasAllEvents);
                 break;
-            case LinkWork.CatchUp:
+            case LinkWork.CatchUp or LinkWork.CutCatchUp or LinkWork.EarlierCatchUp:
                 StopDistant();
                 Send(_note, _count);
                 _cluster.Run(5);
-                Measure(LimitFor(size), () => _cluster.Start(Distant), HasAllEvents);
+                CatchUp(LimitFor(size));
                 break;
             case LinkWork.Backlog:
                 Measure(LimitFor(size), () => _cluster.Start(Distant), HasBacklog);
@@ -149,6 +156,26 @@ internal sealed class LinkWorld : AgentObserver
                     () => Scenarios.Require(files.SendAndWait(Sender, send)),
                     () => FileWorkload.HasSucceeded(Distant, send));
                 break;
+        }
+    }
+
+    private void CatchUp(LinkCost limit)
+    {
+        if (_work != LinkWork.CatchUp)
+        {
+            limit = limit with { Time = limit.Time + TimeSpan.FromSeconds(40), DialCount = limit.DialCount + 40 };
+        }
+
+        Measure(limit, Start, HasAllEvents);
+
+        void Start()
+        {
+            _cluster.Start(Distant);
+            if (_work == LinkWork.CutCatchUp)
+            {
+                _cluster.RunUntil(() => _receivedCount > _count / 4 ? null : $"{this}: events are missing", step: 0.01);
+                _cluster.Isolate([Distant.Slot], seconds: 2);
+            }
         }
     }
 

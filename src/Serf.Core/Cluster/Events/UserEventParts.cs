@@ -17,7 +17,8 @@ internal sealed class UserEventParts
     {
         EventBufferRetention retention = new(node, eventState, members, lost);
         EventCollisionResolver collisions = new(node, SendAgain);
-        Gaps = new EventGapDetector(node, eventState, retention, members, now => Stored?.Fetcher.IsFlowing(now) == true);
+        Gaps = new EventGapDetector(
+            node, eventState, retention, members, now => Stored?.Fetcher.IsFlowing(now) == true);
         Stored = store is null
             ? null
             : new StoredDelivery(

@@ -33,7 +33,7 @@ internal sealed partial class EventStore
         return found;
     }
 
-    /// <summary>Lists the events of a range of Lamport times, block by block, until there are more than enough.</summary>
+    /// <summary>Lists the events of a range of Lamport times. It ends with the block that exceeds a count.</summary>
     /// <param name="to">Exclusive.</param>
     public List<EventId> ListIds(ulong from, ulong to, int enoughCount)
     {

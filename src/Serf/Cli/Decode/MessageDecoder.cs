@@ -365,6 +365,15 @@ internal static class MessageDecoder
         return Reason(status);
     }
 
+    private static List<DecodedField>? ReadCall(ReadOnlySpan<byte> body, int depth) =>
+        CallHeader.Read(body, out ReadOnlySpan<byte> inner) is not { } header ? null :
+        [
+            new("RoundTrip", (long)header.RoundTrip.TotalMilliseconds),
+            new("PieceSize", (long)header.PieceSize),
+            new("Known", (long)header.Known.Count),
+            ReadInner("inner", inner, depth),
+        ];
+
     /// <summary>Decodes a Serf message, or shows the raw bytes if they are not one.</summary>
     private static DecodedField ReadInner(string key, ReadOnlySpan<byte> message, int depth)
     {
@@ -406,13 +415,7 @@ internal static class MessageDecoder
                 new(indirect.IsForwarded ? "Relay" : "To", ByteString.Copy(indirect.Node)),
                 ReadInner("inner", indirect.Inner, depth: 0),
             ],
-            SerfMessageType.Call when CallHeader.Read(body, out ReadOnlySpan<byte> inner) is { } header =>
-            [
-                new("RoundTrip", (long)header.RoundTrip.TotalMilliseconds),
-                new("PieceSize", (long)header.PieceSize),
-                new("Known", (long)header.Known.Count),
-                ReadInner("inner", inner, depth),
-            ],
+            SerfMessageType.Call => ReadCall(body, depth),
             SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>
             [
                 new("ID", request.Id.Span.ToArray()),

@@ -138,10 +138,12 @@ public class CatchUpTests
         Assert.InRange(node.CountOf("user missed"), 1, 50);
 
         // The first transfer fails.
+        holder.DropsMessage = StoreTraffic.IsPiece;
         world.Net.StreamPasses = (from, _) => from == node;
         node.Join([holder]);
         world.Run(60);
         world.Net.StreamPasses = (_, _) => true;
+        holder.DropsMessage = null;
         node.Join([holder]);
         world.Run(60);
         Assert.Equal(100, node.CountOf("user missed"));
@@ -176,6 +178,7 @@ public class CatchUpTests
 
         // The node joins through the member without a store, and the holder's pieces do not arrive.
         int joinCount = 0;
+        holder.DropsMessage = StoreTraffic.IsPiece;
         world.Net.StreamPasses = (from, to) => from == node && (to == holder || joinCount++ == 0);
         node.Join([plain]);
         world.Run(0.5);
@@ -185,6 +188,7 @@ public class CatchUpTests
         Assert.InRange(node.CountOf("user missed"), 0, 50);
 
         world.Net.StreamPasses = (_, _) => true;
+        holder.DropsMessage = null;
         node.Join([holder]);
         world.Run(60);
         Assert.Equal(100, node.CountOf("user missed"));
@@ -329,25 +333,14 @@ public class CatchUpTests
         return count;
     }
 
-    // The peer sends pieces over streams of its own.
-    private void BlockPieces() => _world.Net.StreamPasses = (from, _) => from != _peer;
+    private void BlockPieces() => _peer.DropsMessage = StoreTraffic.IsPiece;
 
     /// <returns>The number of requests since the last call.</returns>
     private int AnswerWithoutProgress()
     {
-        byte[][] sent = [.. _node.SentOnStreams];
-        _node.SentOnStreams.Clear();
         int count = 0;
-        foreach (byte[] bytes in sent)
+        foreach ((ulong Token, ulong From) request in StoreTraffic.TakeRequests(_node))
         {
-            // The size of so short a message takes one byte.
-            int start = bytes.AsSpan().IndexOf("UserMsgLen"u8) + "UserMsgLen".Length + 1;
-            if (bytes[0] != (byte)MessageType.User || bytes[start] != (byte)SerfMessageType.StoreRequest)
-            {
-                continue;
-            }
-
-            Assert.True(StoreRequest.TryRead(bytes.AsSpan(start + 1), out StoreRequest request));
             using ByteBuffer piece = new();
             piece.WriteByte((byte)SerfMessageType.StoreResponse);
             StoreResponse.Write(request.Token, request.From, default, piece);

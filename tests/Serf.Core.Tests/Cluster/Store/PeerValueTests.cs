@@ -42,7 +42,7 @@ public class PeerValueTests
         _world.Kill(node);
         peer.BeginEvent("missed", "");
         _world.Run(2);
-        _world.Net.StreamPasses = (from, _) => from != peer;
+        peer.DropsMessage = StoreTraffic.IsPiece;
         node = _world.Add("n1", _options, _swim, node.Address, store: _folder);
         node.Records = true;
         node.Join([peer]);
@@ -60,7 +60,7 @@ public class PeerValueTests
 
         // The next start opens the same store.
         _world.Kill(node);
-        _world.Net.StreamPasses = (_, _) => true;
+        peer.DropsMessage = null;
         node = _world.Add("n1", _options, _swim, node.Address, store: _folder);
         node.Join([peer]);
         _world.Run(10);
@@ -155,18 +155,8 @@ public class PeerValueTests
 
     private static void Answer(SerfHost node, params UserEvent[] events)
     {
-        byte[][] sent = [.. node.SentOnStreams];
-        node.SentOnStreams.Clear();
-        foreach (byte[] bytes in sent)
+        foreach ((ulong Token, ulong From) request in StoreTraffic.TakeRequests(node))
         {
-            // The size of so short a message takes one byte.
-            int start = bytes.AsSpan().IndexOf("UserMsgLen"u8) + "UserMsgLen".Length + 1;
-            if (bytes[0] != (byte)MessageType.User || bytes[start] != (byte)SerfMessageType.StoreRequest)
-            {
-                continue;
-            }
-
-            Assert.True(StoreRequest.TryRead(bytes.AsSpan(start + 1), out StoreRequest request));
             using ByteBuffer records = new();
             foreach (UserEvent userEvent in events)
             {

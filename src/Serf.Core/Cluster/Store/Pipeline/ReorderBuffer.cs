@@ -265,7 +265,7 @@ internal sealed class WaitingEvents() : SortedSet<(UserEvent Event, Instant Sinc
     /// </summary>
     public Instant Since { get; set; }
 
-    /// <summary>The time until the search gives up counts from here. It stands still while events are fetched.</summary>
+    /// <summary>The timeout of the search counts from here. It stands still while events are fetched.</summary>
     public Instant CountedFrom { get => Instant.Max(field, Since); set; } = Instant.LongAgo;
 
     /// <summary>When the search for this event began. Only answers to later requests count.</summary>
