@@ -42,9 +42,6 @@ internal sealed class MemberSender(
     /// <summary>Leaves room for the checksum, the label and encryption in a packet of 1,400 bytes.</summary>
     public const int PacketSizeMax = 1300;
 
-    /// <summary>The delays between the repetitions of a message that a member has to confirm.</summary>
-    public static readonly Backoff Repetition = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(3200));
-
     /// <summary>Sends a message in a packet if it fits, and otherwise over TCP.</summary>
     /// <param name="isStreamed">Uses TCP even if the message fits into a packet.</param>
     public void Send(ClusterMember to, IMemberMessage message, Instant now, bool isStreamed = false)
@@ -59,14 +56,27 @@ internal sealed class MemberSender(
     /// <param name="attempt">How often it was sent before.</param>
     public RequestRoute RouteTo(ClusterMember to, int attempt, Instant now)
     {
+        if (!MaySend(to, attempt, now))
+        {
+            return RequestRoute.None;
+        }
+
+        return attempt > 0 && node.Requests.IsSilent(to.Address, now) && node.Requests.MayDial(now)
+            ? RequestRoute.PacketAndStream
+            : RequestRoute.Packet;
+    }
+
+    /// <summary>The same for a request that TCP would not help, because its response is a packet.</summary>
+    public bool MaySend(ClusterMember to, int attempt, Instant now)
+    {
         if (to.Name == node.Name)
         {
-            return RequestRoute.Packet;
+            return true;
         }
 
         if (!node.Requests.MaySend(attempt, now))
         {
-            return RequestRoute.None;
+            return false;
         }
 
         // One lost packet is no reason to ask.
@@ -75,9 +85,7 @@ internal sealed class MemberSender(
             _ = node.Swim.Ping(to.Name.Span, to.Address, now, static _ => { });
         }
 
-        return attempt > 0 && node.Requests.IsSilent(to.Address, now) && node.Requests.MayDial(now)
-            ? RequestRoute.PacketAndStream
-            : RequestRoute.Packet;
+        return true;
     }
 
     /// <summary>Sends a message of a type that is always short.</summary>

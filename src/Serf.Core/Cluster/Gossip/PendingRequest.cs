@@ -4,10 +4,9 @@ namespace Serf.Cluster.Gossip;
 
 /// <summary>
 /// A request that <see cref="MemberSender"/> repeats until enough members have responded. A derived class says
-/// what is enough: all members for results and leases, a majority for votes.
+/// what is enough: all members for results, a majority for votes.
 /// </summary>
-/// <param name="backoff">The delays between the repetitions.</param>
-internal abstract class PendingRequest(Backoff backoff, ulong token, Instant now)
+internal abstract class PendingRequest(ulong token, Instant now)
 {
     /// <summary>Responses carry it. Those with another token belong to an earlier request.</summary>
     public ulong Token { get; protected set; } = token;
@@ -22,6 +21,5 @@ internal abstract class PendingRequest(Backoff backoff, ulong token, Instant now
     protected void SendAnew(Instant now) => (SendCount, SendAt) = (0, now);
 
     /// <summary>Counts a transmission, and schedules the next one.</summary>
-    protected void ScheduleRepeat(Instant now, Instant earliest, Instant latest) =>
-        SendAt = Instant.Min(Instant.Max(now + backoff.DelayAfter(SendCount++), earliest), latest);
+    protected void ScheduleRepeat(Instant at) => (SendCount, SendAt) = (SendCount + 1, at);
 }

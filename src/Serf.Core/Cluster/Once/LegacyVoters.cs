@@ -96,17 +96,18 @@ internal sealed class LegacyVoters(
         Math.Max(KnownCountOf(call), call.RememberedCount - call.Abstainers.Count);
 
     /// <summary>At first a call waits for all live members, because only a few may know the winner.</summary>
-    public bool HasHeardEnough(PaxosProposal call, Instant now) => now >= call.Start + PaxosProposal.Timeout
+    public bool HasHeardEnough(PaxosProposal call, Instant now) => now >= call.HearsAllUntil
         || members.FindOthers(member =>
             IsAsked(member) && !call.Responses.ContainsKey(member.Name)
                 && !call.Abstainers.Contains(member.Name)).Count == 0;
 
-    public void AskAll(PaxosProposal call, in Vote wanted)
+    public void AskAll(PaxosProposal call, in Vote wanted, Instant now)
     {
         IMemberMessage request = new VoteRequest(call.Key, wanted, call.Parameters.KeepSeconds, Node.Name);
         foreach (ClusterMember member in members.FindOthers(IsAsked))
         {
-            if (!call.Abstainers.Contains(member.Name))
+            if (!call.Abstainers.Contains(member.Name)
+                && sender.MaySend(member, call.AttemptAt(member.Name, wanted), now))
             {
                 sender.SendPacket(member, request);
             }

@@ -356,6 +356,7 @@ internal sealed class OnceCoordinator : NodePart
     private void OnVoterSetChanged(Instant now)
     {
         _voting!.Transfer.Wake(now);
+        _voting.Handover.Wake(now);
         _voting.Reconfiguration.Reconsider(now);
         _succession!.Wake(now);
         _voting.Proposer.Wake();
@@ -374,6 +375,7 @@ internal sealed class OnceCoordinator : NodePart
                 _voting.Legacy.RecordVoter(from, isVoter: status.Id != 0);
                 _voting.Transfer.HandleStatus(status, from.Name, now);
                 _voting.Bootstrap.HandleStatus(hasStore: status.Id != 0, now);
+                _voting.Handover.Wake(now);
                 _voting.Reconfiguration.Wake(now);
                 _succession!.Wake(now);
                 break;

@@ -9,6 +9,13 @@ namespace Serf.Cluster.Once;
 /// <summary>The members that take part in <c>serf once</c>, and how to send to them.</summary>
 internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSender sender)
 {
+    // A member is silent once it has had the time to answer this many requests.
+    private const int SilentRequestCount = 4;
+
+    // A status is evidence for this long, and for the time that it takes to get the next one.
+    private static readonly TimeSpan _statusLifetime = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<ByteString, StatusRequest> _requests = new(ByteString.Comparer);
     private readonly Dictionary<ByteString, (VoterStatus Status, Instant At)> _statuses =
         new(ByteString.Comparer);
 
@@ -19,6 +26,9 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
 
     /// <summary>Of any status and release, this node included.</summary>
     public int MemberCount => members.Count;
+
+    /// <summary>How often a part that waits for statuses calls <see cref="Ask"/>.</summary>
+    public TimeSpan AskInterval => node.Requests.TimeoutOf(default);
 
     public static bool IsLive(ClusterMember? member) =>
         member is { Status: MemberStatus.Alive or MemberStatus.Leaving, AgreesOnVoters: true };
@@ -35,9 +45,84 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
             ? last.Status
             : null;
 
-    public void Record(ByteString name, VoterStatus status, Instant now) => _statuses[name] = (status, now);
+    /// <returns>Null unless the member has just sent its status.</returns>
+    public VoterStatus? RecentStatusOf(ByteString name, Instant now) => StatusOf(name, now + -StatusLifetimeOf(name));
 
-    public void Forget(ByteString name) => _statuses.Remove(name);
+    public TimeSpan StatusLifetimeOf(ByteString name) => _statusLifetime + (2 * RetryDelay(name, attempt: 0));
+
+    public TimeSpan RetryDelay(ByteString name, int attempt, bool isUrgent = true) =>
+        node.Requests.RetryDelay(AddressOf(name), attempt, isUrgent);
+
+    /// <summary>The longest round trip to a voter, and at least the usual one to any member.</summary>
+    public TimeSpan RoundTripTo(VoterSet? set)
+    {
+        long ticks = node.Requests.RoundTripTo(default).Ticks;
+        foreach (Voter voter in set?.Voters ?? [])
+        {
+            ticks = Math.Max(ticks, node.Requests.RoundTripTo(AddressOf(voter.Name)).Ticks);
+        }
+
+        return new TimeSpan(ticks);
+    }
+
+    /// <summary>The time after which a member that is asked again and again must have answered.</summary>
+    public TimeSpan PatienceWith(ByteString name)
+    {
+        TimeSpan sum = default;
+        for (int attempt = 0; attempt < SilentRequestCount; attempt++)
+        {
+            sum += RetryDelay(name, attempt);
+        }
+
+        return new TimeSpan(Math.Max(sum.Ticks, node.Requests.SafeTimeoutOf(AddressOf(name)).Ticks));
+    }
+
+    /// <param name="since">Earlier requests do not count.</param>
+    public bool IsSilent(ByteString name, Instant since, Instant now) =>
+        _requests.GetValueOrDefault(name) is { } request
+            ? request.SendCount >= SilentRequestCount && Instant.Max(since, request.Since) + PatienceWith(name) <= now
+            : since + PatienceWith(name) <= now;
+
+    public void Record(ByteString name, VoterStatus status, Instant now)
+    {
+        _statuses[name] = (status, now);
+        _requests.GetValueOrDefault(name)?.SendCount = 0;
+    }
+
+    public void Forget(ByteString name)
+    {
+        _statuses.Remove(name);
+        _requests.Remove(name);
+    }
+
+    /// <summary>Asks a member for its status, unless the same request has just been sent.</summary>
+    public void Ask(ByteString name, VoterStatus own, Instant now)
+    {
+        StatusRequest? last = _requests.GetValueOrDefault(name);
+        if (last?.Own == own && now < last.SentAt + RetryDelay(name, Math.Max(last.SendCount - 1, 0)))
+        {
+            return;
+        }
+
+        int attempt = last?.Own == own && now < last.SentAt + StatusLifetimeOf(name) + AskInterval ? last.SendCount : 0;
+        if (TryRequest(name, own, attempt, now))
+        {
+            _requests[name] = new StatusRequest(own, attempt == 0 ? now : last!.Since, now) { SendCount = attempt + 1 };
+        }
+    }
+
+    /// <summary>Sends a message, if the retry budget allows it.</summary>
+    /// <param name="attempt">How often it was sent without an answer.</param>
+    public bool TryRequest(ByteString name, OnceMessage message, int attempt, Instant now)
+    {
+        if (Find(name) is not { AgreesOnVoters: true } member || !sender.MaySend(member, attempt, now))
+        {
+            return false;
+        }
+
+        sender.Send(member, message, now);
+        return true;
+    }
 
     /// <summary>Up to a number of the members, chosen at random.</summary>
     public List<ClusterMember> Some(List<ClusterMember> all, int count)
@@ -57,5 +142,20 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
         {
             sender.Send(member, message, now, isStreamed);
         }
+    }
+
+    private NodeAddress AddressOf(ByteString name) => Find(name)?.Address ?? default;
+
+    /// <param name="since">When the first of the unanswered copies was sent.</param>
+    private sealed class StatusRequest(VoterStatus own, Instant since, Instant sentAt)
+    {
+        public VoterStatus Own => own;
+
+        public Instant Since => since;
+
+        public Instant SentAt => sentAt;
+
+        /// <summary>0 once it is answered.</summary>
+        public int SendCount { get; set; }
     }
 }

@@ -30,8 +30,6 @@ internal sealed class OnceRunTracker(
     /// <summary>The vote of a running command must not expire, and a lost client must be noticed.</summary>
     public static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan _sendInterval = TimeSpan.FromMilliseconds(150);
-
     // Clients whose commands have outlived an earlier agent report them within this time.
     private static readonly TimeSpan _reconnectTime = TimeSpan.FromSeconds(2);
 
@@ -159,8 +157,8 @@ internal sealed class OnceRunTracker(
         foreach ((OnceRunUpdate Update, int SendCount, Instant At) due in _updates.FindAll(one => one.At <= now))
         {
             _updates.Remove(due);
-            _updates.AddRange(
-                due.SendCount + 1 < SendCount ? [(due.Update, due.SendCount + 1, now + _sendInterval)] : []);
+            Instant next = now + Node.Requests.RetryDelay(default, due.SendCount);
+            _updates.AddRange(due.SendCount + 1 < SendCount ? [(due.Update, due.SendCount + 1, next)] : []);
             ReceiversOf(due.Update).ForEach(name => peers.Send(name, due.Update, now));
         }
 

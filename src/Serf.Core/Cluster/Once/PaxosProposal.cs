@@ -62,12 +62,10 @@ internal readonly record struct OnceClient(Func<bool> IsWaiting, Action<OnceResu
 /// <summary>One call on its way to a decision: the proposer of single-decree Paxos.</summary>
 /// <param name="proposal">The winner that the call proposes if no other may have been chosen.</param>
 internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, OnceClient client, Instant start)
-    : PendingRequest(_backoff, token: 0, start)
+    : PendingRequest(token: 0, start)
 {
-    /// <summary>How long a call waits for the decision of another one, before it outbids it.</summary>
+    /// <summary>How long a call waits for the decision of another one, beyond the round trips.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
-
-    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(500));
 
     public Winner Proposal { get; } = proposal;
 
@@ -134,8 +132,15 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
         SendAnew(now);
     }
 
-    public void Postpone(Instant now) =>
-        ScheduleRepeat(now, now, now < Start + Timeout ? Start + Timeout : Instant.Never);
+    /// <summary>Without an agreed set: until then, the call waits for all live members.</summary>
+    public Instant HearsAllUntil { get; set; }
+
+    public void Postpone(TimeSpan delay, Instant now) =>
+        ScheduleRepeat(Instant.Min(now + delay, now < HearsAllUntil ? HearsAllUntil : Instant.Never));
+
+    /// <summary>How often a voter has left the request unanswered. Asking one that answers is no retry.</summary>
+    public int AttemptAt(ByteString voter, in Vote wanted) =>
+        wanted != Wanted || Responses.ContainsKey(voter) ? 0 : SendCount;
 
     public bool IsGranted(in Vote response) =>
         Wanted.Accepted == default ? response.Promised == Wanted.Promised : response.Accepted == Wanted.Accepted;

@@ -17,8 +17,12 @@ internal sealed class PaxosProposer(
     private const string ResetAdvice = ". If they are gone for good, run 'serf once -reset-voters'. A command that "
         + "only they have voted for can then run again";
 
-    // After this time without a majority, the call's voters may have been replaced.
-    private static readonly TimeSpan _staleSetTimeout = TimeSpan.FromMilliseconds(100);
+    // After this many requests without a majority, the call's voters may have been replaced.
+    private const int StaleSendCount = 2;
+
+    // A promise, an acceptance and the announcement.
+    private const int RoundTripsPerCall = 3;
+
     private static readonly TimeSpan _changeTimeout = TimeSpan.FromSeconds(5);
 
     private readonly List<PaxosProposal> _calls = [];
@@ -27,12 +31,15 @@ internal sealed class PaxosProposer(
 
     public override Instant Deadline => Earliest(_calls, static call => call.Deadline);
 
+    private TimeSpan TravelTime => RoundTripsPerCall * peers.RoundTripTo(store.Set);
+
     /// <summary>A call with this number is in progress, and may still win.</summary>
     public bool Has(ulong call) => _calls.Exists(one => one.Proposal.Call == call);
 
     public void Begin(PaxosProposal call, Instant now)
     {
         _calls.Add(call);
+        call.HearsAllUntil = legacy.IsInUse ? now + PaxosProposal.Timeout + TravelTime : now;
         call.Restart(SetFor(call), NewToken(), now);
     }
 
@@ -44,7 +51,7 @@ internal sealed class PaxosProposer(
 
         // This vote is dropped with its set, and must not expire before.
         OnceParameters parameters =
-            new(default, 0, TimeSpan.FromSeconds(OnceCoordinator.KeepSecondsMax), _changeTimeout);
+            new(default, 0, TimeSpan.FromSeconds(OnceCoordinator.KeepSecondsMax), _changeTimeout + TravelTime);
         OnceClient client = new(() => store.Set == set, _ => Node.Later(onCompleted));
         Begin(new PaxosProposal(new Winner(change.Id, change.Name), parameters, client, now) { Decided = Apply }, now);
 
@@ -102,13 +109,27 @@ internal sealed class PaxosProposer(
             }
             else if (!(call.Wanted.IsFinal ? TryStart(call, now) : TryDecide(call, now)) && call.SendAt <= now)
             {
-                call.Postpone(now);
                 Ask(call, call.Wanted, call.Token, now);
+                call.Postpone(RetryDelayOf(call), now);
             }
         }
     }
 
     private ulong NewToken() => Node.Random.NextUInt64() | 1;
+
+    // The nearest voter that is awaited sets the pace.
+    private TimeSpan RetryDelayOf(PaxosProposal call)
+    {
+        TimeSpan? least = null;
+        foreach (Voter voter in call.Set?.Voters ?? [])
+        {
+            TimeSpan delay = peers.RetryDelay(voter.Name, call.SendCount);
+            bool hasGranted = call.Responses.GetValueOrDefault(voter.Name) is { } last && call.IsGranted(last.Vote);
+            least = voter.Name == Node.Name || hasGranted || least < delay ? least : delay;
+        }
+
+        return least ?? Node.Requests.RetryDelay(default, call.SendCount, isUrgent: true);
+    }
 
     // Earlier releases take no part in a change of the set, in later instances, or in the end of a call.
     private bool NeedsAllMembers(PaxosProposal call) =>
@@ -184,7 +205,7 @@ internal sealed class PaxosProposer(
         else if (rival.IsAbove(own) && call.OutbidAt == Instant.Never)
         {
             TimeSpan timeout = call.Parameters.Key.IsEmpty ? PaxosProposal.Timeout / 10 : PaxosProposal.Timeout;
-            call.OutbidAt = now + timeout + Node.Random.NextDelay(timeout);
+            call.OutbidAt = now + timeout + TravelTime + Node.Random.NextDelay(timeout + TravelTime);
         }
         else if (rival.IsAbove(own) && call.OutbidAt <= now && HasMajority(call, static _ => true))
         {
@@ -293,14 +314,17 @@ internal sealed class PaxosProposer(
         {
             BallotRequest request =
                 new(token, set.Stamp, call.Parameters.KeepSeconds, call.Parameters.NameSize, call.Key, wanted);
-            Array.ForEach(set.Voters, voter => peers.Send(voter.Name, request, now));
+            foreach (Voter voter in set.Voters)
+            {
+                _ = peers.TryRequest(voter.Name, request, call.AttemptAt(voter.Name, wanted), now);
+            }
         }
         else if (call.Set is null && legacy.IsInUse)
         {
-            legacy.AskAll(call, wanted);
+            legacy.AskAll(call, wanted, now);
         }
 
-        if (token != 0 && now >= call.Start + _staleSetTimeout && !HasMajority(call, static _ => true))
+        if (token != 0 && call.SendCount >= StaleSendCount && !HasMajority(call, static _ => true))
         {
             gossip.Sample(now);
         }

@@ -20,12 +20,14 @@ internal sealed class VoterBootstrap(
     /// </summary>
     public const int WinnerSizeMax = 128;
 
-    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(5));
+    // After this many rounds without a set, the members wait for one that is down or has an earlier release.
+    private const int UrgentAskCount = 8;
 
-    // A status is evidence for this long. A reset waits this long for the members' answers.
-    private static readonly TimeSpan _statusLifetime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _diskInterval = TimeSpan.FromMilliseconds(20);
+
+    // A reset waits this long for the members' answers.
     private static readonly TimeSpan _resetTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan _resetInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan _checkInterval = TimeSpan.FromMilliseconds(200);
 
     // A node that has lost its disk believes that it is new, until its cluster finds it again.
     private static readonly TimeSpan _aloneTime = TimeSpan.FromSeconds(3);
@@ -46,7 +48,7 @@ internal sealed class VoterBootstrap(
         _startedAt = Instant.Min(_startedAt, now);
         if (store.Set is null)
         {
-            (_askCount, _askAt, DueAt) = (0, Instant.Min(_askAt, now + _backoff.First), now);
+            (_askCount, _askAt, DueAt) = (0, Instant.Min(_askAt, now + peers.AskInterval), now);
         }
     }
 
@@ -96,7 +98,7 @@ internal sealed class VoterBootstrap(
 
         if (store.IsUntested)
         {
-            DueAt = now + _backoff.First;
+            DueAt = now + _diskInterval;
             return;
         }
 
@@ -114,9 +116,8 @@ internal sealed class VoterBootstrap(
         // Only the first member by name founds, and only when every member says that it knows of no set, and
         // of no member that might have one.
         bool mayFound = Node.IsAlive && Node.Name < others[0].Name && legacy.Missing().Count == 0;
-        Instant since = now + -_statusLifetime;
         if (mayFound && others.TrueForAll(
-            member => peers.StatusOf(member.Name, since) is { Set: null } status
+            member => peers.RecentStatusOf(member.Name, now) is { Set: null } status
                 && !status.Has(VoterTraits.MissesMember)))
         {
             Found(others, generation: 0, now);
@@ -126,7 +127,8 @@ internal sealed class VoterBootstrap(
         if (_askAt <= now)
         {
             gossip.Ask(mayFound ? others : [others[0], .. peers.Some(others[1..], 1)], now);
-            _askAt = now + _backoff.DelayAfter(_askCount++);
+            _askAt = now + peers.RetryDelay(others[0].Name, _askCount, isUrgent: _askCount < UrgentAskCount);
+            _askCount++;
         }
 
         DueAt = _askAt;
@@ -142,7 +144,7 @@ internal sealed class VoterBootstrap(
         bool isExpecting = !alone.IsTold && Node.Options.ExpectsPeers && !members.HasOtherAlive;
         if (now < alone.From || isExpecting || legacy.Missing().Count > 0)
         {
-            DueAt = now + _resetInterval;
+            DueAt = now + _checkInterval;
             return;
         }
 
@@ -189,7 +191,7 @@ internal sealed class VoterBootstrap(
         List<ClusterMember> others = peers.Live;
         List<ClusterMember> silent =
             others.FindAll(member => peers.StatusOf(member.Name, reset.BegunAt) is null);
-        DueAt = now + _resetInterval;
+        DueAt = now + _checkInterval;
         gossip.Ask(
             reset.Lineage is null ? silent : others.FindAll(member => store.Set!.Has(member.Name)), now);
         if (reset.Lineage is not null && store.Set!.Lineage == reset.Lineage

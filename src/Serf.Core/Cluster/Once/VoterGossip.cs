@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -36,7 +35,8 @@ internal sealed class VoterGossip(
     public bool Votes => store.Set is { } set && set.Has(Self) && store.ReadyEpoch == set.Epoch;
 
     /// <inheritdoc cref="VoterTraits.Fit"/>
-    public bool IsFit => Node.IsAlive && store is { Error: null, IsUntested: false };
+    /// <remarks>A voter would lose its place for being unfit, so it is fit until a write has failed.</remarks>
+    public bool IsFit => Node.IsAlive && store.Error is null && (!store.IsUntested || store.Set?.Has(Self) == true);
 
     public override Instant Deadline =>
         Instant.Min(_sampleAt, Earliest(_statusRequests, static one => one.RepeatAt));
@@ -69,7 +69,7 @@ internal sealed class VoterGossip(
     public void Ask(List<ClusterMember> members, Instant now)
     {
         VoterStatus status = Status(now, wantsReply: true);
-        members.ForEach(member => peers.Send(member.Name, status, now));
+        members.ForEach(member => peers.Ask(member.Name, status, now));
     }
 
     /// <summary>Asks voters for their status, also those that have left.</summary>
@@ -166,8 +166,9 @@ internal sealed class VoterGossip(
             (ByteString name, Instant since, int count, Instant repeatAt) = _statusRequests[index];
             if (repeatAt <= now)
             {
-                _statusRequests[index] = (name, since, count + 1, now + MemberSender.Repetition.DelayAfter(count));
-                peers.Send(name, Status(now, wantsReply: true), now);
+                _statusRequests[index] =
+                    (name, since, count + 1, now + peers.RetryDelay(name, count, isUrgent: false));
+                _ = peers.TryRequest(name, Status(now, wantsReply: true), count, now);
             }
         }
     }

@@ -12,7 +12,9 @@ internal sealed class VoterHandover(
     NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, VoterRoster roster)
     : NodePart(node)
 {
-    private static readonly TimeSpan _askInterval = TimeSpan.FromMilliseconds(50);
+    // The timeout grows by the round trips of two changes, each with its turns, ballots and transfer.
+    private const int RoundTripCount = 24;
+
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(5);
 
     private readonly List<Action<Instant>> _leaves = [];
@@ -31,9 +33,12 @@ internal sealed class VoterHandover(
         (_until, DueAt) = (now + _timeout, now);
     }
 
+    /// <summary>The set or a member's status has changed.</summary>
+    public void Wake(Instant now) => DueAt = _leaves.Count > 0 ? now : DueAt;
+
     public override void Advance(Instant now)
     {
-        if (now >= _until || !IsNeeded(now))
+        if (now >= _until + (RoundTripCount * peers.RoundTripTo(store.Set)) || !IsNeeded(now))
         {
             DueAt = Instant.Never;
             _leaves.ForEach(Node.Later);
@@ -41,7 +46,7 @@ internal sealed class VoterHandover(
             return;
         }
 
-        DueAt = now + _askInterval;
+        DueAt = now + peers.AskInterval;
         gossip.Ask(new List<Voter>(store.Set!.Voters), now);
     }
 

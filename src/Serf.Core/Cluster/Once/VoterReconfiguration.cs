@@ -17,23 +17,19 @@ internal sealed class VoterReconfiguration(
     private const int ShrinkCountMin = 3;
     private const int CandidateCount = 3;
 
-    // Each voter waits this much longer than the one before it, so that they rarely compete.
+    // Each voter waits this much and two round trips longer than the one before it, so that they rarely compete.
     private static readonly TimeSpan _turn = TimeSpan.FromMilliseconds(200);
 
     // Members that stop together are seen to leave within this time. The last voter is never removed.
     private static readonly TimeSpan _leaveTime = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan _askInterval = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan _candidateTimeout = TimeSpan.FromMilliseconds(300);
-    private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(2);
-
-    // Silent voters are asked often for as long as a leaving voter waits.
-    private static readonly TimeSpan _urgentTime = TimeSpan.FromSeconds(5);
+    // How often a candidate that cannot vote is checked again, and a silent voter, for which a leaving one may wait.
+    private static readonly TimeSpan _recheckInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _silentInterval = TimeSpan.FromMilliseconds(500);
 
     private Instant _wantedSince = Instant.Never;
     private Instant _silentSince = Instant.Never;
     private Instant _askAt;
-    private Instant _silentAskAt;
     private bool _isProposing;
 
     /// <summary>The set, a member or its status has changed.</summary>
@@ -42,7 +38,7 @@ internal sealed class VoterReconfiguration(
     /// <summary>The node has a new set, has become able to vote in it, or a voter's standing has changed.</summary>
     public void Reconsider(Instant now)
     {
-        (_wantedSince, _silentSince, _askAt, _silentAskAt) = (Instant.Never, Instant.Never, now, now);
+        (_wantedSince, _silentSince, _askAt) = (Instant.Never, Instant.Never, now);
         Wake(now);
     }
 
@@ -75,8 +71,9 @@ internal sealed class VoterReconfiguration(
 
         _wantedSince = Instant.Min(_wantedSince, now);
         int rank = alive.IndexOf(gossip.Self) is >= 0 and int index ? index : alive.Count;
-        Instant turnAt =
-            _wantedSince + (_turn * rank) + (alive.Count < set.Voters.Length ? _leaveTime : default);
+        TimeSpan roundTrip = peers.RoundTripTo(set);
+        Instant turnAt = _wantedSince + ((_turn + (2 * roundTrip)) * rank)
+            + (alive.Count < set.Voters.Length ? _leaveTime + roundTrip : default);
         if (now < turnAt)
         {
             DueAt = Instant.Min(DueAt, turnAt);
@@ -92,8 +89,7 @@ internal sealed class VoterReconfiguration(
     private Voter? Choose(
         VoterSet set, List<ClusterMember> candidates, List<Voter> improvements, Instant since, Instant now)
     {
-        Instant recently = now + -VoterRoster.StatusLifetime;
-        ClusterMember? fit = candidates.Find(member => peers.StatusOf(member.Name, recently) is { } status
+        ClusterMember? fit = candidates.Find(member => peers.RecentStatusOf(member.Name, now) is { } status
             && status.Has(VoterTraits.Fit) && status.Set?.Lineage == set.Lineage
             && !IsRenamed(member, status.Id, set, now));
         if (fit is not null && !roster.IsFull)
@@ -103,11 +99,11 @@ internal sealed class VoterReconfiguration(
 
         if (fit is null && candidates.Count > 0)
         {
-            bool isAwaited = now < since + _candidateTimeout;
+            bool isAwaited = candidates.Exists(member => now < since + peers.PatienceWith(member.Name));
             if (_askAt <= now)
             {
                 gossip.Ask(peers.Some(candidates, CandidateCount), now);
-                _askAt = now + (isAwaited ? _askInterval : _retryInterval);
+                _askAt = now + (isAwaited ? peers.AskInterval : _recheckInterval);
             }
 
             DueAt = Instant.Min(DueAt, _askAt);
@@ -130,7 +126,7 @@ internal sealed class VoterReconfiguration(
     {
         Instant joinedAt = now + -TimeSpan.FromMilliseconds(Math.Max(Node.WallTime - member.Since, 0));
         return Array.Exists(set.Voters, voter => voter.Id == id && voter.Name != Node.Name
-            && peers.StatusOf(voter.Name, joinedAt + VoterRoster.StatusLifetime) is null);
+            && peers.StatusOf(voter.Name, joinedAt + peers.StatusLifetimeOf(voter.Name)) is null);
     }
 
     // A leaving voter still votes, and may be needed for the other changes.
@@ -152,8 +148,9 @@ internal sealed class VoterReconfiguration(
 
         if (improvements.Count > 0)
         {
-            AskSilent([.. Array.FindAll(set.Voters, voter => !roster.Answers(voter, now))], now);
-            if (now < _silentSince + _candidateTimeout)
+            List<Voter> silent = [.. Array.FindAll(set.Voters, voter => !roster.Answers(voter, now))];
+            AskSilent(silent, now);
+            if (silent.Exists(voter => now < _silentSince + peers.PatienceWith(voter.Name)))
             {
                 return null;
             }
@@ -174,24 +171,16 @@ internal sealed class VoterReconfiguration(
             return departing;
         }
 
-        if (now >= _silentSince + _candidateTimeout && silent.Count < alive.Count)
-        {
-            return silent[0];
-        }
-
         AskSilent(silent, now);
-        return null;
+        int index = silent.FindIndex(voter => peers.IsSilent(voter.Name, _silentSince, now));
+        return index >= 0 && silent.Count < alive.Count ? silent[index] : null;
     }
 
     private void AskSilent(List<Voter> silent, Instant now)
     {
         _silentSince = Instant.Min(_silentSince, now);
-        if (_silentAskAt <= now)
-        {
-            gossip.Ask(silent, now);
-            _silentAskAt = now + (now < _silentSince + _urgentTime ? _askInterval : _retryInterval);
-        }
-
-        DueAt = Instant.Min(DueAt, _silentAskAt);
+        gossip.Ask(silent, now);
+        bool isAwaited = silent.Exists(voter => now < _silentSince + (2 * peers.PatienceWith(voter.Name)));
+        DueAt = Instant.Min(DueAt, now + (isAwaited ? peers.AskInterval : _silentInterval));
     }
 }

@@ -30,9 +30,6 @@ internal enum VoterStanding : byte
 internal sealed class VoterRoster(
     NodeContext node, VoteStore store, OncePeers peers, IMemberView members, AbsentMembers absent)
 {
-    /// <summary>A member's status shows for this long that it answers.</summary>
-    public static readonly TimeSpan StatusLifetime = TimeSpan.FromSeconds(1);
-
     // Any majority of six servers has three of five voters, but may have only two of the four that remain
     // in the middle of a replacement.
     private const int SpareCountMin = 2;
@@ -107,7 +104,7 @@ internal sealed class VoterRoster(
     /// <summary>The voter has just shown that it votes. One that leaves does so until its process ends.</summary>
     public bool Answers(Voter voter, Instant now) => voter.Name == node.Name
         ? voter.Id == store.Id && store.Error is null
-        : peers.StatusOf(voter.Name, now + -StatusLifetime) is { } status && status.Id == voter.Id
+        : peers.RecentStatusOf(voter.Name, now) is { } status && status.Id == voter.Id
             && (status.Has(VoterTraits.Fit) || peers.Find(voter.Name)?.Status != MemberStatus.Alive);
 
     public static bool HasMajority(VoterSet set, Predicate<Voter> counts) =>

@@ -16,7 +16,6 @@ internal sealed class VoterSuccession(
     : NodePart(node)
 {
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan _statusLifetime = TimeSpan.FromSeconds(2);
 
     /// <summary>The set, a member or its status has changed.</summary>
     public void Wake(Instant now) =>
@@ -46,7 +45,7 @@ internal sealed class VoterSuccession(
         bool isFirst = true;
         foreach (ClusterMember member in peers.Live)
         {
-            if (peers.StatusOf(member.Name, now + -_statusLifetime) is not { } status
+            if (peers.RecentStatusOf(member.Name, now) is not { } status
                 || status.Set?.Stamp != set.Stamp || !status.Has(VoterTraits.Fit))
             {
                 continue;

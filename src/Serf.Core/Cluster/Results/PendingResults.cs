@@ -9,16 +9,13 @@ namespace Serf.Cluster.Results;
 
 /// <summary>One event whose handlers are followed on all nodes.</summary>
 internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, Instant begunAt)
-    : PendingRequest(_backoff, token, begunAt)
+    : PendingRequest(token, begunAt)
 {
-    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(1));
-
     // The pause between two groups of nodes.
     private static readonly TimeSpan _burstDelay = TimeSpan.FromMilliseconds(5);
 
-    // A success that is older than this at the end is verified, for at most the timeout.
+    // A success that is older than this at the end is verified.
     private static readonly TimeSpan _successLifetime = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan _verifyTimeout = TimeSpan.FromSeconds(1);
 
     private readonly List<(ByteString Name, Instant At)> _successes = [];
     private readonly Dictionary<ByteString, EventReport?> _reports = new(ByteString.Comparer);
@@ -72,6 +69,9 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <summary>Comparisons of the member list that are under way.</summary>
     public int ComparisonCount { get; set; }
 
+    /// <summary>The longest that a dead peer delays the comparisons, and the verification.</summary>
+    public TimeSpan CheckTimeout { get; init; }
+
     public Instant ComparesUntil { get; set; }
 
     public Instant BegunAt { get; } = begunAt;
@@ -93,6 +93,9 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <summary>Nodes that are still to be asked in the current round.</summary>
     public Queue<ByteString> Unasked { get; } = new();
 
+    /// <summary>Nodes with an unanswered request, and when its answer is overdue.</summary>
+    public Dictionary<ByteString, Instant> Awaited { get; } = new(ByteString.Comparer);
+
     /// <summary>Nodes that are asked again at the end, and have not answered yet.</summary>
     public List<ByteString> Unverified { get; } = [];
 
@@ -107,7 +110,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
             Unverified.AddRange(_successes
                 .FindAll(one => one.At + _successLifetime < now)
                 .ConvertAll(static one => one.Name));
-            End = Instant.Min(End, now + _verifyTimeout);
+            End = Instant.Min(End, now + CheckTimeout);
             SendAnew(now);
         }
     }
@@ -142,6 +145,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     {
         (Id, Token) = (id, token);
         SendAnew(now);
+        Awaited.Clear();
         _finished.Clear();
         _successes.Clear();
         Unverified.Clear();
@@ -229,17 +233,17 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     private static bool AreSame(IReadOnlyList<HandlerResult> last, IReadOnlyList<HandlerResult> now) =>
         last.Count == now.Count && (now.Count == 0 || last[^1].EndedAt == now[^1].EndedAt);
 
-    public void Postpone(Instant now)
+    public void Postpone(TimeSpan delay, Instant now)
     {
         if (Unasked.Count > 0 || !IsBegun)
         {
-            SendAt = now + (IsBegun ? _burstDelay : _backoff.First);
+            SendAt = now + (IsBegun ? _burstDelay : delay);
             IsBegun = true;
             return;
         }
 
         // In a large cluster a round costs more, and is needed only for lost packets and earlier releases.
         TimeSpan least = TimeSpan.FromMilliseconds(_reports.Count);
-        ScheduleRepeat(now, now + least, Instant.Never);
+        ScheduleRepeat(Instant.Max(now + least, now + delay));
     }
 }

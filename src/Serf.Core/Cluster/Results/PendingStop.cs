@@ -11,9 +11,7 @@ namespace Serf.Cluster.Results;
 internal sealed class PendingStop
 {
     // While a node may still start the command, the stop races with the event.
-    private static readonly TimeSpan _earlyInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan _earlyTimeMax = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan _lateInterval = TimeSpan.FromSeconds(1);
 
     // For a command that this node does not know.
     private static readonly TimeSpan _defaultTimeout = TimeSpan.FromHours(1);
@@ -43,6 +41,6 @@ internal sealed class PendingStop
     public Instant End { get; }
 
     /// <summary>The more nodes are silent, the less often each is asked.</summary>
-    public void Postpone(Instant now) =>
-        SendAt = now + (now < _earlyUntil ? _earlyInterval : _lateInterval) + TimeSpan.FromMilliseconds(Nodes.Count);
+    public void Postpone(TimeSpan earlyDelay, Instant now) => SendAt =
+        now + (now < _earlyUntil ? earlyDelay : ResultRouter.PollInterval) + TimeSpan.FromMilliseconds(Nodes.Count);
 }

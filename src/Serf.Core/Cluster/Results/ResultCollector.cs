@@ -31,9 +31,11 @@ internal sealed class ResultCollector(
     /// <summary>Stops that are repeated without a client. The oldest makes room for a new one.</summary>
     private const int StopCountMax = 64;
 
-    // The member list is compared with this many peers. A dead peer delays the result by the timeout at most.
+    // The member list is compared with this many peers.
     private const int ComparisonCount = 3;
-    private static readonly TimeSpan _comparisonTimeout = TimeSpan.FromSeconds(1);
+
+    // A connection, slow start and the messages of a state exchange.
+    private const int RoundTripsPerExchange = 6;
 
     // Calls in quick succession share one comparison.
     private static readonly TimeSpan _comparisonLifetime = TimeSpan.FromMilliseconds(250);
@@ -41,7 +43,7 @@ internal sealed class ResultCollector(
     // Exchanges by difference leave out failed members that only one side knows. Whole states cost more.
     private static readonly TimeSpan _wholeStateLifetime = TimeSpan.FromSeconds(10);
 
-    // A first answer that takes longer is late. The wait then lasts this much longer.
+    // A first answer is late this long after its round trip. The wait then lasts this long beyond an exchange.
     private static readonly TimeSpan _settleTime = TimeSpan.FromMilliseconds(500);
 
     private readonly List<PendingResults> _watches = [];
@@ -102,6 +104,7 @@ internal sealed class ResultCollector(
             SettlesAt = now,
             JoinsUntil = now + RecentIntents.JoinTime,
             Only = only,
+            CheckTimeout = ResultRouter.PollInterval + (RoundTripsPerExchange * LongestRoundTrip()),
             UnknownUntil = unknownLimit is { } wait ? now + wait : Instant.Never,
         };
         follower?.Begin(pending);
@@ -155,6 +158,7 @@ internal sealed class ResultCollector(
 
         if (_watches.Find(pending => pending.Token == token) is { } pending && members.Find(from) is { } member)
         {
+            pending.Awaited.Remove(member.Name);
             member.KeepsEvents = report.KeepsEvents;
             if (report.IsSuccess)
             {
@@ -203,6 +207,17 @@ internal sealed class ResultCollector(
         RepeatStops(now);
     }
 
+    private TimeSpan LongestRoundTrip()
+    {
+        long ticks = 0;
+        foreach (ClusterMember member in members.FindOthers(static one => one.Status == MemberStatus.Alive))
+        {
+            ticks = Math.Max(ticks, Node.Requests.RoundTripTo(member.Address).Ticks);
+        }
+
+        return new TimeSpan(ticks);
+    }
+
     // A node that is cut off counts as failed, and may be reachable again before this node knows that.
     private void RepeatStops(Instant now)
     {
@@ -218,7 +233,7 @@ internal sealed class ResultCollector(
         {
             if (stop.SendAt <= now)
             {
-                stop.Postpone(now);
+                stop.Postpone(router.PollDelay(null, attempt: 1), now);
                 foreach (ByteString name in stop.Nodes.ToArray())
                 {
                     if (members.Find(name.Span) is { Status: not MemberStatus.Left, Release.IsAtLeast118: true } member)
@@ -258,14 +273,28 @@ internal sealed class ResultCollector(
             {
                 AddReport(pending, name, new EventReport(RunState.Foreign, []), isFinal: true, now);
             }
-            else
+            else if (name == Node.Name || pending.Retry.Stop is not null || TryAwait(pending, member, now))
             {
                 Ask(pending, member, now);
             }
         }
 
-        pending.Postpone(now);
+        pending.Postpone(router.PollDelay(null, pending.SendCount), now);
         EndIfComplete(pending, now);
+    }
+
+    // One request is open at a time. Polling a node that has reported is no retry, and needs no budget.
+    private bool TryAwait(PendingResults pending, ClusterMember member, Instant now)
+    {
+        bool isOpen = pending.Awaited.TryGetValue(member.Name, out Instant overdueAt);
+        int attempt = isOpen && pending.IsUnheard(member.Name) ? pending.SendCount : 0;
+        if ((isOpen && now < overdueAt) || !router.MaySend(member, attempt, now))
+        {
+            return false;
+        }
+
+        pending.Awaited[member.Name] = now + Node.Requests.TimeoutOf(member.Address);
+        return true;
     }
 
     private void Ask(PendingResults pending, ClusterMember member, Instant now)
@@ -314,7 +343,7 @@ internal sealed class ResultCollector(
             return;
         }
 
-        pending.ComparesUntil = now + _comparisonTimeout;
+        pending.ComparesUntil = now + pending.CheckTimeout;
         bool isWhole = now >= _wholeStateAt + _wholeStateLifetime;
         pending.ComparisonCount = peers.CompareWithSome(ComparisonCount, isWhole, now, (outcome, at) =>
         {
@@ -353,10 +382,11 @@ internal sealed class ResultCollector(
     // A node that was out of reach may have sent an event of the same name that the others still lack.
     private void AwaitDelayedEvents(PendingResults pending, ClusterMember member, Instant now)
     {
-        bool isLate = now > pending.BegunAt + _settleTime && pending.IsUnheard(member.Name);
+        TimeSpan roundTrip = Node.Requests.RoundTripTo(member.Address);
+        bool isLate = now > pending.BegunAt + _settleTime + roundTrip && pending.IsUnheard(member.Name);
         if (isLate && ResultSelection.ChecksOrder(pending) && pending.SettlesAt <= now)
         {
-            pending.SettlesAt = now + _settleTime;
+            pending.SettlesAt = now + _settleTime + (RoundTripsPerExchange * roundTrip);
             peers.Exchange(member.Address, now, static (_, _) => { });
         }
     }

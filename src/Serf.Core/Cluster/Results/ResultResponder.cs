@@ -28,12 +28,12 @@ internal sealed class ResultResponder(
     /// <summary>A shortened answer keeps at least this much of each command, failure and output.</summary>
     private const int TextSizeMin = 64;
 
+    /// <summary>A connection that takes longer than these and a poll may be waiting for a firewall.</summary>
+    private const int RoundTripsPerStream = 4;
+
     // In a large cluster all handlers may end at one moment. Their answers are spread over this time for each
     // member, so that they do not overflow the receive buffer of the asking node.
     private static readonly TimeSpan _spread = TimeSpan.FromMicroseconds(100);
-
-    // A connection that takes longer may be waiting for a firewall that drops its packets.
-    private static readonly TimeSpan _streamPatience = TimeSpan.FromSeconds(1);
 
     private readonly List<OpenStream> _streams = [];
     private readonly Dictionary<EventId, Requester> _requesters = [];
@@ -153,8 +153,17 @@ internal sealed class ResultResponder(
             return;
         }
 
-        OpenStream stream = new(requester.Token, now);
-        bool isStuck = _streams.Exists(open => open.Token == requester.Token && open.BegunAt + _streamPatience <= now);
+        TimeSpan travel = RoundTripsPerStream * Node.Requests.RoundTripTo(requester.Member.Address);
+        OpenStream stream = new(requester.Token, now + ResultRouter.PollInterval + travel, report.IsFinal);
+        bool isStuck = _streams.Exists(open => open.Token == requester.Token && open.StuckAt <= now);
+
+        // A second copy would only share the link with the first.
+        if (requester.Relay is null && !isStuck
+            && _streams.Exists(open => open.Token == requester.Token && open.IsFinal == report.IsFinal))
+        {
+            return;
+        }
+
         if (requester.Relay is null && !isStuck && _streams.Count < ResponseCountMax
             && sender.TryStream(requester.Member, response, now, OnCompleted))
         {
@@ -210,11 +219,13 @@ internal sealed class ResultResponder(
         }
     }
 
-    private sealed class OpenStream(ulong token, Instant begunAt)
+    private sealed class OpenStream(ulong token, Instant stuckAt, bool isFinal)
     {
         public ulong Token => token;
 
-        public Instant BegunAt => begunAt;
+        public Instant StuckAt => stuckAt;
+
+        public bool IsFinal => isFinal;
     }
 
     private sealed class Requester(ClusterMember member, ulong token, EventId id, int outputSizeMax)

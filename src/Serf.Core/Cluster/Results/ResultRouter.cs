@@ -23,9 +23,21 @@ internal sealed class ResultRouter(NodeContext node, IMemberView members, Member
     /// </summary>
     private const int SearchCountMax = 32;
 
-    private static readonly TimeSpan _responseTimeout = TimeSpan.FromMilliseconds(500);
+    /// <summary>Relays are tried once a member has been silent for the delay of this urgent attempt.</summary>
+    private const int SearchAttempt = 5;
+
+    /// <summary>How often a node is asked while its handlers run.</summary>
+    public static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly RateLimiter _searches = new(SearchCountMax);
+
+    /// <summary>The time until a node is asked again. It grows only up to <see cref="PollInterval"/>.</summary>
+    /// <param name="member">Null for any.</param>
+    public TimeSpan PollDelay(ClusterMember? member, int attempt) =>
+        new(Math.Min(node.Requests.RetryDelay(member?.Address ?? default, attempt).Ticks, PollInterval.Ticks));
+
+    /// <inheritdoc cref="MemberSender.MaySend"/>
+    public bool MaySend(ClusterMember to, int attempt, Instant now) => sender.MaySend(to, attempt, now);
 
     /// <summary>Sends a request to another member. The caller repeats it until it has a response.</summary>
     /// <param name="mayBeHeld">The member need not respond at once, so its silence says nothing.</param>
@@ -49,7 +61,8 @@ internal sealed class ResultRouter(NodeContext node, IMemberView members, Member
             Search(to, request);
         }
 
-        to.ResponseDueAt = Instant.Min(to.ResponseDueAt, now + _responseTimeout);
+        to.ResponseDueAt = Instant.Min(
+            to.ResponseDueAt, now + node.Requests.RetryDelay(to.Address, SearchAttempt, isUrgent: true));
     }
 
     /// <summary>A response takes the way of its request, so it proves that way in both directions.</summary>

@@ -143,6 +143,37 @@ public sealed class ResultCollectorTests
     }
 
     [Fact]
+    public void A_distant_member_is_asked_once_and_without_relays()
+    {
+        ClusterWorld world = Distant(4, roundTrip: 800);
+        Book book = new();
+        (world.Hosts[0].Runs, world.Hosts[1].Runs) = (new Book { Command = new RemoteCommand(300) }, book);
+
+        Assert.Equal("n0=Ended n1=Ended n2=Ended n3=Ended", Ask(world, world.Hosts[0]));
+        Assert.Equal(1, book.AskedCount);
+    }
+
+    [Fact]
+    public void A_member_that_only_a_distant_peer_knows_is_not_overlooked()
+    {
+        // Here a connection takes only half a round trip, so this exchange lasts as one does at 800 ms.
+        ClusterWorld world = Distant(2, roundTrip: 1070);
+        SerfHost asker = world.Hosts[0];
+        asker.Runs = new Book { Command = new RemoteCommand(300) };
+        SerfHost added = world.Add("new", _ours);
+        added.Join([world.Hosts[1]]);
+        world.Run(0.05);
+        Sink sink = Watch(world, asker);
+        world.Run(0.9);
+        world.Net.PacketPasses = (_, to) => to != asker;
+        world.Run(1);
+        world.Net.PacketPasses = (_, _) => true;
+        world.Run(10);
+
+        Assert.Equal("n0=Ended n1=Ended new=Ended", sink.ToString());
+    }
+
+    [Fact]
     public void Only_the_nodes_of_a_target_are_asked()
     {
         ClusterWorld world = ClusterWorld.Joined(3, seed: 1, _ours);
@@ -212,6 +243,14 @@ public sealed class ResultCollectorTests
         world.Run(10);
         Assert.Equal($"n0=Ended old={state}", sink.ToString());
         Assert.Equal(state == "Ended", sink.HasFailure);
+    }
+
+    private static ClusterWorld Distant(int count, int roundTrip)
+    {
+        ClusterWorld world = ClusterWorld.Joined(count, seed: 1, _ours);
+        world.Net.Latency = TimeSpan.FromMilliseconds(roundTrip / 2);
+        world.Run(120);
+        return world;
     }
 
     private static Sink Stop(ClusterWorld world)

@@ -26,7 +26,6 @@ internal sealed class OutputFollower(
     // Several times what a node keeps. Only a faulty one has a longer rest.
     private const long RestSizeMax = 64 << 20;
 
-    private static readonly Backoff _repetition = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(1));
     private static readonly Backoff _fullSink = new(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(250));
     private static readonly TimeSpan _burstDelay = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan _callPause = TimeSpan.FromSeconds(15);
@@ -232,7 +231,7 @@ internal sealed class OutputFollower(
 
         // A request for output that is not there yet has no response for as long as the command is silent.
         bool isImmediate = source.IsEnding || source.Size > source.Offset;
-        source.AskAt = now + PauseOf(_repetition.DelayAfter(source.AskCount++), factor: isImmediate ? 1 : 8);
+        source.AskAt = now + PauseOf(router.PollDelay(member, source.AskCount++), factor: isImmediate ? 1 : 8);
         OutputRequest request = new(source.Token, source.Id, StartOf(source), isImmediate, Node.Name);
         if (source.Name == Node.Name)
         {
@@ -243,6 +242,11 @@ internal sealed class OutputFollower(
         {
             (source.IsCalled, source.AskAt) = (true, Instant.Never);
             _uncalled.Enqueue(source);
+        }
+        else if (member is not null && isImmediate && !router.MaySend(member, source.AskCount - 1, now))
+        {
+            // A node is given up only for requests that were sent.
+            source.AskCount--;
         }
         else if (member is not null)
         {
@@ -312,11 +316,13 @@ internal sealed class OutputFollower(
         {
             Finish(source, isComplete: source.Offset >= source.End && source.Offset > 0);
         }
+        else if (!hasProgress)
+        {
+            Renew(source, now + PauseOf(router.PollDelay(members.Find(source.Name.Span), source.AskCount - 1)));
+        }
         else
         {
-            Renew(source, !hasProgress ? now + PauseOf(_repetition.DelayAfter(source.AskCount - 1))
-                : piece.Size > end ? now
-                : NextTurn(now));
+            Renew(source, piece.Size > end ? now : NextTurn(now));
         }
     }
 
