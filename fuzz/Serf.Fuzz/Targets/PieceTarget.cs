@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Files;
+using Serf.Cluster.Gossip;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -9,8 +10,8 @@ using Serf.Wire.Messages;
 namespace Serf.Fuzz.Targets;
 
 /// <summary>
-/// The first byte chooses a request for a piece, its response, or the ID of files in an event. A message reads the same
-/// after it was written. An event that names files has them, or selects no node.
+/// The first byte chooses a request for a piece, its response, the ID of files in an event, or the header of a call. A
+/// message reads the same after it was written. An event that names files has them, or selects no node.
 /// </summary>
 internal sealed class PieceTarget : FuzzTarget
 {
@@ -24,12 +25,13 @@ internal sealed class PieceTarget : FuzzTarget
         yield return [2, .. new EventFiles(_id, IsFetchOnly: false).TagValue.Span];
         yield return [2, .. new EventFiles(_id, IsFetchOnly: true).TagValue.Span];
         yield return [2, .. ".*"u8];
+        yield return [3, .. Bytes(new CallHeader(TimeSpan.FromSeconds(1), 65536, [1, 2]).Write)[1..], 200];
     }
 
     public override void Run(ReadOnlySpan<byte> input)
     {
         byte[] bytes = input.IsEmpty ? [] : input[1..].ToArray();
-        switch (input.IsEmpty ? 0 : input[0] % 3)
+        switch (input.IsEmpty ? 0 : input[0] % 4)
         {
             case 0 when PieceRequest.Read(bytes) is { } request:
                 byte[] written = Bytes(request.Write);
@@ -43,6 +45,10 @@ internal sealed class PieceTarget : FuzzTarget
                 FuzzException.Check(
                     response.Number >= 0 && response.Offset <= bytes.Length && again with { Offset = response.Offset } == response,
                     "a response reads otherwise");
+                break;
+            case 3 when CallHeader.Read(bytes, out ReadOnlySpan<byte> inner) is { } header:
+                CallHeader read = CallHeader.Read((byte[])[.. Bytes(header.Write)[1..], .. inner], out _)!;
+                FuzzException.Check(Bytes(read.Write).AsSpan().SequenceEqual(Bytes(header.Write)), "a header reads otherwise");
                 break;
             case 2:
                 CheckEvent(new(bytes));

@@ -24,7 +24,7 @@ internal enum LinkWork
     /// <summary>A catch-up during which the link fails for a while.</summary>
     CutCatchUp,
 
-    /// <summary>A catch-up from members of release 1.18, which need two connections for each piece.</summary>
+    /// <summary>A catch-up from members of release 1.18, which need two connections for each piece, also of their own.</summary>
     EarlierCatchUp,
 }
 
@@ -163,7 +163,7 @@ internal sealed class LinkWorld : AgentObserver
     {
         if (_work != LinkWork.CatchUp)
         {
-            limit = limit with { Time = limit.Time + TimeSpan.FromSeconds(40), DialCount = limit.DialCount + 40 };
+            limit = limit with { Time = limit.Time + TimeSpan.FromSeconds(40), DialCount = limit.DialCount + 80 };
         }
 
         Measure(limit, Start, HasAllEvents);

@@ -10,7 +10,7 @@ namespace Serf.Cluster.Files;
 /// <summary>Gets the files that the runs of this node claim, and serves those that it has.</summary>
 internal sealed class FileExchange : NodePart
 {
-    // Each has eight pieces in memory. Further claims wait.
+    // Each has up to sixteen pieces in memory. Further claims wait.
     private const int FetchCountMax = 2;
     private const int NameCountMax = 1024;
 

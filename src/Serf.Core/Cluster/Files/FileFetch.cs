@@ -13,6 +13,12 @@ namespace Serf.Cluster.Files;
 /// </summary>
 internal sealed class FileFetch : TimedPart
 {
+    // A handshake and slow start take this long for a piece.
+    private const int RoundTripsPerPiece = 8;
+
+    // Eight pieces in this time are 200 Mbit/s.
+    private static readonly TimeSpan _longRoundTrip = TimeSpan.FromMilliseconds(80);
+
     // Shorter than the default of `event -wait`, so that the sender learns the reason.
     private static readonly TimeSpan _stallMax = TimeSpan.FromMinutes(2);
 
@@ -128,7 +134,7 @@ internal sealed class FileFetch : TimedPart
 
     private void Ask(Lane lane, Instant now)
     {
-        byte[] wanted = _hasRoom ? PieceRequest.MissingIn(Set, lane.Number) : [];
+        byte[] wanted = _hasRoom ? PieceRequest.MissingIn(Set, lane.Number, lane.Mask) : [];
         if (_hasRoom && wanted.Length == 0)
         {
             // Another check of the disk may find that a piece is missing after all.
@@ -233,6 +239,21 @@ internal sealed class FileFetch : TimedPart
             lane.Insists &= source == _sources.Sender(now);
             (lane.DueAt, lane.ProgressAt, lane.MissCount, _progressAt) = (now, now, 0, now);
             (source.Lacks, source.Delay) = (false, default);
+            SplitOnLongLink(lane, source, now);
+        }
+    }
+
+    // Where round trips limit the rate, and the link does not, twice as many requests are twice as fast.
+    private void SplitOnLongLink(Lane lane, PieceSources.Source source, Instant now)
+    {
+        const byte EvenBits = 0x55;
+        TimeSpan roundTrip = _node.Requests.RoundTripTo(source.Member.Address);
+        int laneLength = Set.Manifest!.PieceCount / PieceRequest.LaneCount;
+        if (lane.Mask == byte.MaxValue && laneLength > RoundTripsPerPiece && _peers.TakesCalls(source.Member)
+            && roundTrip >= _longRoundTrip && source.Duration <= roundTrip * RoundTripsPerPiece)
+        {
+            lane.Mask = EvenBits;
+            _lanes.Add(new Lane(lane.Number) { Mask = EvenBits << 1, DueAt = now, ProgressAt = now });
         }
     }
 
@@ -250,6 +271,9 @@ internal sealed class FileFetch : TimedPart
     private sealed class Lane(int number)
     {
         public int Number => number;
+
+        /// <summary>See <see cref="PieceRequest.MissingIn"/>.</summary>
+        public byte Mask { get; set; } = byte.MaxValue;
 
         /// <summary><see cref="Instant.Never"/> while a request or a write is in progress.</summary>
         public Instant DueAt { get; set; }

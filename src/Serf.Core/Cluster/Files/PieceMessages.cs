@@ -40,14 +40,15 @@ internal sealed record PieceRequest(ByteString Id, bool Insists, int Lane, byte[
             : new(ByteString.Copy(id), insists, lane, wanted.ToArray());
     }
 
+    /// <param name="mask">Selects a part of the lane: these bits of each byte.</param>
     /// <returns>The bits of the pieces that the set lacks in a lane; empty if it has all.</returns>
-    public static byte[] MissingIn(FileSet set, int lane)
+    public static byte[] MissingIn(FileSet set, int lane, byte mask = byte.MaxValue)
     {
         int count = (set.Manifest!.PieceCount - lane + LaneCount - 1) / LaneCount;
         byte[] wanted = new byte[(count + 7) / 8];
         for (int index = 0; index < count; index++)
         {
-            wanted[index / 8] |= (byte)(set.Has(lane + (index * LaneCount)) ? 0 : 1 << (index % 8));
+            wanted[index / 8] |= (byte)(set.Has(lane + (index * LaneCount)) ? 0 : mask & (1 << (index % 8)));
         }
 
         return wanted.AsSpan().ContainsAnyExcept((byte)0) ? wanted : [];

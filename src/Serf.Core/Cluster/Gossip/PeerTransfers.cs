@@ -19,6 +19,9 @@ internal sealed record PieceFetch(ClusterMember Member, string Subject, Action<I
     /// <summary>The time that the member may need before it begins to respond.</summary>
     public TimeSpan WorkTime { get; init; }
 
+    /// <summary>Another member was asked for the same, and may still send it. So the piece is small.</summary>
+    public bool IsHedged { get; init; }
+
     /// <summary>It was answered, has failed, or is no longer wanted.</summary>
     public bool IsClosed { get; set; }
 
@@ -34,7 +37,8 @@ internal sealed class PeerTransfers(NodeContext node, PeerClient peers) : NodePa
 {
     private const int FirstPieceSize = 64 * 1024;
     private const int PieceSizeMin = 16 * 1024;
-    private const int GrowthMax = 4;
+    private const int HedgedPieceSize = 2 * 1024;
+    private const int GrowthMax = 8;
 
     // A piece may hold what 200 Mbit/s carry in a round trip. On a short link, larger pieces only cost memory.
     private const double FilledRate = 25e6;
@@ -43,7 +47,7 @@ internal sealed class PeerTransfers(NodeContext node, PeerClient peers) : NodePa
     private const int MeasuredSizeMin = 1024;
 
     // The link is idle for a round trip between two pieces, and a broken connection loses a piece.
-    private const int RoundTripsPerPiece = 8;
+    private const int RoundTripsPerPiece = 16;
 
     private const int ReportedFailureCount = 3;
 
@@ -120,14 +124,14 @@ internal sealed class PeerTransfers(NodeContext node, PeerClient peers) : NodePa
 
     private bool TryCall(PieceFetch fetch, ReadOnlySpan<byte> request, Instant now)
     {
-        int size = PieceSizeFor(fetch.Member, now);
+        int size = fetch.IsHedged ? HedgedPieceSize : PieceSizeFor(fetch.Member, now);
         CallHeader header = new(default, size, fetch.Known);
         return peers.Call(fetch.Member, request, now, Handle, header, fetch.WorkTime);
 
         void Handle(PeerOutcome outcome, Instant at)
         {
             using ByteBuffer? response = outcome.Response;
-            if (response is { Length: >= MeasuredSizeMin })
+            if (response is { Length: >= MeasuredSizeMin } && !fetch.IsHedged)
             {
                 Resize(fetch.Member.Address, size, at - now, at);
             }

@@ -42,6 +42,9 @@ internal sealed class EventFetcher(
 
     private readonly Queue<EventRequest> _queued = new();
     private readonly List<EventRequest> _open = [];
+
+    // The member that has answered while others were overdue. Its link is not what holds them up.
+    private ClusterMember? _lastSource;
     private Instant _flowsUntil = Instant.LongAgo;
 
     /// <summary>A further request would have to wait.</summary>
@@ -101,6 +104,7 @@ internal sealed class EventFetcher(
         }
 
         peers.Transfers.Complete(fetch);
+        _lastSource = _open.Count > 1 ? request.Member : null;
         events.RemoveAll(userEvent => userEvent.LamportTime < request.TakenFrom);
         (request.Next, request.HasEvents, request.OverdueAt) = (piece.Next, events.Count > 0, Instant.Never);
         reorderBuffer.Recall(events, now, at =>
@@ -155,6 +159,7 @@ internal sealed class EventFetcher(
         {
             Known = known.ConvertAll(static id => id.Mixed),
             WorkTime = request.WorkTime,
+            IsHedged = _open.Count > 1 && request.Member != _lastSource,
         };
         using ByteBuffer message = new();
         message.WriteByte((byte)SerfMessageType.StoreRequest);
