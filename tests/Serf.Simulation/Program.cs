@@ -8,6 +8,7 @@ using Serf.Simulation.Failures;
 using Serf.Simulation.Files;
 using Serf.Simulation.Links;
 using Serf.Simulation.Once;
+using Serf.Simulation.Overload;
 using Serf.Simulation.Reports;
 using Serf.Simulation.Scale;
 
@@ -24,6 +25,7 @@ internal static class Program
         + "       serf-sim -once A..B\n"
         + "       serf-sim -files A..B [-log]\n"
         + "       serf-sim -links A..B [-log]\n"
+        + "       serf-sim -overload A..B [-log]\n"
         + "       serf-sim -commands A..B [-log]\n"
         + "       serf-sim -nodes N [-converged] [-seed N] [-loss P] [-killed] [-deaths N] [-work MICROSECONDS]\n"
         + "                        [-profile lan|wan|local] [-svg FILE]\n"
@@ -57,6 +59,8 @@ internal static class Program
                 Scenarios.RunMany(seeds, excuses, (seed, sights) => new FullWorld(seed, sights, excuses, logs).Run()),
             "-files" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new FileWorld(seed, sights, logs).Run()),
             "-links" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new LinkWorld(seed, sights, logs).Run()),
+            "-overload" =>
+                Scenarios.RunMany(seeds, excuses, (seed, sights) => new OverloadWorld(seed, sights, logs).Run()),
             "-commands" =>
                 Scenarios.RunMany(seeds, excuses, (seed, sights) => new CommandWorld(seed, sights, logs).Run()),
             "-once" => OnceWorld.RunMany(seeds.First, seeds.Last),

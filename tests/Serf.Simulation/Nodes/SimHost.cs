@@ -18,7 +18,7 @@ namespace Serf.Simulation.Nodes;
 /// <summary>One life of one node: from a start to a crash or the end of a leave.</summary>
 internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
 {
-    // Packets that a socket's receive buffer holds while the process is paused.
+    // Packets that a socket's receive buffer holds while the process does not run.
     private const int BacklogPacketCountMax = 256;
 
     private const int JobCallCountMax = 16;
@@ -200,7 +200,12 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     /// <summary>Every call into the node goes through here.</summary>
     public void Enter(Action work)
     {
-        if (IsPaused && !IsStopped)
+        if (Processor is not null)
+        {
+            _waitingItems.Enqueue(work);
+            AwaitTurn();
+        }
+        else if (IsPaused && !IsStopped)
         {
             _backlog.Enqueue(work);
         }
@@ -217,31 +222,52 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             return;
         }
 
-        Enter(() =>
+        if (Processor is null)
         {
+            Enter(Read);
+        }
+        else if (_waitingPackets.Count < BacklogPacketCountMax)
+        {
+            _waitingPackets.Enqueue(Read);
+            AwaitTurn();
+        }
+
+        void Read()
+        {
+            ChargePacket(packet.Length);
             _world.Deliver(Slot, packet);
             _world.Report.See(CoveragePoint.PacketDelivered);
             Serf.Swim.Receive(source, packet, _world.Now);
-        });
+        }
     }
 
     /// <summary>A host has refused a packet of this node.</summary>
     public void Refuse(NodeAddress target) => Enter(() => Serf.Swim.Refused(target, _world.Now));
 
-    public void Accept(SimStream stream, NodeAddress source) => Enter(() =>
+    public void Accept(SimStream stream, NodeAddress source)
     {
-        StreamId id = Serf.Swim.StreamAccepted(source, _world.Now);
-        stream.Accepted(this, id);
-        if (id != StreamId.None)
+        if (_waitingItems.Count >= WaitingItemCountMax)
         {
-            _streams.Add(id.Value, stream);
+            return;
         }
-    });
+
+        Enter(() =>
+        {
+            ChargeConnection();
+            StreamId id = Serf.Swim.StreamAccepted(source, _world.Now);
+            stream.Accepted(this, id);
+            if (id != StreamId.None)
+            {
+                _streams.Add(id.Value, stream);
+            }
+        });
+    }
 
     public void Connected(StreamId id) => Enter(() => Serf.Swim.StreamConnected(id, _world.Now));
 
     public void Receive(StreamId id, byte[] piece) => Enter(() =>
     {
+        ChargePacket(piece.Length);
         _world.Deliver(Slot, piece);
         Serf.Swim.StreamReceived(id, piece, _world.Now);
     });
@@ -261,12 +287,14 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             throw new SimFailureException($"a packet of {packet.Length} bytes was sent");
         }
 
+        ChargePacket(packet.Length);
         _agent?.OnPacketSent(packet);
         return _world.Network.Send(this, target, packet);
     }
 
     void ISwimEffects.OpenStream(StreamId stream, in NodeAddress target)
     {
+        ChargeConnection();
         NoteDial(target);
         _streams.Add(stream.Value, SimStream.Dial(_world, this, stream, target));
     }
@@ -280,6 +308,7 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
                 _world.Report.See(CoveragePoint.StateCompared);
             }
 
+            ChargePacket(bytes.Length);
             open.Send(this, bytes.Written);
         }
     }
@@ -346,6 +375,11 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     {
         work();
         Check();
+        SetAlarm();
+    }
+
+    private void SetAlarm()
+    {
         if (Serf.NextDeadline < _wakeAt)
         {
             Instant at = Serf.NextDeadline;
@@ -373,6 +407,21 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         _wakeAt = Instant.Never;
         if (IsPaused)
         {
+            return;
+        }
+
+        if (Processor is not null)
+        {
+            // The agent moves its alarm when a deadline is gone, and does not wake up for it.
+            if (Serf.NextDeadline <= _world.Now)
+            {
+                AwaitTurn();
+            }
+            else
+            {
+                SetAlarm();
+            }
+
             return;
         }
 
