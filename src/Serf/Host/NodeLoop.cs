@@ -159,6 +159,13 @@ internal sealed unsafe class NodeLoop
     {
         if (_areStreamsReady)
         {
+            // A node that is short of CPU time may lose the processor at any moment. Pings and acks go first.
+            Instant start = MonotonicClock.Now;
+            if (IsLate(start) && Mailbox.Packets is { } waiting && waiting.ReadyAt <= start)
+            {
+                _ = waiting.Receive(start);
+            }
+
             Mailbox.Sockets.Take(MonotonicClock.Now);
         }
 

@@ -74,16 +74,23 @@ internal sealed class JoinSync(
         {
             // Skip a newcomer that is gone again.
             Newcomer newcomer = _newcomers.Dequeue();
-            if ((now - events.LastAt < 2 * _spreadTime || HasMissedUpdates(newcomer, now))
+            if ((newcomer.IsPostponed || now - events.LastAt < 2 * _spreadTime || HasMissedUpdates(newcomer, now))
                 && Node.Swim.Find(newcomer.Name.Span) is { State: MemberState.Alive } member)
             {
-                Node.Swim.PushPull(member.Address, join: false, now);
+                if (Node.Requests.MayDial(now))
+                {
+                    Node.Swim.PushPull(member.Address, join: false, now);
+                }
+                else
+                {
+                    _newcomers.Enqueue(newcomer with { Due = now + _spreadTime, IsPostponed = true });
+                }
             }
 
             // A peer that knew the join intent but not yet the living member has derived a later leave from
             // it.
             if (members.Find(newcomer.Name.Span) is { Status: MemberStatus.Leaving } record
-                && Node.IsHeard(record))
+                && !newcomer.IsPostponed && Node.IsHeard(record))
             {
                 verifyLeave(record);
             }
@@ -97,7 +104,9 @@ internal sealed class JoinSync(
 
     /// <param name="Due">When all members know the newcomer.</param>
     /// <param name="MayMissUpdates">It may have missed changes of members, not only events.</param>
-    private readonly record struct Newcomer(ByteString Name, Instant Due, bool MayMissUpdates);
+    /// <param name="IsPostponed">It needs an exchange, which the retry budget has refused.</param>
+    private readonly record struct Newcomer(
+        ByteString Name, Instant Due, bool MayMissUpdates, bool IsPostponed = false);
 }
 
 /// <summary>

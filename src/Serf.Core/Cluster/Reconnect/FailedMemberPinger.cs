@@ -40,7 +40,8 @@ internal sealed class FailedMemberPinger(
             double pause = Math.Clamp(
                 (now - member.LeaveTime) / (interval * GoneForEachDelay), 1, DelayMax);
             if (Node.Random.NextDouble() * searcherCount * pause < 1
-                && !dialer.IsDialling(member.Address) && !members.HasAliveAt(member.Address))
+                && !dialer.IsDialling(member.Address) && !members.HasAliveAt(member.Address)
+                && Node.Requests.MayRepair(now))
             {
                 Ping(member, now);
             }

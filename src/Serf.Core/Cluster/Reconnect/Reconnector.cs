@@ -52,11 +52,14 @@ internal sealed class Reconnector(
         }
     }
 
-    /// <summary>Joins a failed member.</summary>
+    /// <summary>Joins a failed member, if the retry budget allows it.</summary>
     public void Reconnect(ClusterMember peer, Instant now)
     {
-        Node.Log.Write(LogLevel.Info, $"serf: attempting reconnect to {peer.Name} {peer.Address}");
-        dialer.Dial(DialKind.Gone, peer.Address, now);
+        if (Node.Requests.MayDial(now))
+        {
+            Node.Log.Write(LogLevel.Info, $"serf: attempting reconnect to {peer.Name} {peer.Address}");
+            dialer.Dial(DialKind.Gone, peer.Address, now);
+        }
     }
 
     /// <summary>Puts the peers that are most overdue into <see cref="_due"/>.</summary>
@@ -128,7 +131,7 @@ internal sealed class Reconnector(
         {
             peer.IsPinged = false;
             if (isAnswered && Node.IsAlive && lost.Find(peer.Name.Span) == peer
-                && !dialer.IsDialling(peer.Address))
+                && !dialer.IsDialling(peer.Address) && Node.Requests.MayDial(at))
             {
                 Node.Log.Write(LogLevel.Info, $"serf: lost node is back: {peer.Name} {peer.Address}");
                 dialer.Dial(DialKind.Gone, peer.Address, at);

@@ -65,7 +65,7 @@ internal sealed class SeedReconnector(NodeContext node, IMemberView members, Joi
                 LogError(target.Error, isQuiet);
             }
             else if (target.Address != Node.Swim.Address && !dialer.IsDialling(target.Address)
-                && !HasMemberAt(target.Address, isAlone))
+                && !HasMemberAt(target.Address, isAlone) && (isAlone || Node.Requests.MayDial(now)))
             {
                 missing++;
                 Dial(target.Address, mayBeMember: !isAlone, isQuiet, now);

@@ -128,7 +128,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
             // After a rollback, the member's last hello is no longer true.
             QueuePeer? peer = members.Find(name.Span) is { } member ? peers.Existing(member) : null;
             peer?.Hello = peer.ReplicatesJobs ? peer.Hello : null;
-            peer?.Greeting = default;
+            peer?.Greeting = new HelloState { IsRepair = peer.Hello is not null };
             DueAt = Instant.Min(DueAt, Instant.Max(now, _passAt));
         }
     }
@@ -216,11 +216,18 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         foreach (QueuePeer peer in others.FindAll(static peer => !peer.Greeting.IsConfirmed))
         {
             int attempt = peer.Greeting.SendCount;
-            if ((attempt == 0 || peer.Greeting.RepeatAt <= now) && sentCount++ < BurstCount)
+            if (peer.Greeting.RepeatAt <= now && sentCount++ < BurstCount)
             {
-                TimeSpan delay = Node.Requests.RetryDelay(peer.Member.Address, attempt) * slowdown;
-                peer.Greeting = new HelloState(false, attempt + 1, now + delay);
-                Send(peer, HelloTraits.None, now, attempt);
+                Instant repeatAt = now + (Node.Requests.RetryDelay(peer.Member.Address, attempt) * slowdown);
+                if (peer.Greeting.IsRepair && !Node.Requests.MayRepair(now))
+                {
+                    peer.Greeting = peer.Greeting with { RepeatAt = repeatAt + Node.Swim.Options.ProbeInterval };
+                }
+                else
+                {
+                    peer.Greeting = new HelloState(false, attempt + 1, repeatAt);
+                    Send(peer, HelloTraits.None, now, attempt);
+                }
             }
 
             Instant earliest = (sentCount > BurstCount ? now : _passAt) + _burstDelay;
@@ -260,4 +267,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
 }
 
 /// <summary>Whether a member has this node's latest <see cref="JobHello"/>.</summary>
-internal readonly record struct HelloState(bool IsConfirmed, int SendCount, Instant RepeatAt);
+/// <param name="IsRepair">
+/// The member was greeted before it failed or changed, so even the first attempt draws on the retry budget.
+/// </param>
+internal readonly record struct HelloState(bool IsConfirmed, int SendCount, Instant RepeatAt, bool IsRepair = false);

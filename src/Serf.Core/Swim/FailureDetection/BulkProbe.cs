@@ -30,6 +30,8 @@ internal sealed class BulkProbe(SwimContext node, Prober probes, LocalHealth hea
     private int _openCount;
     private int _unverifiedCount;
 
+    bool IProbeOwner.IsExtra => true;
+
     /// <param name="failed">The probe that has failed.</param>
     /// <returns>True if the bulk probe also judges this node's health.</returns>
     public bool Begin(Probe failed, Instant now)
@@ -72,12 +74,16 @@ internal sealed class BulkProbe(SwimContext node, Prober probes, LocalHealth hea
             Probe(member.IsGone ? null : member, now);
         }
 
-        return true;
+        return _openCount > 0;
     }
 
     void IProbeOwner.Ended(Probe probe, ProbeEnd end, Instant now)
     {
-        (end == ProbeEnd.Answered ? _alive : _failed).Add(probe.Name);
+        if (end != ProbeEnd.Abandoned)
+        {
+            (end == ProbeEnd.Answered ? _alive : _failed).Add(probe.Name);
+        }
+
         if (end == ProbeEnd.Answered && _silent.Contains(probe.Address))
         {
             // The relay is alive, but its nack did not come.
@@ -95,15 +101,15 @@ internal sealed class BulkProbe(SwimContext node, Prober probes, LocalHealth hea
             health.Apply(_silent.Count);
         }
 
-        Report();
+        Report(now);
     }
 
     // Most gossip would go to dead members.
-    private void Report()
+    private void Report(Instant now)
     {
         foreach (ByteString name in _alive)
         {
-            if (node.Members.Find(name.Span) is not { IsGone: false } member)
+            if (node.Members.Find(name.Span) is not { IsGone: false } member || !node.Requests.MayRepair(now))
             {
                 continue;
             }
@@ -124,7 +130,7 @@ internal sealed class BulkProbe(SwimContext node, Prober probes, LocalHealth hea
     private void Probe(SwimMember? member, Instant now)
     {
         if (member is not null && probes.HasRoom && !probes.IsUnderWay(member, this)
-            && (!member.IsUnverified || _unverifiedCount++ < UnverifiedCountMax))
+            && (!member.IsUnverified || _unverifiedCount++ < UnverifiedCountMax) && node.Requests.MayRepair(now))
         {
             _openCount++;
             probes.Begin(this, member, now);

@@ -17,6 +17,10 @@ internal sealed class LocalLag
     private const int DelayFactor = 8;
     private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(2);
 
+    // One late timer doubles the lateness and adds this much, at most. A single pause is no overload.
+    private static readonly TimeSpan _latenessStep = TimeSpan.FromMilliseconds(100);
+
+    private TimeSpan _lateness;
     private TimeSpan _recent;
     private Instant _recentAt;
 
@@ -26,19 +30,26 @@ internal sealed class LocalLag
     public void Add(TimeSpan time, Instant now)
     {
         Total += time;
-        _recent = Recent(now) + time;
+        TimeSpan before = Lateness(Instant.Max(now + -time, _recentAt));
+        TimeSpan sample = Min(Min(time, _delayMax), (2 * before) + _latenessStep);
+        _lateness = sample > Lateness(now) ? sample : Lateness(now);
+        _recent = Decayed(_recent, now) + time;
         _recentAt = now;
     }
 
     /// <summary>How long news waits, so that fewer and fuller packets carry it.</summary>
-    public TimeSpan Pause(Instant now)
-    {
-        TimeSpan delay = DelayFactor * Recent(now);
-        return delay < _delayMax ? delay : _delayMax;
-    }
+    public TimeSpan Pause(Instant now) => Min(DelayFactor * Decayed(_recent, now), _delayMax);
 
-    private TimeSpan Recent(Instant now) =>
-        _recent == TimeSpan.Zero ? _recent : _recent * Math.Exp((_recentAt - now) / _memory);
+    /// <summary>
+    /// The longest recent wait for the processor. Unlike the sum of all waits, it tells an overloaded machine from
+    /// a busy one.
+    /// </summary>
+    public TimeSpan Lateness(Instant now) => Decayed(_lateness, now);
+
+    private static TimeSpan Min(TimeSpan left, TimeSpan right) => left < right ? left : right;
+
+    private TimeSpan Decayed(TimeSpan time, Instant now) =>
+        time == TimeSpan.Zero ? time : time * Math.Exp((_recentAt - now) / _memory);
 }
 
 /// <summary>Extends a time limit of another member by the time that this node loses meanwhile.</summary>

@@ -57,7 +57,7 @@ internal sealed class PingRequests(SwimContext node, PingSender sender) : SwimPa
         // A ping that the system refuses ends like a lost one. The relays may still get through.
         uint number = sender.NextNumber();
         sender.SendPing(address, name, number);
-        Await(number, now, Node.Requests.PingTimeoutOf(address), onCompleted);
+        Await(number, now, Node.Requests.PingTimeoutOf(address) + (2 * Node.Lag.Lateness(now)), onCompleted);
         if (isRelayed)
         {
             int count = Node.Options.IndirectChecks;

@@ -18,11 +18,17 @@ internal enum ProbeEnd : byte
 
     /// <summary>The member is accused, or was declared dead.</summary>
     Failed,
+
+    /// <summary>The ping is unanswered, and the retry budget allows no more. The member is not accused.</summary>
+    Abandoned,
 }
 
 /// <summary>The part that has begun a probe.</summary>
 internal interface IProbeOwner
 {
+    /// <summary>Its probes only speed up detection, and draw on the retry budget.</summary>
+    bool IsExtra => false;
+
     void Ended(Probe probe, ProbeEnd end, Instant now);
 }
 

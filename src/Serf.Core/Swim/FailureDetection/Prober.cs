@@ -44,6 +44,9 @@ internal sealed class Prober(
     private const int OutageRelayCount = 4;
     private const int OutageDeathCount = 3;
 
+    // At each hop of an indirect ping and its ack, a node may wait for the processor as long as this one does.
+    private const int IndirectHopCount = 4;
+
     private readonly List<Probe> _all = [];
     private readonly List<SwimMember> _relays = [];
     private readonly DeadlineIndex<Probe> _deadlines = new();
@@ -96,7 +99,7 @@ internal sealed class Prober(
             Node.ThrottledLog.Write(now, LogLevel.Err, $"memberlist: Failed to send UDP ping: {probe.Name}");
         }
 
-        if (probe.WasSendRefused || isConfirmation)
+        if (isConfirmation || (probe.WasSendRefused && MayBeginIndirect(probe, now)))
         {
             BeginIndirect(probe, now);
         }
@@ -181,7 +184,7 @@ internal sealed class Prober(
             {
                 End(probe, ProbeEnd.Refused, now);
             }
-            else if (probe.Phase == Probe.Step.Direct)
+            else if (probe.Phase == Probe.Step.Direct && MayBeginIndirect(probe, now))
             {
                 BeginIndirect(probe, now);
                 _deadlines.Set(probe, probe.PhaseEnd);
@@ -268,6 +271,9 @@ internal sealed class Prober(
         return null;
     }
 
+    private bool MayBeginIndirect(Probe probe, Instant now) =>
+        !probe.User.IsExtra || Node.Requests.MayProbeIndirectly(now);
+
     private void BeginIndirect(Probe probe, Instant now)
     {
         probe.Phase = Probe.Step.Indirect;
@@ -331,6 +337,9 @@ internal sealed class Prober(
     {
         switch (probe.Phase)
         {
+            case Probe.Step.Direct when !MayBeginIndirect(probe, now):
+                End(probe, ProbeEnd.Abandoned, now);
+                break;
             case Probe.Step.Direct:
                 Node.Log.Write(
                     LogLevel.Debug, $"memberlist: Failed UDP ping: {probe.Name} (timeout reached)");
@@ -339,6 +348,7 @@ internal sealed class Prober(
                     rates.RecordResponse(target, probe.Address, isInTime: false);
                 }
 
+                probe.End = Instant.Max(probe.End, now + (IndirectHopCount * Node.Lag.Lateness(now)));
                 BeginIndirect(probe, now);
                 _deadlines.Set(probe, probe.PhaseEnd);
                 break;

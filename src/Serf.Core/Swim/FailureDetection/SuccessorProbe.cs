@@ -18,6 +18,8 @@ internal sealed class SuccessorProbe(SwimContext node, Prober probes) : IProbeOw
     private readonly Predicate<SwimMember> _isInRing =
         member => !member.IsGone || ReferenceEquals(member, node.Self);
 
+    bool IProbeOwner.IsExtra => true;
+
     public void Begin(Instant now)
     {
         // A single other member is probed each time anyway.

@@ -109,10 +109,10 @@ internal sealed class ClaimVerifier(
             Reject(alive.Node, alive.Incarnation, now);
         }
 
-        if (!node.IsSelf(alive.Node) && exchanges.CanBegin)
+        if (!node.IsSelf(alive.Node))
         {
             ByteString name = ByteString.Copy(alive.Node);
-            if (_synced.Allows(name, now))
+            if (_synced.Allows(name, now) && exchanges.MayRepair(now))
             {
                 exchanges.Begin(name, address, now);
             }

@@ -105,7 +105,7 @@ internal sealed class FailureClaimHandler(
     /// </summary>
     public void NotifyOverStream(ByteString name, Instant now)
     {
-        if (Node.Members.Find(name.Span) is { State: MemberState.Suspect } suspect && exchanges.CanBegin)
+        if (Node.Members.Find(name.Span) is { State: MemberState.Suspect } suspect && exchanges.MayRepair(now))
         {
             exchanges.BeginRegular(suspect, now);
         }
@@ -215,7 +215,7 @@ internal sealed class FailureClaimHandler(
 
             // The accuser may not reach the member, and gossip is slow to find a member that does.
             if (!suspect.From.SequenceEqual(Node.Self.Name.Span)
-                && Node.Random.Next(Node.Members.Count) < NotifierCount)
+                && Node.Random.Next(Node.Members.Count) < NotifierCount && Node.Requests.MayRepair(now))
             {
                 packet.Send(member, Node.Encode(suspect));
             }

@@ -38,7 +38,7 @@ internal sealed class RejoinSync(
     {
         MemberTable members = node.Members;
         if (node.Random.Next(members.Count) >= NotifierCount
-            || !_informed.Allows(member.Name, now))
+            || !_informed.Allows(member.Name, now) || !node.Requests.MayRepair(now))
         {
             return;
         }
@@ -63,17 +63,17 @@ internal sealed class RejoinSync(
     /// A dead member pings this node, and does not know that the cluster considers it dead. A node at another
     /// address may be a forger's victim, and is sent only a packet no larger than the ping. So is a member
     /// that has left: it ignores the packet, unless it has restarted and the leave was of its earlier life.
+    /// The packet also replaces an exchange that the retry budget refuses.
     /// </summary>
     public void Readmit(SwimMember member, in NodeAddress address, Instant now)
     {
         bool isThere = member.Address == address && member.State == MemberState.Dead;
-        if (!(isThere ? exchanges.CanBegin : address.HasSameIp(node.Packet.Source))
-            || !_takenBack.Allows(member.Name, now))
+        if (!(isThere || address.HasSameIp(node.Packet.Source)) || !_takenBack.Allows(member.Name, now))
         {
             return;
         }
 
-        if (isThere)
+        if (isThere && exchanges.MayRepair(now))
         {
             exchanges.Begin(member.Name, address, now);
         }
@@ -90,7 +90,7 @@ internal sealed class RejoinSync(
     public void SyncWithUnknownPinger(ReadOnlySpan<byte> name, in NodeAddress address, Instant now)
     {
         if (!own.IsLeaving && !name.IsEmpty && !node.IsSelf(name) && address.HasSameIp(node.Packet.Source)
-            && exchanges.CanBegin && _takenBack.Allows(node.Self.Name, now))
+            && _takenBack.Allows(node.Self.Name, now) && exchanges.MayRepair(now))
         {
             exchanges.Begin(default, address, now);
         }

@@ -22,6 +22,7 @@ internal sealed class PushPullScheduler(SwimContext node, StreamTable streams) :
 
     private readonly List<SwimMember> _drawn = [];
     private Instant _nextAt = Instant.Never;
+    private Instant _regularAt = Instant.Never;
     private Instant _caughtUpAt = Instant.LongAgo;
 
     public override Instant Deadline => _nextAt;
@@ -34,6 +35,9 @@ internal sealed class PushPullScheduler(SwimContext node, StreamTable streams) :
     public static int ScaleOf(int nodeCount) =>
         nodeCount <= 32 ? 1 : 33 - BitOperations.LeadingZeroCount((uint)nodeCount - 1) - 5;
 
+    /// <summary>Whether the retry budget allows an exchange beside the regular ones.</summary>
+    public bool MayRepair(Instant now) => CanBegin && Node.Requests.MayDial(now);
+
     /// <param name="isConverged">The node is at any point of its interval, because the cluster is
     /// old.</param>
     public void Start(Instant now, bool isConverged)
@@ -42,6 +46,7 @@ internal sealed class PushPullScheduler(SwimContext node, StreamTable streams) :
         {
             _nextAt = now + Node.Random.NextDelay(Node.Options.PushPullInterval) + Interval;
             _nextAt = isConverged ? now + Node.Random.NextDelay(Interval) : _nextAt;
+            _regularAt = _nextAt;
         }
     }
 
@@ -90,7 +95,13 @@ internal sealed class PushPullScheduler(SwimContext node, StreamTable streams) :
 
     public override void Advance(Instant now)
     {
-        _nextAt = now + Interval;
+        if (now < _regularAt && !MayRepair(now))
+        {
+            _nextAt = Instant.Min(_regularAt, now + _catchUpDelay);
+            return;
+        }
+
+        _regularAt = _nextAt = now + Interval;
 
         // A partitioned node suspects all other members, and has missed the most.
         List<SwimMember> drawn = Node.Sampler.Pick(_drawn, 1, PickRule.Alive, now);

@@ -85,6 +85,13 @@ internal sealed class RequestPolicy(SwimContext node)
     /// <summary>Whether the budget allows a connection for a retry or a repair.</summary>
     public bool MayDial(Instant now) => TryWithdraw(RetryBudget.ConnectionCost, now);
 
+    /// <summary>Whether the budget allows a packet that only speeds up what would happen anyway.</summary>
+    public bool MayRepair(Instant now) => TryWithdraw(cost: 1, now);
+
+    /// <summary>Whether the budget allows the indirect pings and the TCP ping of an extra probe.</summary>
+    public bool MayProbeIndirectly(Instant now) =>
+        TryWithdraw(node.Options.IndirectChecks + RetryBudget.ConnectionCost, now, isProbe: true);
+
     /// <summary>No packet comes back from the peer, so only TCP may reach it.</summary>
     public bool IsSilent(in NodeAddress peer, Instant now) =>
         _links.GetValueOrDefault(peer) is { UnansweredCount: >= SilentPingCount } link
@@ -171,9 +178,9 @@ internal sealed class RequestPolicy(SwimContext node)
         _all.Add(sample);
     }
 
-    private bool TryWithdraw(int cost, Instant now)
+    private bool TryWithdraw(int cost, Instant now, bool isProbe = false)
     {
-        bool isAllowed = _budget.TryWithdraw(cost, now);
+        bool isAllowed = _budget.TryWithdraw(cost, now, isProbe);
         if (!isAllowed)
         {
             node.Metrics.Add(Metric.RetryThrottled, 1);

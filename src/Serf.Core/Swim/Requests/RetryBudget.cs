@@ -12,12 +12,16 @@ internal sealed class RetryBudget(LocalLag lag)
 {
     public const int ConnectionCost = 10;
 
-    private const double TokenCountMax = 1000;
+    private const double TokenCountMax = 1000 + ProbeTokenCount;
     private const double TokensPerSecond = 200;
     private const double TokensPerRequest = 0.2;
 
-    // A LocalLag.Pause of this length halves the budget.
-    private static readonly TimeSpan _halvingPause = TimeSpan.FromMilliseconds(100);
+    // The last tokens are for probes alone.
+    private const double ProbeTokenCount = 100;
+
+    // This lateness halves the budget. Beyond it, the budget shrinks with the square, to one token a second.
+    private static readonly TimeSpan _halvingLateness = TimeSpan.FromMilliseconds(50);
+    private const double ShareMin = 1 / TokensPerSecond;
 
     private double _tokenCount = TokenCountMax;
     private Instant _filledAt;
@@ -25,14 +29,15 @@ internal sealed class RetryBudget(LocalLag lag)
     /// <summary>A request is sent for the first time.</summary>
     public void Deposit() => _tokenCount += TokensPerRequest;
 
-    public bool TryWithdraw(int cost, Instant now)
+    public bool TryWithdraw(int cost, Instant now, bool isProbe = false)
     {
-        double share = 1 / (1 + (lag.Pause(now) / _halvingPause));
+        double load = lag.Lateness(now) / _halvingLateness;
+        double share = Math.Max(1 / (1 + (load * load)), ShareMin);
         double reserve = share * TokensPerSecond * Math.Max((now - _filledAt).TotalSeconds, 0);
         (_tokenCount, _filledAt) = (Math.Min(_tokenCount + reserve, share * TokenCountMax), now);
 
         // An overdraft is allowed, or packets would never leave enough for a connection.
-        if (_tokenCount <= 0)
+        if (_tokenCount <= (isProbe ? 0 : share * ProbeTokenCount))
         {
             return false;
         }

@@ -80,7 +80,11 @@ public sealed class RequestPolicyTests
         Assert.True(Policy.MaySend(attempt: 0, Now));
 
         _cluster.Run(30);
-        _cluster.Machines[0].Agent!.Host.Serf.Swim.RecordLag(TimeSpan.FromSeconds(2), Now);
+        for (int count = 0; count < 3; count++)
+        {
+            _cluster.Machines[0].Agent!.Host.Serf.Swim.RecordLag(TimeSpan.FromSeconds(2), Now);
+        }
+
         Assert.InRange(CountRetries(), 1, calmCount / 10);
     }
 
