@@ -303,6 +303,21 @@ public sealed class JobScriptTests
         Assert.Equal(0, script.World.Report[JobCoveragePoint.OnceVotersReset]);
     }
 
+    [Fact]
+    public void A_spare_replaces_a_failed_voter_before_a_retirement_while_another_voter_is_silent()
+    {
+        JobScript script = new([JobRole.Worker, .. Enumerable.Repeat(JobRole.Store, 5)]);
+        Enumerable.Range(0, 6).ToList().ForEach(slot => script.Machine(slot).Lifetime = NodeLifetime.Lasting);
+        script.Found(5).Start(5);
+        script.Agent(3).Kill(isPowerLost: true);
+        script.Run(20);
+        script.Agent(4).Kill(isPowerLost: true);
+        script.Agent(2).Terminate(leaves: true, static () => { }, retires: true);
+        script.Run(20);
+
+        Assert.True(script.Agent(0).Votes!.Set!.Has(script.Host(5).Name));
+    }
+
     private static List<SimJob> SendSlow(JobScript script, int slot, int count, double seconds)
     {
         List<SimJob> jobs = [.. Enumerable.Range(0, count).Select(_ => script.Send(slot))];

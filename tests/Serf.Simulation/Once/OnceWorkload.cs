@@ -64,6 +64,8 @@ internal sealed class OnceWorkload : Workload
             return null;
         }
 
+        RemoveDeadVoters(agents);
+
         // Beside a member of release 1.12, no first set is made. One that exists already needs its majority.
         List<SimAgent> agreeing = agents.FindAll(static agent => !agent.Machine.IsBefore118);
         bool needsSet = agreeing.Count == agents.Count || agreeing.Exists(static agent => agent.Votes!.Set is not null);
@@ -85,6 +87,18 @@ internal sealed class OnceWorkload : Workload
     }
 
     private static bool CanVote(SimAgent agent) => agent is { Votes: not null, Machine.Release.IsAtLeast112: true };
+
+    // With release 1.12, all members vote. If most of them are gone, the error tells the operator to remove them.
+    private void RemoveDeadVoters(List<SimAgent> agents)
+    {
+        List<Machine> dead = Cluster.Machines.FindAll(static machine => machine is { IsRetired: true, HasLeft: false });
+        if (dead.Count >= agents.Count && agents.Exists(static agent => agent.Votes!.HasEarlierVoters))
+        {
+            dead.ForEach(static machine => (machine.HasLeft, machine.IsDismissed) = (true, true));
+            dead.ForEach(machine => agents[0].Host.ForceLeave(ByteString.FromText(machine.Name), prune: false));
+            Cluster.Run(_timeout.TotalSeconds);
+        }
+    }
 
     private string? EnsureMajority(List<SimAgent> agents)
     {

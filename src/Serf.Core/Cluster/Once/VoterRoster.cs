@@ -133,8 +133,10 @@ internal sealed class VoterRoster(
         return spares;
     }
 
+    // A voter may be dead without having failed yet.
     private bool LosesMajorityByDeparture(Instant now) => Departing(now).Count > 0
-        && With(VoterStanding.Alive, now).Count < VoterSet.MajorityOf(Set.Voters.Length - 1);
+        && With(VoterStanding.Alive, now).FindAll(voter => Answers(voter, now)).Count
+            < VoterSet.MajorityOf(Set.Voters.Length - 1);
 
     private VoterStanding StandingOf(Voter voter, Instant now)
     {
