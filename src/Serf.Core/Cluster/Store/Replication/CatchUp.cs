@@ -348,7 +348,7 @@ internal sealed class CatchUp(
         transfer.IsAsked = true;
         transfer.StalledAt = now + Node.Requests.StallTimeoutOf(member.Address);
         _giveUpAt = Instant.Never;
-        EventRequest request = new(member, from, to)
+        RangeRequest request = new(member, from, to)
         {
             TakenFrom = transfer.TakenFrom,
 

@@ -40,8 +40,8 @@ internal sealed class EventFetcher(
 
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(100);
 
-    private readonly Queue<EventRequest> _queued = new();
-    private readonly List<EventRequest> _open = [];
+    private readonly Queue<RangeRequest> _queued = new();
+    private readonly List<RangeRequest> _open = [];
 
     // The member that has answered while others were overdue. Its link is not what holds them up.
     private ClusterMember? _lastSource;
@@ -53,7 +53,7 @@ internal sealed class EventFetcher(
     /// <summary>Events are arriving, so none that is missing may count as lost.</summary>
     public bool IsFlowing(Instant now) => now < _flowsUntil || IsReceiving(now);
 
-    public void Ask(EventRequest request, Instant now)
+    public void Ask(RangeRequest request, Instant now)
     {
         _queued.Enqueue(request);
         Advance(now);
@@ -61,7 +61,7 @@ internal sealed class EventFetcher(
 
     public override void Advance(Instant now)
     {
-        if (!IsBusy(now) && _queued.TryDequeue(out EventRequest? request))
+        if (!IsBusy(now) && _queued.TryDequeue(out RangeRequest? request))
         {
             _open.Add(request);
             Prepare(request, now);
@@ -121,7 +121,7 @@ internal sealed class EventFetcher(
     private TimeSpan PatienceWith(ClusterMember member) => Node.Requests.TimeoutOf(member.Address) * TimeoutCount;
 
     // Finds the events of the range that this node has.
-    private void Prepare(EventRequest request, Instant now)
+    private void Prepare(RangeRequest request, Instant now)
     {
         int countMax = Math.Min(
             peers.Transfers.PieceSizeFor(request.Member, now) / SizePerKnown, CallHeader.KnownCountMax);
@@ -145,7 +145,7 @@ internal sealed class EventFetcher(
         }));
     }
 
-    private void Send(EventRequest request, List<EventId> known, int countMax, Instant now)
+    private void Send(RangeRequest request, List<EventId> known, int countMax, Instant now)
     {
         known.Sort(EventId.Compare);
         ulong to = known.Count > countMax ? Math.Max(known[countMax].Time, request.From + 1) : request.To;

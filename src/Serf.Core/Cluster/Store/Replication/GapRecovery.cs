@@ -330,7 +330,7 @@ internal sealed class GapRecovery(
     {
         ulong? token = requests.Token;
         requests.RepeatAt = now + Node.Requests.StallTimeoutOf(member.Address);
-        EventRequest request = new(member, range.From, range.To)
+        RangeRequest request = new(member, range.From, range.To)
         {
             TakenFrom = Math.Max(requests.From, eventState.TimeMin),
             OnTaken = Continue,
@@ -338,7 +338,7 @@ internal sealed class GapRecovery(
         };
         fetcher.Ask(request, now);
 
-        void Continue(EventRequest taken, Instant at)
+        void Continue(RangeRequest taken, Instant at)
         {
             if (requests.Token != token)
             {

@@ -6,7 +6,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Store.Replication;
 
 /// <summary>A request of <see cref="EventFetcher"/> for the first piece of a range of Lamport times.</summary>
-internal sealed class EventRequest(ClusterMember member, ulong from, ulong to)
+internal sealed class RangeRequest(ClusterMember member, ulong from, ulong to)
 {
     public ClusterMember Member => member;
 
@@ -19,7 +19,7 @@ internal sealed class EventRequest(ClusterMember member, ulong from, ulong to)
     public required ulong TakenFrom { get; init; }
 
     /// <summary>Runs when the events wait for the disk, or for earlier ones. <see cref="Next"/> is set then.</summary>
-    public required Action<EventRequest, Instant> OnTaken { get; init; }
+    public required Action<RangeRequest, Instant> OnTaken { get; init; }
 
     /// <inheritdoc cref="PieceFetch.OnFailed"/>
     public required Action<Instant> OnFailed { get; init; }
