@@ -156,6 +156,12 @@ internal sealed class UserEvent : SerfEvent
     /// <summary>A later event of the same name is delivered instead of this one.</summary>
     public bool IsSuperseded { get; internal set; }
 
+    /// <summary>That event, if it was delivered before this one came.</summary>
+    public UserEvent? Replacement { get; internal set; }
+
+    /// <summary>A client waits for the results. Only gossip carries this; stores do not.</summary>
+    public bool IsAwaited { get; init; }
+
     /// <summary>
     /// When the event was sent, in milliseconds since 1970. The time in a valid signature takes precedence.
     /// If the sender did not add a time, this is the time of acceptance, or 0 if that is not known either.

@@ -328,8 +328,8 @@ internal sealed partial class SerfNode
     /// </param>
     public void SendUserEvent(
         ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime,
-        Action<EventId, EventRejection?> onCompleted, Instant now) =>
-        _events.Processor.Send(name, payload, coalesce, lifetime, onCompleted, now);
+        Action<EventId, EventRejection?> onCompleted, Instant now, bool isAwaited = false) =>
+        _events.Processor.Send(name, payload, coalesce, lifetime, isAwaited && coalesce, onCompleted, now);
 
     /// <summary>
     /// Queries the cluster, this node included. The query waits for all members that its filters select and

@@ -103,14 +103,17 @@ internal sealed class SimAgent : IHandlerLinkHost
         target.Bytes.IsEmpty || target.Check(Host.Serf.MembersOfCluster(Now)) is null;
 
     /// <param name="ended">Gets the ID, and null or the refusal. It is not called if the agent ends first.</param>
-    public void Send(ByteString wireName, byte[] payload, bool coalesce, Action<EventId, string?> ended) =>
+    /// <param name="isAwaited">Null for half of all events.</param>
+    public void Send(
+        ByteString wireName, byte[] payload, bool coalesce, Action<EventId, string?> ended, bool? isAwaited = null) =>
         Enter(node => node.SendUserEvent(
             wireName.Span,
             payload,
             coalesce,
             lifetime: 0,
             (id, rejection) => Cluster.After(0, () => ended(id, rejection?.Text)),
-            Now));
+            Now,
+            isAwaited ?? (coalesce && Machine.Release.IsAtLeast119 && World.Random.Below(2) == 0)));
 
     /// <summary>Applies the machine's signers and handlers, as a reload does.</summary>
     public void Reload() => Host.Enter(() =>

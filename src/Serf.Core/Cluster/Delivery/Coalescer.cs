@@ -66,18 +66,28 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
     // The same lists by the name without the target.
     private readonly Dictionary<ByteString, List<List<UserEvent>>> _byPlainName = new(ByteString.Comparer);
 
+    public AwaitedNames Awaited { get; } = new(coalescePeriod, quiescentPeriod);
+
     /// <returns>
-    /// False if a later event with this name is pending. The given event is then never delivered.
+    /// False if a later event with this name is pending, or was just delivered. The given one is then never delivered.
     /// </returns>
     public bool Absorb(UserEvent userEvent, Instant now)
     {
+        if (Awaited.FindNewer(userEvent) is { } newer)
+        {
+            userEvent.Replacement = newer;
+            return false;
+        }
+
         if (!_byName.TryGetValue(userEvent.MergeName, out List<UserEvent>? events))
         {
-            events = [];
-            _byName.Add(userEvent.MergeName, events);
-            _held.Add(events);
-            _byPlainName.TryAdd(userEvent.Name, []);
-            _byPlainName[userEvent.Name].Add(events);
+            _held.Add(events = []);
+            Index(userEvent, events);
+        }
+
+        if (!userEvent.IsAwaited || !Awaited.TrySchedule(userEvent, isFirst: events.Count == 0, now))
+        {
+            Absorbed(now);
         }
 
         if (events.Count > 0 && userEvent.LamportTime > events[0].LamportTime)
@@ -91,7 +101,6 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
             events.Add(userEvent);
         }
 
-        Absorbed(now);
         return isNewest;
     }
 
@@ -111,6 +120,37 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
                 events.Clear();
             }
         }
+    }
+
+    /// <summary>Delivers the pending events of one name and target.</summary>
+    /// <returns>One of them; null for none.</returns>
+    public UserEvent? Release(ByteString mergeName)
+    {
+        if (_byName.GetValueOrDefault(mergeName) is not [{ } first, ..] events)
+        {
+            return null;
+        }
+
+        ReleaseBefore(first);
+        events.ForEach(Effects.Deliver);
+        events.Clear();
+        return first;
+    }
+
+    /// <summary>Forgets the names without a pending event. Only plain events lead to a flush that does so.</summary>
+    public void Trim()
+    {
+        _held.RemoveAll(static events => events.Count == 0);
+        _byName.Clear();
+        _byPlainName.Clear();
+        _held.ForEach(events => Index(events[0], events));
+    }
+
+    private void Index(UserEvent userEvent, List<UserEvent> events)
+    {
+        _byName.Add(userEvent.MergeName, events);
+        _byPlainName.TryAdd(userEvent.Name, []);
+        _byPlainName[userEvent.Name].Add(events);
     }
 
     protected override void Release()

@@ -35,7 +35,9 @@ internal sealed class EventDispatcher : NodePart
     }
 
     public override Instant Deadline => Instant.Min(
-        Node.Snapshot?.NextDeadlineAt(_memberClock.Time) ?? Instant.Never,
+        Instant.Min(
+            Node.Snapshot?.NextDeadlineAt(_memberClock.Time) ?? Instant.Never,
+            _users?.Awaited.Deadline ?? Instant.Never),
         Instant.Min(_members?.Deadline ?? Instant.Never, _users?.Deadline ?? Instant.Never));
 
     public CutOffDetector CutOff { get; }
@@ -152,6 +154,13 @@ internal sealed class EventDispatcher : NodePart
 
     public override void Advance(Instant now)
     {
+        if (_users is not null && _users.Awaited.Deadline <= now)
+        {
+            _members?.ReleaseJoins();
+            _users.Awaited.Advance(_users.Release, now);
+            _users.Trim();
+        }
+
         if (_users is not null && _users.Deadline <= now)
         {
             _members?.ReleaseJoins();

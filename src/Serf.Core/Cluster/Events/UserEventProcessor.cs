@@ -55,7 +55,7 @@ internal sealed class UserEventProcessor(
     /// </param>
     /// <param name="onCompleted">See <see cref="SerfNode.SendUserEvent"/>.</param>
     public void Send(
-        ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime,
+        ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime, bool isAwaited,
         Action<EventId, EventRejection?> onCompleted, Instant now)
     {
         UserEventMessage message = new()
@@ -89,11 +89,13 @@ internal sealed class UserEventProcessor(
                         sent?.Id ?? default,
                         unwritten is null ? null : new EventRejection(EventRejectionKind.Unwritten, unwritten)));
                 },
-                now);
+                now,
+                isAwaited: isAwaited);
         }
         else
         {
             message.Name = marked.IsEmpty ? name : marked.Span;
+            message.IsAwaited = isAwaited;
             rejection = SendNow(message, payload, now, out EventId id);
             onCompleted(id, rejection);
         }
@@ -164,6 +166,7 @@ internal sealed class UserEventProcessor(
             UserEvent sent = new(id.Time, ByteString.Copy(message.Name), payload, message.Coalesce)
             {
                 Sender = node.Name,
+                IsAwaited = message.IsAwaited,
             };
             early.Hold(sent);
             retention.Schedule(now);
@@ -289,6 +292,7 @@ internal sealed class UserEventProcessor(
         {
             Origin = origin,
             Sender = SenderOf(message),
+            IsAwaited = message.IsAwaited,
         };
         _lastAccepted = accepted;
         if (stored is not null)

@@ -143,6 +143,7 @@ internal sealed class BroadcastQueues : NodePart
         Coalesce = userEvent.Coalesce,
         Origin = userEvent.Origin.IsKnown ? userEvent.Origin.ToBytes() : default,
         Sender = userEvent.Sender.Span,
+        IsAwaited = userEvent.IsAwaited,
     });
 
     // The sender's name, and then the origin, is left out if the event fits into a packet only without it, or
@@ -151,6 +152,7 @@ internal sealed class BroadcastQueues : NodePart
     {
         UserEventMessage plain = message;
         plain.Sender = default;
+        plain.IsAwaited = false;
 
         // Only its origin tells a copy from a new event.
         plain.Origin = EventOrigin.Read(message.Origin).FirstTime > 0 ? message.Origin : default;
@@ -158,6 +160,7 @@ internal sealed class BroadcastQueues : NodePart
         if (WireCodec.SizeOf(message) > limit)
         {
             message.Sender = default;
+            message.IsAwaited &= WireCodec.SizeOf(message) <= limit;
         }
 
         return WireCodec.SizeOf(message) > limit ? plain : message;

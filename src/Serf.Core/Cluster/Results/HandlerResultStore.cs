@@ -36,6 +36,12 @@ internal sealed partial class HandlerResultStore(
     {
         EventRuns entry = Add(userEvent);
         entry.IsWhole = true;
+        if (userEvent.Replacement is { } newer)
+        {
+            Replace(entry, newer);
+            return;
+        }
+
         entry.State = RunState.Waiting;
         if (!handlers.IsEmpty && MayRun(userEvent))
         {
@@ -124,11 +130,8 @@ internal sealed partial class HandlerResultStore(
         entry.State = RunState.Unknown;
         foreach (EventRuns older in same.FindAll(other => other.Event.LamportTime < userEvent.LamportTime))
         {
-            older.State = RunState.Merged;
-            older.ReplacedBy = userEvent.Id;
             same.Remove(older);
-            Settle(older);
-            Announce(older.Event);
+            Replace(older, userEvent);
         }
 
         if (same.Count == 0)
@@ -137,6 +140,13 @@ internal sealed partial class HandlerResultStore(
         }
 
         return true;
+    }
+
+    private void Replace(EventRuns older, UserEvent newer)
+    {
+        (older.State, older.ReplacedBy) = (RunState.Merged, newer.Id);
+        Settle(older);
+        Announce(older.Event);
     }
 
     // If too many handlers are behind, the event is not kept, and nobody learns of a success.

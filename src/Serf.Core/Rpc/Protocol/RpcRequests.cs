@@ -40,8 +40,16 @@ internal record struct EventRequest(
     /// <summary>The nodes that the event is for; null for all. See <see cref="PublishToRequest"/>.</summary>
     public EventTarget? Target { get; init; }
 
+    /// <summary>The client will wait for the results.</summary>
+    public bool IsAwaited { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        if (fields.Includes(IsAwaited))
+        {
+            IsAwaited = fields.Flag(4, "Awaited"u8, IsAwaited);
+        }
+
         Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
         if (fields.Includes(Lifetime != 0))
         {
@@ -59,17 +67,23 @@ internal record struct EventRequest(
 /// </summary>
 internal record struct PublishToRequest(
     ByteString Name, byte[]? Payload, bool Coalesce, uint Lifetime, IReadOnlyList<ByteString> FilterNodes,
-    Tags FilterTags) : IRecord
+    Tags FilterTags, bool IsAwaited = false) : IRecord
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
 
     public readonly EventRequest Event => new(Name, Payload, Coalesce, Lifetime)
     {
         Target = new EventTarget(FilterNodes ?? [], FilterTags ?? Tags.Empty),
+        IsAwaited = IsAwaited,
     };
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        if (fields.Includes(IsAwaited))
+        {
+            IsAwaited = fields.Flag(6, "Awaited"u8, IsAwaited);
+        }
+
         Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
         FilterNodes = fields.Texts(4, "FilterNodes"u8, FilterNodes);
         FilterTags = fields.Tags(5, "FilterTags"u8, FilterTags);

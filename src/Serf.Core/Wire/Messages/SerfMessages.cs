@@ -72,6 +72,9 @@ internal ref struct UserEventMessage : IRecord
     /// <summary>The name of the node that has sent it. Originals send none, but pass it on.</summary>
     public ReadOnlySpan<byte> Sender;
 
+    /// <summary>A client waits for its results. Originals never send this, but pass it on.</summary>
+    public bool IsAwaited;
+
     public static byte? TypeByte => (byte)SerfMessageType.UserEvent;
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -88,6 +91,11 @@ internal ref struct UserEventMessage : IRecord
         if (fields.IncludesOwn(!Sender.IsEmpty))
         {
             fields.Text(5, "S"u8, ref Sender);
+        }
+
+        if (fields.IncludesOwn(IsAwaited))
+        {
+            fields.Flag(6, "W"u8, ref IsAwaited);
         }
     }
 }

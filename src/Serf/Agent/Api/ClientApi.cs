@@ -350,7 +350,8 @@ internal sealed class ClientApi(
             RecordRejection(rejection);
             onCompleted(id, rejection);
         },
-        MonotonicClock.Now);
+        MonotonicClock.Now,
+        request.IsAwaited);
 
     private void RecordRejection(EventRejection? rejection)
     {

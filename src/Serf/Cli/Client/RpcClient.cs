@@ -186,7 +186,9 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     {
         (ByteString name, byte[]? payload, bool coalesce, uint lifetime) = request;
         RpcResponse response = request.Target is { } target
-            ? Call(RpcCommands.PublishTo, new(name, payload, coalesce, lifetime, target.WireNodes, target.WireTags))
+            ? Call(
+                RpcCommands.PublishTo,
+                new(name, payload, coalesce, lifetime, target.WireNodes, target.WireTags, request.IsAwaited))
             : Call(RpcCommands.Publish, request);
         return Read<PublishReply>(response).Id;
     }

@@ -274,7 +274,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         members = isRetry ? [] : members.FindAll(selection.Matches);
         selection.WarnOfPartialMatches(members);
         selection.MentionLeft(members);
-        follow.Id = isRetry ? follow.Id : client.Publish(_sign.Sign(Request(target)));
+        follow.Id = isRetry ? follow.Id : client.Publish(_sign.Sign(Request(target) with { IsAwaited = true }));
         Failure = isRetry ? Failure : "Error waiting for event: ";
         ResultPrinter printer = new(context, isJson, isRetry, expectation ?? Expectation.All)
         {

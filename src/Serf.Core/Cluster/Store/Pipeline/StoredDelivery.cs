@@ -134,7 +134,8 @@ internal sealed class StoredDelivery
         uint lifetime,
         Action<UserEvent?, string?> written,
         Instant now,
-        ulong timeMin = 0)
+        ulong timeMin = 0,
+        bool isAwaited = false)
     {
         void Run(Instant at)
         {
@@ -145,7 +146,7 @@ internal sealed class StoredDelivery
             }
 
             _eventState.Clock.WitnessClock(timeMin);
-            Write(name, payload, coalesce, new(_sender, _node.Effects.WallTime, 0, lifetime), written);
+            Write(name, payload, coalesce, new(_sender, _node.Effects.WallTime, 0, lifetime), written, isAwaited);
         }
 
         bool isTaken = CatchUp.TryRunWhenCurrent(Run, now);
@@ -173,7 +174,8 @@ internal sealed class StoredDelivery
     }
 
     private void Write(
-        ByteString name, byte[]? payload, bool coalesce, EventOrigin origin, Action<UserEvent?, string?> written)
+        ByteString name, byte[]? payload, bool coalesce, EventOrigin origin, Action<UserEvent?, string?> written,
+        bool isAwaited = false)
     {
         ulong time = _eventState.Clock.Increment();
         UserEvent sent = new(time, name, payload, coalesce, _lastSent)
@@ -181,6 +183,7 @@ internal sealed class StoredDelivery
             Origin = origin with { PreviousTime = LastTime() },
             Sender = _node.Name,
             IsOwn = true,
+            IsAwaited = isAwaited,
         };
         _lastSent = sent;
 

@@ -151,7 +151,11 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
 
         request.Hold();
         uint lifetime = (uint)Math.Min(Math.Ceiling(expires.TotalSeconds), uint.MaxValue);
-        EventRequest order = new(name, request.Body, coalesce, lifetime) { Target = target };
+        EventRequest order = new(name, request.Body, coalesce, lifetime)
+        {
+            Target = target,
+            IsAwaited = wait > TimeSpan.Zero,
+        };
         agent.Publish(order, (id, rejected) =>
         {
             string sent = $$"""{"id":"{{id}}"}""" + "\n";
