@@ -22,6 +22,9 @@ internal static class VisibleText
         + "\u2060\u2061\u2062\u2063\u2064\u2066\u2067\u2068\u2069\u206A\u206B\u206C\u206D\u206E\u206F"
         + "\uFEFF\uFFF9\uFFFA\uFFFB");
 
+    // Binary output has millions of them.
+    private static readonly string?[] _byteEscapes = new string?[256];
+
     /// <summary>
     /// The text with escapes for control characters, for invisible characters, for characters that reorder
     /// the surrounding text, and for bytes that are not UTF-8: <c>\n</c>, <c>\x1b</c>, <c>\u202e</c>.
@@ -67,15 +70,17 @@ internal static class VisibleText
         ? Rune.IsControl(rune) || _hidden.Contains((char)rune.Value)
         : rune.Value is >= 0xE0000 and <= 0xE0FFF;
 
+    private static string EscapeByte(int value) => _byteEscapes[value] ??= $"\\x{value:x2}";
+
     private static string Escape(int value) => value switch
     {
         '\n' => "\\n",
         '\r' => "\\r",
         '\t' => "\\t",
-        < 0x100 => $"\\x{value:x2}",
+        < 0x100 => EscapeByte(value),
 
         // A byte that is not UTF-8.
-        >= 0xDC80 and <= 0xDCFF => $"\\x{value - 0xDC00:x2}",
+        >= 0xDC80 and <= 0xDCFF => EscapeByte(value - 0xDC00),
         <= 0xFFFF => $"\\u{value:x4}",
         _ => $"\\U{value:x8}",
     };
