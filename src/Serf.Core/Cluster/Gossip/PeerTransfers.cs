@@ -38,7 +38,7 @@ internal sealed class PeerTransfers(NodeContext node, PeerClient peers) : NodePa
     private const int FirstPieceSize = 64 * 1024;
     private const int PieceSizeMin = 16 * 1024;
     private const int HedgedPieceSize = 2 * 1024;
-    private const int GrowthMax = 8;
+    private const int GrowthMax = 16;
 
     // A piece may hold what 200 Mbit/s carry in a round trip. On a short link, larger pieces only cost memory.
     private const double FilledRate = 25e6;
@@ -148,6 +148,9 @@ internal sealed class PeerTransfers(NodeContext node, PeerClient peers) : NodePa
     private void Resize(in NodeAddress address, int size, TimeSpan duration, Instant now)
     {
         TimeSpan roundTrip = Node.Requests.RoundTripTo(address);
+
+        // The handshake and the request take no longer for a larger piece.
+        duration -= 2 * roundTrip < duration / 2 ? 2 * roundTrip : duration / 2;
         double growth = Math.Min((_pieceTime + (roundTrip * RoundTripsPerPiece)) / duration, GrowthMax);
         double max = Math.Clamp(roundTrip.TotalSeconds * FilledRate, Limits.StorePieceSize, CallHeader.PieceSizeMax);
         Node.Requests.LinkTo(address).Piece = ((int)Math.Clamp(size * growth, PieceSizeMin, max), now);
