@@ -30,7 +30,7 @@ internal sealed class VoteTarget : FuzzTarget, ILog
             new BallotResponse(9, WinnerState.Ended, _vote, [new(Text("key@1"), _vote.Winner)]),
             status,
             new VotePull(9, Text("key"), status),
-            new VotePullResponse(9, default, status, Bytes(output => book.Export(default, output))),
+            new VotePullResponse(9, default, status, Bytes(output => book.Export(default, Limits.StorePieceSize, output))),
             new OnceRunUpdate(OnceRunState.Ended, 300, Text("key"), Text("ended")),
         ];
         foreach (OnceMessage message in messages)

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Primitives;
 
 namespace Serf.Simulation.Network;
 
