@@ -117,6 +117,10 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
     /// <returns>What is known about a node that the member list lacks; null if only its name is.</returns>
     public GoneMember? DescriptionOf(ByteString name) => Intents.Gone(name);
 
+    /// <summary>The same, or what was known before a join intent that may never be followed by the node.</summary>
+    public GoneMember? LastDescriptionOf(ByteString name) => Intents.Gone(name)
+        ?? (Intents.FailedWith(name) is { } tags ? new(tags, 0) { Lifetime = Intents.LifetimeOf(name) } : null);
+
     /// <summary>A node that the member list lacks is not known to be absent.</summary>
     public bool MayBeJoining(ByteString name) => Intents.Gone(name) is null || _lastPeers.Contains(name);
 

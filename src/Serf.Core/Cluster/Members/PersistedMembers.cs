@@ -229,7 +229,8 @@ internal sealed class PersistedMembers(
 
         foreach (ByteString name in absent.Unseen(now))
         {
-            if (absent.DescriptionOf(name) is { } gone && absent.Intents.GoneSince(name) is { } since)
+            Instant? goneSince = absent.DescriptionOf(name) is null ? now : absent.Intents.GoneSince(name);
+            if (absent.LastDescriptionOf(name) is { } gone && goneSince is { } since)
             {
                 _ = absent.Intents.TryGet(name, IntentKind.Join, out ulong time);
                 long at = Math.Max(absent.WallTimeOf(since, now), 1);
