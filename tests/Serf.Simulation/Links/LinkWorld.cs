@@ -145,7 +145,9 @@ internal sealed class LinkWorld : AgentObserver
                 Measure(LimitFor(0) with { Size = 100_000 }, () => _cluster.Start(Distant), static () => true);
                 break;
             case LinkWork.Jobs:
-                LinkCost limit = new(100_000, (TimeSpan.FromSeconds(1.1) + _roundTrip) * JobCount, DialCount: 9);
+                // Tables differ for a round trip after each job, and a hello in that time leads to a comparison.
+                int dialCount = 9 + (int)(_roundTrip.TotalSeconds * 6);
+                LinkCost limit = new(100_000, (TimeSpan.FromSeconds(1.1) + _roundTrip) * JobCount, dialCount);
                 Measure(limit, SendJobs, () => Distant.Runs.Count > JobCount);
                 break;
             default:

@@ -30,6 +30,8 @@ internal sealed class Wait(SimAgent agent, ISentEvent sent, EventId id, VerdictC
     /// <summary>There is no fault from before the event's sending until the end of this wait.</summary>
     public required bool IsCalm { get; init; }
 
+    public bool IsRetry { get; init; }
+
     public EventOutcome Outcome { get; } = new(Expectation.All);
 
     /// <summary>Runs after the checks of the verdict.</summary>

@@ -80,6 +80,7 @@ internal sealed class WaitingClients
         {
             Counted = [.. failed.Counted.Intersect(_checker.CountedFor(agent, sent, IsCalm))],
             IsCalm = IsCalm,
+            IsRetry = true,
             Then = wait => _cluster.See("retry succeeded", wait.Outcome.Verdict == OutcomeVerdict.Success),
         };
         Begin(retry, new RetryRequest((ulong)agent.WallTime, signature));
