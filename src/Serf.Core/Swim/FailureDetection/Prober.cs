@@ -34,6 +34,9 @@ internal sealed class Prober(
     /// </summary>
     private const int RelayCountMax = 64;
 
+    // A handshake, the ping, and a margin.
+    private const double StreamPingRoundTripCount = 2.5;
+
     // Protocol versions that introduced pings over streams, and nacks.
     private const byte ProtocolStreamPing = 3;
     private const byte ProtocolNack = 4;
@@ -85,6 +88,12 @@ internal sealed class Prober(
         TimeSpan timeout = Node.Requests.PingTimeoutOf(probe.Address);
         probe.End += timeout - Node.Options.ProbeTimeout;
         probe.DirectEnd = Instant.Min(now + timeout, probe.End);
+        if (!isConfirmation)
+        {
+            probe.End = Instant.Max(
+                probe.End, probe.DirectEnd + (Node.Requests.RoundTripTo(probe.Address) * StreamPingRoundTripCount));
+        }
+
         _all.Add(probe);
         if (health.Score > 0)
         {

@@ -59,6 +59,22 @@ public sealed class RequestPolicyTests
         Assert.False(Policy.IsSilent(Distant, Now));
     }
 
+    [Fact]
+    public void A_distant_member_that_only_TCP_reaches_is_not_suspected()
+    {
+        foreach (int slot in (int[])[0, 1])
+        {
+            _cluster.World.Network.Reject(slot, 2, Instant.Never, Rejected.Packets | Rejected.OnTheWay);
+            _cluster.World.Network.Reject(2, slot, Instant.Never, Rejected.Packets | Rejected.OnTheWay);
+        }
+
+        int suspicionCount = 0;
+        _cluster.World.Log += (_, _, text) => suspicionCount += text.Contains("Suspect n", StringComparison.Ordinal) ? 1 : 0;
+        _cluster.Run(60);
+
+        Assert.Equal(0, suspicionCount);
+    }
+
     [Theory]
     [InlineData(0, 1)]
     [InlineData(1, 0)]
