@@ -67,7 +67,9 @@ internal sealed class MissingVoters(
         List<ByteString> startable = names.FindAll(name => IsAbsent(name, now) && !absent.IsRetired(name));
         return (facts.Count > 0 ? ". " + string.Join(", ", facts) : "")
             + (mayReturn ? $". Start {(startable.Count == names.Count ? "them" : Names(startable))} again" : "")
-            + (mayReturn && legacy.IsInUse ? ", or remove those that are gone with 'serf force-leave NAME'" : "");
+            + (mayReturn && legacy.IsInUse
+                ? ", or run 'serf force-leave NAME' for those that are gone; keys that only they have can run again"
+                : "");
     }
 
     private bool IsAbsent(ByteString name, Instant now) =>
