@@ -84,10 +84,7 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     {
         IReadOnlyDictionary<string, EventReport> reports = wait.Outcome.Reports;
         bool HasOwnSuccess(Machine machine) => HasSucceeded(wait, machine, ReportOf(wait, machine));
-
-        // Of a node that was removed with force-leave, docs/protocol/commands.md says: "-retry does not count it".
-        Machine? failed = wait.Counted.Find(
-            machine => !HasOwnSuccess(machine) && !(wait.IsRetry && machine is { IsDismissed: true, HasLeft: true }));
+        Machine? failed = wait.Counted.Find(machine => !HasOwnSuccess(machine) && !wait.MayLeaveOut(machine));
         bool hasSuccess = cluster.Machines.Exists(HasOwnSuccess);
         bool isSuccess = wait.Outcome.Verdict == OutcomeVerdict.Success;
         cluster.See(

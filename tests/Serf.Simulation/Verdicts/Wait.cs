@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -15,6 +16,9 @@ namespace Serf.Simulation.Verdicts;
 internal sealed class Wait(SimAgent agent, ISentEvent sent, EventId id, VerdictChecker checker) : IResultSink
 {
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+
+    private readonly List<Machine> _failedBefore = agent.Machine.Cluster.Machines.FindAll(
+        machine => agent.Host.StatusOf(ByteString.FromText(machine.Name)) == MemberStatus.Failed);
 
     public SimAgent Agent => agent;
 
@@ -42,6 +46,13 @@ internal sealed class Wait(SimAgent agent, ISentEvent sent, EventId id, VerdictC
     private bool IsEnded { get; set; }
 
     public override string ToString() => $"the wait for {sent} ({id})";
+
+    /// <summary>
+    /// By docs/protocol/commands.md, a node that was removed with <c>force-leave</c> is not counted by a retry, or if
+    /// it had failed before the event.
+    /// </summary>
+    public bool MayLeaveOut(Machine machine) =>
+        machine is { IsDismissed: true, HasLeft: true } && (IsRetry || _failedBefore.Contains(machine));
 
     public void Begin(RetryRequest retry) => agent.Enter(
         node => IsEnded =

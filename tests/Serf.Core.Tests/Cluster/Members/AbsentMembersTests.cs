@@ -138,6 +138,22 @@ public sealed class AbsentMembersTests
         Assert.Equal(Presence.Gone, PresenceOn(Machines[0].Agent!));
     }
 
+    [Fact]
+    public void A_member_whose_join_intent_came_without_it_is_still_expected_after_a_restart()
+    {
+        Form(NodeLifetime.Lasting);
+        End(Last, "crash");
+        Reboot(Machines[0]);
+        _cluster.Isolate([0], double.PositiveInfinity);
+        AbsentMembers absent = Machines[0].Agent!.Host.Serf.Absent;
+        Assert.True(absent.Intents.Offer(_name.Span, IntentKind.Join, time: 1000, _cluster.World.Now));
+        Assert.Null(absent.DescriptionOf(_name));
+
+        Reboot(Machines[0]);
+
+        Assert.Equal(Presence.Expected, PresenceOn(Machines[0].Agent!));
+    }
+
     private void Form(NodeLifetime lifetime, Action<Machine>? changeFirst = null)
     {
         while (Machines.Count < Count)
