@@ -38,7 +38,9 @@ public sealed class EventOrderTests : MixedTest
     {
         (Agent ops, Agent web, ulong time) = Pair();
         Write("resume", "");
-        string newer = ops.Run("event", "-wait", "deploy", "new").Split('\n', ' ')[1];
+
+        // For a second after an awaited event that may be coalesced, an older one would be skipped.
+        string newer = ops.Run("event", "-wait", "-coalesce=false", "deploy", "new").Split('\n', ' ')[1];
 
         CliResult older = ops.Cli("event", $"-retry={SendLate(web, time, "old", coalesces: true)}");
 

@@ -270,12 +270,13 @@ public sealed class RolloutTests : MixedTest
     [InlineData("bad", 1)]
     public void A_coalesced_event_has_the_result_of_the_event_that_replaced_it(string payload, int exitCode)
     {
-        // An event waits a second for a newer one.
+        // An event waits a second for a newer one, unless a client waits for it and its name was quiet.
         Eventually.InTime(TimeSpan.FromSeconds(0.9), watch =>
         {
             Agent agent = Start("n0", "-event-handler=user:deploy=[ $(cat) = good ]");
             using RpcConnection client = agent.Connect();
             watch.Start();
+            client.Call("event", new() { ["Name"] = "deploy", ["Payload"] = "earlier", ["Coalesce"] = true });
             SerfProcess first = Keep(new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={agent.Rpc}", "-wait", "deploy", "first"]));
             first.WaitForOutput("Event ", Patience);
 
