@@ -68,7 +68,7 @@ internal sealed class OnceCoordinator : NodePart
             gossip,
             proposer,
             new PaxosAcceptor(node, store, _peers, gossip, legacy, proposer, relay, _sender),
-            new VoteTransfer(node, store, _peers, gossip, legacy, peers.Transfers, OnVoterSetChanged),
+            new VoteTransfer(node, store, _peers, gossip, legacy, absent, peers.Transfers, OnVoterSetChanged),
             bootstrap,
             roster,
             new VoterReconfiguration(node, store, _peers, gossip, roster, proposer),

@@ -183,6 +183,9 @@ internal sealed class VoteStore
         }
     }
 
+    /// <summary>The set is from before a reset or a succession, which relies on this node not voting in it.</summary>
+    public bool HasLeft(VoterSet set) => set.Generation < Set?.Generation;
+
     /// <summary>Learns of a later set. From now on, this node gives no vote in the previous one.</summary>
     /// <param name="freshId">Taken in another lineage, because the node may return to this one.</param>
     public void Adopt(VoterSet set, ulong freshId)
@@ -201,7 +204,7 @@ internal sealed class VoteStore
             }
         }
 
-        Id = isOtherLineage && !Array.Exists(set.Voters, voter => voter.Id == Id) ? freshId : Id;
+        Id = isOtherLineage && (HasLeft(set) || !Array.Exists(set.Voters, voter => voter.Id == Id)) ? freshId : Id;
         (Set, ReadyEpoch, IsNew) = (set, isOtherLineage ? 0 : ReadyEpoch, false);
         WriteStanding(_journal.Unwritten);
         _journal.Flush();

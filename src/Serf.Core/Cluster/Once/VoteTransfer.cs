@@ -14,7 +14,7 @@ namespace Serf.Cluster.Once;
 /// <param name="onReady">Runs when this node has become able to vote.</param>
 internal sealed class VoteTransfer(
     NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy,
-    PeerTransfers transfers, Action<Instant> onReady)
+    AbsentMembers absent, PeerTransfers transfers, Action<Instant> onReady)
     : NodePart(node)
 {
     private const int PullCountMax = 8;
@@ -192,9 +192,10 @@ internal sealed class VoteTransfer(
         }
 
         // The first set takes what all live members know. After an upgrade they must also be a majority, as they
-        // had to be for a call.
-        return !set.InheritsVotes
-            || (hasAllLive && (set.Generation > 0 || _fetched.Count >= VoterSet.MajorityOf(legacy.Others().Count + 1)));
+        // had to be for a call. After a succession, each new voter must have left the set before.
+        return !set.InheritsVotes || (hasAllLive && (set.Generation > 0
+            ? Array.TrueForAll(set.Voters, voter => _fetched.Contains(voter.Name) || absent.IsRetired(voter.Name))
+            : _fetched.Count >= VoterSet.MajorityOf(legacy.Others().Count + 1)));
     }
 
     private void ForgetOtherSet()

@@ -180,9 +180,8 @@ internal sealed class VoterGossip(
         : HasLiveMajority(other) ? IsEstablished(other) || other.Supersedes(own)
         : !IsEstablished(own) && other.Supersedes(own);
 
-    private bool HasLiveMajority(VoterSet set) =>
-        Array.FindAll(set.Voters, voter => OncePeers.IsLive(peers.Find(voter.Name))).Length
-        >= VoterSet.MajorityOf(set.Voters.Length);
+    private bool HasLiveMajority(VoterSet set) => VoterRoster.HasMajority(
+        set, voter => OncePeers.IsLive(peers.Find(voter.Name)) && !(voter.Name == Node.Name && store.HasLeft(set)));
 
     // New nodes may make a set just before they meet the minority of their cluster, and must then yield.
     private bool IsEstablished(VoterSet set) => set.Voters.Length > 1

@@ -35,7 +35,8 @@ internal sealed class VoterSuccession(
 
         // This node may be a clone. A voter that is merely out of reach could be deciding keys with the original.
         DueAt = now + _interval;
-        if (!Array.TrueForAll(missing, voter => absent.IsRetired(voter.Name) || IsReplaced(voter)))
+        if (!Array.TrueForAll(
+            missing, voter => absent.IsRetired(voter.Name) || absent.HasVanished(voter.Name, now) || IsReplaced(voter)))
         {
             return;
         }

@@ -301,6 +301,41 @@ public sealed class NameSuccessionTests
         AssertClusterIs(all);
     }
 
+    [Fact]
+    public void A_renamed_voter_takes_over_although_a_short_lived_one_has_vanished()
+    {
+        Machine[] all = Form(3, NodeLifetime.Ephemeral);
+        End(all[1..], Ending.PowerLoss);
+        all[1].Name = "new";
+        all[1].Start(expectsPeers: false);
+        _cluster.Run(30);
+
+        Assert.Equal((OnceOutcome.Taken, OnceOutcome.Won), (Call(all[1], "before"), Call(all[0], "after")));
+    }
+
+    [Fact]
+    public void A_vanished_voter_that_returns_does_not_revive_the_set_from_before_a_succession()
+    {
+        Machine[] all = Form(3, NodeLifetime.Ephemeral);
+        End(all[1..], Ending.PowerLoss);
+        all[1].Name = "new";
+        all[1].Start(expectsPeers: false);
+        _cluster.Run(30);
+        Machine added = _cluster.Add();
+        added.Lifetime = NodeLifetime.Ephemeral;
+        added.Start(expectsPeers: true);
+        added.Join(all[..1]);
+        _cluster.Run(60);
+
+        _cluster.Isolate(all[1], added);
+        _cluster.Run(30);
+        Assert.Equal(OnceOutcome.Won, Call(added, "apart"));
+        all[2].Start(expectsPeers: false);
+        _cluster.Run(30);
+
+        Assert.Equal(OnceOutcome.NoMajority, Call(all[0], "apart"));
+    }
+
     private static SimCluster NewCluster(ulong seed) => new(SimCluster.NewWorld(seed, machineCountMax: 10));
 
     private Machine[] Form(int count, NodeLifetime lifetime = NodeLifetime.Lasting)
