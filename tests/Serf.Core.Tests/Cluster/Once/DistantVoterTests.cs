@@ -32,6 +32,7 @@ public sealed class DistantVoterTests
     [Theory]
     [InlineData(400, NodeLifetime.Unspecified, false)]
     [InlineData(800, NodeLifetime.Unspecified, false)]
+    [InlineData(800, NodeLifetime.Ephemeral, false)]
     [InlineData(800, NodeLifetime.Lasting, false)]
     [InlineData(800, NodeLifetime.Lasting, true)]
     internal void The_others_stay_voters_when_one_leaves(int roundTrip, NodeLifetime lifetime, bool retires)
@@ -45,6 +46,9 @@ public sealed class DistantVoterTests
             {
                 _cluster.Run(0.2);
                 Assert.All(others, other => Assert.True(other.Set!.Has(ByteString.FromText(other.Name))));
+
+                // After a signal, the default leave_timeout is 13 s.
+                Assert.True(retires || step < 64 || leaver.Agent is null);
             }
 
             Assert.Equal(OnceOutcome.Won, Call(others[0], leaver.Name));
