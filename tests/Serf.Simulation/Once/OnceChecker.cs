@@ -25,6 +25,11 @@ internal sealed class OnceChecker
         nameof(OnceAgainAfterReset), "docs/commands.md", "A command that only the lost ones voted for can run again",
         Starts, 0.02);
 
+    public static readonly Excuse OnceAgainAfterRemoval = new(
+        nameof(OnceAgainAfterRemoval), "docs/protocol/once.md",
+        "a removal needs no majority, so it acts like a reset: a key that only the removed members have can start again",
+        Starts, 0.0005);
+
     public static readonly Excuse OnceVotersReset = new(
         nameof(OnceVotersReset), "docs/commands.md", "Make the live members the voters, when most are gone for good.",
         Examinations, 0.15);
@@ -67,24 +72,29 @@ internal sealed class OnceChecker
     }
 
     /// <summary>A call has won its key.</summary>
+    /// <param name="isForgotten">Tells later whether an operator's removals have taken all votes for this start.</param>
     /// <returns>The reason why it must not, or null.</returns>
-    public string? Begin(string key, SimHost host)
+    public string? Begin(string key, SimHost host, Func<bool>? isForgotten = null)
     {
         Cluster cluster = ClusterOf(host) ?? Oldest(_voters().Where(other => Sees(host, other))) ?? Found();
         _clusters[host.Slot] = cluster;
         cluster.HasKeys = true;
         List<Start> earlier = _starts.GetValueOrDefault(key, []);
-        _starts[key] = [.. earlier, new Start(host.Name, cluster, _resetCount)];
+        _starts[key] = [.. earlier, new Start(host.Name, cluster, _resetCount, isForgotten)];
         _world.Report.Excuses.Count(Starts);
         List<Start> own = earlier.FindAll(start => start.Cluster.Merged == cluster);
-        if (own.Find(start => start.ResetCount == _resetCount) is { } first)
+        List<Start> current = own.FindAll(start => start.ResetCount == _resetCount);
+        if (current.Find(static start => start.IsForgotten?.Invoke() != true) is { } first)
         {
             return $"{key} has started twice: on {first.Node} and on {host.Name}";
         }
 
         if (earlier.Count > 0)
         {
-            _world.Report.Excuses.Use(own.Count > 0 ? OnceAgainAfterReset : OnceAgainInOtherCluster);
+            _world.Report.Excuses.Use(
+                current.Count > 0 ? OnceAgainAfterRemoval
+                : own.Count > 0 ? OnceAgainAfterReset
+                : OnceAgainInOtherCluster);
         }
 
         return null;
@@ -142,7 +152,7 @@ internal sealed class OnceChecker
         }
     }
 
-    private sealed record Start(ByteString Node, Cluster Cluster, int ResetCount);
+    private sealed record Start(ByteString Node, Cluster Cluster, int ResetCount, Func<bool>? IsForgotten);
 
     private sealed class Cluster(int number)
     {

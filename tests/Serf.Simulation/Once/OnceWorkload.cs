@@ -137,6 +137,15 @@ internal sealed class OnceWorkload : Workload
         }
     }
 
+    // Only beside release 1.12 may an operator remove the voters of a key without a reset.
+    private Func<bool>? RemovalOfVotesFor(string key)
+    {
+        List<SimAgent> holders = Voters.FindAll(one => one.Votes!.Find(ByteString.FromText(key)).Accepted != default);
+        return holders.Exists(static one => one.Machine.IsBefore118)
+            ? () => holders.TrueForAll(static one => one.Machine is { IsRetired: true, IsDismissed: true })
+            : null;
+    }
+
     private void Check(SimAgent agent, string key, OnceOutcome outcome)
     {
         VoterSet? set = agent.Votes!.Set;
@@ -148,7 +157,7 @@ internal sealed class OnceWorkload : Workload
         }
         else if (outcome == OnceOutcome.Won)
         {
-            agent.Host.Require(_checker.Begin(key, agent.Host));
+            agent.Host.Require(_checker.Begin(key, agent.Host, RemovalOfVotesFor(key)));
             Report.See(JobCoveragePoint.OnceStarted);
             if (set is not null)
             {
