@@ -105,7 +105,7 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         bool isRepaired = wait.Counted.Exists(machine =>
             ReportOf(wait, machine) is { State: RunState.Ended, IsSuccess: false } report
             && RunsOf(wait, machine, report).Exists(static run => run.Invocation.IsRepeat));
-        if (hasSuccess && failed is null && !isRepaired)
+        if (hasSuccess && wait.Counted.TrueForAll(HasOwnSuccess) && !isRepaired)
         {
             return $"it ends with {wait.Outcome.Verdict} without any fault, and all nodes have succeeded";
         }
