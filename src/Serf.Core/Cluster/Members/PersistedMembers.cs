@@ -102,6 +102,7 @@ internal sealed class PersistedMembers(
         absent.HasBeenInCluster = (flags & WasInCluster) != 0;
         if (hasAppendix)
         {
+            _ = TryWitness(parts.Number(), now);
             ReadOwnNames(ref parts);
         }
 
@@ -280,6 +281,7 @@ internal sealed class PersistedMembers(
             name => absent.DescriptionOf(name) is not null || absent.FormerNames.Contains(name));
         Varint.Write(
             (hasLastPeers ? NamesLastPeers : 0) | (KeepsPeers && absent.HasBeenInCluster ? WasInCluster : 0), content);
+        Varint.Write(self.StatusTime, content);
         Varint.Write((ulong)absent.FormerNames.Count + 1, content);
         Varint.WriteText(Node.Name.Span, content);
         absent.FormerNames.ForEach(name => Varint.WriteText(name.Span, content));

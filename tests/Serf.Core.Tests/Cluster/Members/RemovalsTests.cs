@@ -20,8 +20,9 @@ public sealed class RemovalsTests
     private const int Old = 3;
 
     // Written at the start of a world. n2 is alive, and in the appendix it has the status time 7, and n3 is removed.
+    // The node's own status time is 100.
     private const string FileOf118 = "01" + "80A0F1C2B134" + "00" + "00026E320000";
-    private const string FileOf119 = FileOf118 + "00000000" + "01" + "0700" + "00" + "01" + OwnNames + "026E33093C01";
+    private const string FileOf119 = FileOf118 + "00000000" + "01" + "0700" + "00" + "0164" + OwnNames + "026E33093C01";
 
     // The node was n0, with its data in place 5 and the address 10.0.0.1:7946.
     private const string OwnNames = "01026E30" + "05" + "0D31302E302E302E313A37393436";
@@ -177,6 +178,14 @@ public sealed class RemovalsTests
         Assert.Equal(["n0", "n2"], host.Serf.MembersOfCluster(_world.Now).Select(member => $"{member.Name}"));
         Assert.Contains(OwnNames, Convert.ToHexString(_files[0]), StringComparison.Ordinal);
         Assert.Equal(hasAppendix, Convert.ToHexString(_files[0]).Contains("026E3309", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Without_a_snapshot_the_intents_of_a_node_are_later_than_those_of_its_last_run()
+    {
+        _files[0] = Convert.FromHexString(FileOf119);
+
+        Assert.Contains(new("member_time", "101"), Start(0).Serf.Stats());
     }
 
     [Fact]
