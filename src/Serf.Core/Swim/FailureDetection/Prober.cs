@@ -366,10 +366,15 @@ internal sealed class Prober(
                 End(probe, isDead ? ProbeEnd.Failed : ProbeEnd.Answered, now);
                 break;
             case Probe.Step.Indirect when probe.HasStreamContact:
-                Node.Log.Write(
-                    LogLevel.Warn,
-                    $"memberlist: Was able to connect to {probe.Name} over TCP but UDP probes failed, " +
-                    "network may be misconfigured");
+                // On a link that is merely full, an ack is late or lost now and then.
+                if (Node.Requests.IsSilent(probe.Address, now))
+                {
+                    Node.Log.Write(
+                        LogLevel.Warn,
+                        $"memberlist: Was able to connect to {probe.Name} over TCP but UDP probes failed, " +
+                        "network may be misconfigured");
+                }
+
                 Succeed(probe, now);
                 break;
             case Probe.Step.Indirect when probe.IsPortClosed:
