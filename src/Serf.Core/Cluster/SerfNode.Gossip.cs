@@ -103,6 +103,11 @@ internal sealed partial class SerfNode : ISwimObserver
             case SerfMessageType.StoreRequest when hasHeader && StoreRequest.TryRead(body, out StoreRequest wanted):
                 _events.Stored?.Server.Respond(wanted, incoming);
                 return true;
+            case SerfMessageType.ResultRequest when hasHeader && ResultRequest.TryRead(body, out ResultRequest asked):
+                _results.HandleRequest(asked, relay: null, incoming);
+                return true;
+            case SerfMessageType.EventBatch when hasHeader:
+                return TryHandleBatch(body, call, now);
             case SerfMessageType.Once when hasHeader:
                 return _once.HandleCall(body, incoming);
             case SerfMessageType type when hasHeader && JobMessage.HasType(type):
@@ -217,13 +222,31 @@ internal sealed partial class SerfNode : ISwimObserver
                 return _queries.Responder.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query
                 or SerfMessageType.QueryResponse or SerfMessageType.StoreRequest or SerfMessageType.StoreResponse
-                or SerfMessageType.PieceRequest or SerfMessageType.Call:
+                or SerfMessageType.PieceRequest or SerfMessageType.Call or SerfMessageType.EventBatch:
                 return false;
             default:
                 _node.ThrottledLog.Write(
                     now, LogLevel.Warn, $"serf: Received message of unknown type: {message[0]}");
                 return true;
         }
+    }
+
+    private bool TryHandleBatch(ReadOnlySpan<byte> body, StreamCall call, Instant now)
+    {
+        using ByteBuffer content = new();
+        if (!EventBatch.TryUnpack(body, content))
+        {
+            return false;
+        }
+
+        for (VarintReader events = new(content.Written); !events.Rest.IsEmpty;)
+        {
+            ((ISwimObserver)this).UserMessage(events.Text(), now);
+        }
+
+        _events.Processor.EndPacket(now);
+        _node.Later(_ => call.Respond(EventBatch.Empty));
+        return true;
     }
 
     /// <param name="relay">The member that has forwarded the message; null if it has come directly.</param>

@@ -7,223 +7,291 @@ using Serf.Primitives.Diagnostics;
 using Serf.Swim.Gossip;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Gossip;
 
 /// <summary>
 /// Sends user events that no packet can carry (<c>docs/protocol/extensions.md#long-events</c>). They travel
 /// over connections: from the sender to all members, or to some at random where there are many, and then from
-/// each receiver to as many members as gossip would reach.
+/// each receiver to as many members as gossip would reach. One request is open for each member, and the next one
+/// carries the events that have waited for it.
 /// </summary>
 internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMemberView members) : NodePart(node)
 {
-    /// <summary>Events too long for a packet that wait for their turn: two megabytes at most.</summary>
-    public const int WaitingCountMax = 256;
+    /// <summary>Events that no member has received yet, above which this node refuses its own.</summary>
+    public const int UnsentCountMax = 256;
+
+    /// <summary>Events that wait for any member, so that a slow one does not hold up the rest: 9 MB at most.</summary>
+    public const int WaitingCountMax = 4 * UnsentCountMax;
 
     /// <summary>
-    /// Members to which a node sends its own event that is too long for a packet: all in a cluster of this
-    /// size, and at least this many at random in a larger one.
+    /// Members to which a node sends its own event: all in a cluster of this size, and at least this many at
+    /// random in a larger one. As many requests are open at a time.
     /// </summary>
-    private const int TargetCount = 16;
+    public const int TargetCount = 16;
 
-    private readonly LongEventPushPull _states = new(node, peers);
-    private readonly Queue<LongEvent> _waiting = new();
-    private int _streamCount;
+    // A state may have megabytes of events, however few of them are new.
+    private static readonly TimeSpan _stateInterval = TimeSpan.FromSeconds(1);
 
-    // Connections are opened by Advance only, because a long event may arrive in the middle of the gossip
-    // layer's work.
-    public override Instant Deadline => IsReady ? default : _states.Deadline;
+    private readonly List<LongEvent> _waiting = [];
 
-    public bool IsFull => _waiting.Count >= WaitingCountMax;
+    // The members that have an open request, or a pause after one.
+    private readonly List<Lane> _lanes = [];
+    private int _openCount;
+    private int _unsentCount;
 
-    private bool IsReady => _waiting.Count > 0 && _streamCount < LongEventPushPull.StreamCountMax;
+    public bool IsFull => _unsentCount >= UnsentCountMax;
 
-    /// <summary>Long events that were dropped for lack of room or of a connection.</summary>
+    /// <summary>Long events that were dropped for lack of room before any member received them.</summary>
     public long DroppedCount { get; private set; }
 
     /// <param name="isOwn">This node is the sender of the event.</param>
     public void Add(ReadOnlySpan<byte> message, bool isOwn)
     {
-        if (IsFull)
+        int count = BroadcastQueue.RetransmitLimit(Node.Swim.Options.RetransmitMultiplier, members.Count);
+        _ = WireCodec.Read(message[1..], out UserEventMessage read);
+        LongEvent added = new(message.ToArray(), read.LamportTime, EventOrigin.Read(read.Origin))
         {
-            DroppedCount++;
+            // In a small cluster the sender reaches all members. Other nodes need not repeat its state exchanges.
+            SendsStates = isOwn || members.Count > TargetCount,
+            AddedAt = Node.Swim.Now,
+        };
+        Draw(added, isOwn ? Math.Max(count, TargetCount) : count);
+        if (added.Targets.Count == 0)
+        {
             return;
         }
 
-        int count = BroadcastQueue.RetransmitLimit(Node.Swim.Options.RetransmitMultiplier, members.Count);
-        LongEvent added = new(message.ToArray())
+        if (_waiting.Count == WaitingCountMax)
         {
-            // In a small cluster the sender reaches all members. Other nodes need not repeat its state
-            // exchanges.
-            SendsStates = isOwn || members.Count > TargetCount,
-        };
-        Draw(added, isOwn ? Math.Max(count, TargetCount) : count);
-        if (added.Targets.Count > 0)
-        {
-            _waiting.Enqueue(added);
+            LongEvent oldest = _waiting[0];
+            DroppedCount += oldest.IsUnsent ? 1 : 0;
+            Report(oldest.Targets[0], "too many events wait for it", Node.Swim.Now);
+            oldest.Targets.Clear();
+            EndUnsent(oldest);
+            _waiting.RemoveAt(0);
         }
+
+        // Connections are opened by Advance only, because a long event may arrive in the middle of the gossip
+        // layer's work.
+        _waiting.Add(added);
+        _unsentCount++;
+        DueAt = default;
     }
 
     public override void Advance(Instant now)
     {
-        _states.Advance(now);
-        while (IsReady)
+        for (int index = 0; index < _waiting.Count && _openCount < TargetCount; index++)
         {
-            LongEvent next = _waiting.Peek();
-            Target target = next.Targets.Dequeue();
-            if (next.Targets.Count == 0)
+            foreach (ClusterMember member in _waiting[index].Targets)
             {
-                _waiting.Dequeue();
-            }
-
-            StreamId stream = peers.Send(
-                target.Address, next.Message, now, (outcome, at) => End(next, target, outcome.Error, at));
-            if (stream == StreamId.None)
-            {
-                DroppedCount++;
-            }
-            else
-            {
-                _streamCount++;
+                Lane? lane = LaneOf(member);
+                if (_openCount < TargetCount && (lane is null || lane.DueAt <= now))
+                {
+                    _lanes.Remove(lane!);
+                    Begin(new Lane(member, lane?.FailureCount ?? 0), now);
+                }
             }
         }
+
+        // The end of a request wakes this part too.
+        _lanes.RemoveAll(lane => lane.DueAt <= now && _openCount < TargetCount);
+        DueAt = _openCount < TargetCount ? Earliest(_lanes, static lane => lane.DueAt) : Instant.Never;
     }
 
-    private void End(LongEvent sent, Target target, string? error, Instant now)
+    private Lane? LaneOf(ClusterMember member)
     {
-        _streamCount--;
-        if (error is null)
+        foreach (Lane lane in _lanes)
         {
+            if (lane.Member == member)
+            {
+                return lane;
+            }
+        }
+
+        return null;
+    }
+
+    private void Begin(Lane lane, Instant now)
+    {
+        ClusterMember member = lane.Member;
+        _lanes.Add(lane);
+        if (lane.FailureCount > 0 && !Node.Requests.MayDial(now))
+        {
+            lane.DueAt = now + Node.Requests.RetryDelay(member.Address, lane.FailureCount);
             return;
         }
 
-        Node.ThrottledLog.Write(
-            now, LogLevel.Warn, $"serf: failed to send a long user event to {target.Address}: {error}");
-        if (target.IsSecondTry)
+        _openCount++;
+        List<LongEvent> batch = _waiting.FindAll(one => one.Targets.Contains(member));
+        if (!Node.IsHeard(member) || !TrySend(lane, batch, now))
         {
-            return;
-        }
-
-        // Retry once, with another member if there is one: each receiver passes the event on.
-        bool isWaiting = sent.Targets.Count > 0;
-        if (!Draw(sent, 1, isSecondTry: true))
-        {
-            sent.Targets.Enqueue(target with { IsSecondTry = true });
-        }
-
-        if (!isWaiting && sent.Targets.Count > 0)
-        {
-            _waiting.Enqueue(sent);
+            Node.Later(at => End(lane, batch, "no connection", at));
         }
     }
+
+    /// <param name="batch">The events that wait for the member. Those that must wait longer are removed.</param>
+    private bool TrySend(Lane lane, List<LongEvent> batch, Instant now)
+    {
+        ClusterMember member = lane.Member;
+        if (peers.TakesCalls(member))
+        {
+            return TryCall(lane, batch, now);
+        }
+
+        if (member.MayKeepEvents)
+        {
+            batch.RemoveRange(1, batch.Count - 1);
+            return peers.Send(
+                member.Address, batch[0].Message, now, (outcome, at) => End(lane, batch, outcome.Error, at))
+                != StreamId.None;
+        }
+
+        // HashiCorp Serf would queue a long message for forwarding, but never send or drop it, because it does not fit
+        // into a packet. A state exchange carries all recent events.
+        return StreamId.None != peers.Exchange(member.Address, now, (outcome, at) =>
+        {
+            End(lane, batch, outcome.Error, at);
+            lane.DueAt = Instant.Max(lane.DueAt, now + _stateInterval);
+        });
+    }
+
+    private bool TryCall(Lane lane, List<LongEvent> batch, Instant now)
+    {
+        ClusterMember member = lane.Member;
+        int sizeMax = peers.Transfers.PieceSizeFor(member, now);
+        TimeSpan patience = Node.Requests.RetryDelay(member.Address, attempt: 0);
+        using ByteBuffer content = new();
+        int count = 0;
+        for (; count < batch.Count && content.Length < sizeMax; count++)
+        {
+            // Several nodes send each event. A store that falls behind gets only the last one of each sender, notices
+            // the gap, and fetches the rest once.
+            LongEvent next = batch[count];
+            if (!member.AnnouncesStore || now <= next.AddedAt + patience || batch.FindIndex(count, next.Precedes) < 0)
+            {
+                Varint.WriteText(next.Message, content);
+            }
+        }
+
+        batch.RemoveRange(count, batch.Count - count);
+        int size = content.Length;
+        using ByteBuffer request = new();
+        EventBatch.Write(content.Written, request);
+        return peers.Call(member, request.Written, now, (outcome, at) =>
+        {
+            outcome.Response?.Dispose();
+            if (size >= sizeMax && outcome.Error is null)
+            {
+                peers.Transfers.Resize(member.Address, size, at - now, at);
+            }
+
+            End(lane, batch, outcome.Error, at);
+        });
+    }
+
+    private void End(Lane lane, List<LongEvent> batch, string? error, Instant now)
+    {
+        ClusterMember member = lane.Member;
+        _openCount--;
+        (DueAt, lane.DueAt) = (default, now);
+        if (error is not null)
+        {
+            Report(member, error, now);
+            lane.DueAt += Node.Requests.RetryDelay(member.Address, lane.FailureCount, isUrgent: true);
+        }
+
+        lane.FailureCount = error is null ? 0 : lane.FailureCount + 1;
+        foreach (LongEvent sent in batch)
+        {
+            // Retry once, with another member if there is one: each receiver passes the event on.
+            if (sent.Targets.Remove(member) && error is not null && !sent.Retried.Contains(member))
+            {
+                bool hasOther = Draw(sent, 1);
+                sent.Retried.Add(hasOther ? sent.Drawn[^1] : member);
+                if (!hasOther)
+                {
+                    sent.Targets.Add(member);
+                }
+            }
+
+            if (error is null || sent.Targets.Count == 0)
+            {
+                EndUnsent(sent);
+            }
+        }
+
+        _waiting.RemoveAll(static one => one.Targets.Count == 0);
+    }
+
+    private void EndUnsent(LongEvent one)
+    {
+        _unsentCount -= one.IsUnsent ? 1 : 0;
+        one.IsUnsent = false;
+    }
+
+    private void Report(ClusterMember member, string error, Instant now) => Node.ThrottledLog.Write(
+        now, LogLevel.Warn, $"serf: failed to send a long user event to {member.Address}: {error}");
 
     /// <summary>Picks random alive members that have not been picked for this event yet.</summary>
     /// <returns>Whether there was one.</returns>
-    private bool Draw(LongEvent next, int count, bool isSecondTry = false)
+    private bool Draw(LongEvent next, int count)
     {
-        List<SwimMember> others = [.. Node.Swim.Members];
-        others.RemoveAll(member => member.State != MemberState.Alive || member.Name == Node.Name
-            || next.Drawn.Contains(member.Address));
+        List<ClusterMember> others = members.FindOthers(
+            member => Node.Swim.Find(member.Name.Span) is { State: MemberState.Alive } && !next.Drawn.Contains(member));
         Node.Random.Shuffle(CollectionsMarshal.AsSpan(others));
-        foreach (SwimMember member in others[..Math.Min(count, others.Count)])
+        foreach (ClusterMember member in others[..Math.Min(count, others.Count)])
         {
-            next.Drawn.Add(member.Address);
-            if (members.Find(member.Name.Span) is { MayKeepEvents: true })
+            next.Drawn.Add(member);
+            if (member.MayKeepEvents || next.SendsStates)
             {
-                next.Targets.Enqueue(new Target(member.Address, isSecondTry));
-            }
-            else if (next.SendsStates)
-            {
-                _states.Add(member.Address);
+                next.Targets.Add(member);
             }
         }
 
         return others.Count > 0;
     }
 
-    private readonly record struct Target(NodeAddress Address, bool IsSecondTry);
-
-    private sealed class LongEvent(byte[] message)
+    private sealed class Lane(ClusterMember member, int failureCount)
     {
-        public byte[] Message { get; } = message;
+        public ClusterMember Member => member;
+
+        /// <summary>The requests that have failed in a row.</summary>
+        public int FailureCount { get; set; } = failureCount;
+
+        /// <summary>When the next request may begin; never while one is open.</summary>
+        public Instant DueAt { get; set; } = Instant.Never;
+    }
+
+    private sealed class LongEvent(byte[] message, ulong time, EventOrigin origin)
+    {
+        public byte[] Message => message;
 
         /// <summary>Whether this node starts a state exchange with members that need one.</summary>
         public required bool SendsStates { get; init; }
 
-        /// <summary>All addresses that were ever picked: a few dozen at most.</summary>
-        public List<NodeAddress> Drawn { get; } = [];
+        public required Instant AddedAt { get; init; }
 
-        /// <summary>Addresses that the event still has to be sent to.</summary>
-        public Queue<Target> Targets { get; } = new();
+        /// <summary>No member has received it from this node yet.</summary>
+        public bool IsUnsent { get; set; } = true;
+
+        /// <summary>All members that were ever picked: a few dozen at most.</summary>
+        public List<ClusterMember> Drawn { get; } = [];
+
+        /// <summary>The members that have not received it yet.</summary>
+        public List<ClusterMember> Targets { get; } = [];
+
+        /// <summary>Those for which a failure is not followed by another attempt.</summary>
+        public List<ClusterMember> Retried { get; } = [];
+
+        private ulong Time => time;
+
+        private EventOrigin Origin => origin;
+
+        /// <summary>A store that gets the other event looks for this one.</summary>
+        public bool Precedes(LongEvent other) =>
+            origin.IsKnown && other.Origin.IsKnown && origin.Sender == other.Origin.Sender && time < other.Time;
     }
-}
-
-/// <summary>
-/// Delivers long user events to members that run HashiCorp Serf, in state exchanges. Those members would
-/// queue a long message for forwarding, but never send or drop it, because it does not fit into a packet. One
-/// exchange carries all recent events.
-/// </summary>
-internal sealed class LongEventPushPull(NodeContext node, PeerClient peers) : NodePart(node)
-{
-    /// <summary>Connections over which long events are sent at the same time.</summary>
-    public const int StreamCountMax = 16;
-
-    // A state may have megabytes of events. While long events keep arriving, they are sent to a member in
-    // batches.
-    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
-
-    // At most one for each member.
-    private readonly List<Call> _calls = [];
-    private int _streamCount;
-
-    public override Instant Deadline => _streamCount < StreamCountMax
-        ? Earliest(_calls, static call => call.DueAt)
-        : Instant.Never;
-
-    /// <summary>The member lacks an event that this node has accepted.</summary>
-    public void Add(in NodeAddress address, bool isSecondTry = false)
-    {
-        NodeAddress target = address;
-        int index = _calls.FindIndex(call => call.Address == target);
-        if (index < 0)
-        {
-            _calls.Add(new Call(target, default, IsWanted: true, isSecondTry));
-        }
-        else
-        {
-            _calls[index] = _calls[index] with { IsWanted = true, IsSecondTry = isSecondTry };
-        }
-    }
-
-    public override void Advance(Instant now)
-    {
-        for (int index = _calls.Count - 1; index >= 0; index--)
-        {
-            Call call = _calls[index];
-            if (call.DueAt > now || _streamCount >= StreamCountMax)
-            {
-                continue;
-            }
-
-            if (!call.IsWanted || Begin(call, now) == StreamId.None)
-            {
-                _calls.RemoveAt(index);
-                continue;
-            }
-
-            _streamCount++;
-            _calls[index] = call with { DueAt = now + _interval, IsWanted = false };
-        }
-    }
-
-    private StreamId Begin(Call call, Instant now) => peers.Exchange(call.Address, now, (outcome, _) =>
-    {
-        _streamCount--;
-        if (outcome.Error is not null && !call.IsSecondTry)
-        {
-            Add(call.Address, isSecondTry: true);
-        }
-    });
-
-    private readonly record struct Call(NodeAddress Address, Instant DueAt, bool IsWanted, bool IsSecondTry);
 }

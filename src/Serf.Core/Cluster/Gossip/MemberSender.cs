@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Swim.PushPull;
@@ -42,6 +43,8 @@ internal sealed class MemberSender(
     /// <summary>Leaves room for the checksum, the label and encryption in a packet of 1,400 bytes.</summary>
     public const int PacketSizeMax = 1300;
 
+    private readonly List<OpenCall> _calls = [];
+
     /// <summary>Sends a message in a packet if it fits, and otherwise over TCP.</summary>
     /// <param name="isStreamed">Uses TCP even if the message fits into a packet.</param>
     public void Send(ClusterMember to, IMemberMessage message, Instant now, bool isStreamed = false)
@@ -61,12 +64,10 @@ internal sealed class MemberSender(
             return RequestRoute.None;
         }
 
-        return attempt > 0 && node.Requests.IsSilent(to.Address, now) && node.Requests.MayDial(now)
-            ? RequestRoute.PacketAndStream
-            : RequestRoute.Packet;
+        return attempt > 0 && NeedsStream(to, now) ? RequestRoute.PacketAndStream : RequestRoute.Packet;
     }
 
-    /// <summary>The same for a request that TCP would not help, because its response is a packet.</summary>
+    /// <summary>Whether the retry budget allows an attempt in a packet.</summary>
     public bool MaySend(ClusterMember to, int attempt, Instant now)
     {
         if (to.Name == node.Name)
@@ -80,12 +81,56 @@ internal sealed class MemberSender(
         }
 
         // One lost packet is no reason to ask.
-        if (attempt > 1 && node.Requests.NeedsPing(to.Address, now) && node.Requests.MaySend(attempt, now))
+        if (attempt > 1)
         {
-            _ = node.Swim.Ping(to.Name.Span, to.Address, now, static _ => { });
+            Ping(to, now);
         }
 
         return true;
+    }
+
+    /// <summary>Finds out whether a member that does not respond is silent.</summary>
+    public void Ping(ClusterMember to, Instant now)
+    {
+        if (node.Requests.NeedsPing(to.Address, now) && node.Requests.MayRepair(now))
+        {
+            _ = node.Swim.Ping(to.Name.Span, to.Address, now, static _ => { });
+        }
+    }
+
+    /// <summary>No packet comes back from the member. The caller may open a connection, which is paid for.</summary>
+    public bool NeedsStream(ClusterMember to, Instant now) =>
+        node.Requests.IsSilent(to.Address, now) && node.Requests.MayDial(now);
+
+    /// <summary>
+    /// Also sends a request as a call while no packet comes back from the member. That gets it as an
+    /// <see cref="IncomingCall"/>. The response reaches its part like any other message.
+    /// </summary>
+    /// <param name="token">Identifies the request. Only one call is open for each token and member.</param>
+    public void CallIfSilent(ClusterMember to, IMemberMessage request, ulong token, Instant now)
+    {
+        if (!peers.TakesCalls(to) || _calls.Exists(one => one.To == to && one.Token == token) || !NeedsStream(to, now))
+        {
+            return;
+        }
+
+        using ByteBuffer bytes = new();
+        request.Write(node.Name.Span, bytes);
+        OpenCall call = new(to, token);
+        if (peers.Call(to, bytes.Written, now, End))
+        {
+            _calls.Add(call);
+        }
+
+        void End(PeerOutcome outcome, Instant at)
+        {
+            _calls.Remove(call);
+            using ByteBuffer? response = outcome.Response;
+            if (response is not null)
+            {
+                node.Swim.Dispatch(response.Written, at);
+            }
+        }
     }
 
     /// <summary>Sends a message of a type that is always short.</summary>
@@ -125,4 +170,11 @@ internal sealed class MemberSender(
 
     private void LoopBack(ClusterMember self, IMemberMessage message) =>
         node.Later(now => loopback?.Invoke(message, self, now));
+
+    private sealed class OpenCall(ClusterMember to, ulong token)
+    {
+        public ClusterMember To => to;
+
+        public ulong Token => token;
+    }
 }

@@ -139,12 +139,13 @@ internal sealed class ResultCollector(
     }
 
     /// <summary>A member asks about this node.</summary>
-    public void HandleRequest(in ResultRequest request, ClusterMember? relay)
+    public void HandleRequest(in ResultRequest request, ClusterMember? relay, IncomingCall? call = null)
     {
         // Only members get answers. Otherwise a forged request could direct them at a victim.
         if (members.Find(request.Node.Span) is { } member)
         {
-            Responder.HandleRequest(member, request.Token, request.Id, request.Retry, request.OutputSizeMax, relay);
+            Responder.HandleRequest(
+                member, request.Token, request.Id, request.Retry, request.OutputSizeMax, relay, call);
         }
     }
 
@@ -166,6 +167,13 @@ internal sealed class ResultCollector(
             }
 
             AwaitDelayedEvents(pending, member, now);
+
+            // Gossip may be unable to bring it the event.
+            if (report.State == RunState.Unknown && pending.Follows && member.Relay is null
+                && router.NeedsStream(member, now))
+            {
+                peers.Exchange(member.Address, now, static (_, _) => { });
+            }
 
             // A new member may be about to fetch the job.
             if (report.State is RunState.Unknown or RunState.JoinedLater && AwaitsJob(pending))
@@ -312,7 +320,7 @@ internal sealed class ResultCollector(
             Retry = member.Release.IsAtLeast112 ? pending.Retry : new(pending.Retry.Number),
             OutputSizeMax = pending.OutputSizeMax,
         };
-        router.Request(member, request, now);
+        router.RequestResults(member, request, now);
     }
 
     private void HandleOwnReport(EventReport report, ulong token, Instant now)

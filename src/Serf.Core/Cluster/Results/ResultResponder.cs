@@ -47,7 +47,7 @@ internal sealed class ResultResponder(
 
     public void HandleRequest(
         ClusterMember member, ulong token, EventId id, RetryRequest retry, int outputSizeMax,
-        ClusterMember? relay = null)
+        ClusterMember? relay = null, IncomingCall? call = null)
     {
         if (_requesters.Count >= Limits.RunWatchCountMax)
         {
@@ -56,7 +56,7 @@ internal sealed class ResultResponder(
 
         Requester requester = new(member, token, id, outputSizeMax) { Relay = relay };
         _requesters[id] = requester;
-        FindAndSend(requester, retry, isAsked: true);
+        FindAndSend(requester, retry, isAsked: true, call);
     }
 
     /// <summary>The handlers have received the event, or one of them has ended.</summary>
@@ -99,7 +99,7 @@ internal sealed class ResultResponder(
         }
     }
 
-    private void FindAndSend(Requester requester, RetryRequest retry, bool isAsked)
+    private void FindAndSend(Requester requester, RetryRequest retry, bool isAsked, IncomingCall? call = null)
     {
         bool isSelf = requester.Member.Name == Node.Name;
         if (Node.Effects.Runs is not { } runs || (!isSelf && _responseCount >= ResponseCountMax))
@@ -133,7 +133,7 @@ internal sealed class ResultResponder(
             }
             else if (isAsked || report.IsFinal)
             {
-                Send(requester, report, now);
+                Send(requester, report, call, now);
             }
         }));
     }
@@ -145,9 +145,15 @@ internal sealed class ResultResponder(
         ? report with { State = RunState.NotRun, Nearest = "" }
         : report;
 
-    private void Send(Requester requester, EventReport report, Instant now)
+    private void Send(Requester requester, EventReport report, IncomingCall? call, Instant now)
     {
         ResultResponse response = new(requester.Token, report.For(requester.Member.Release), requester.OutputSizeMax);
+        if (call is not null)
+        {
+            call.Respond(Node.Name, response);
+            return;
+        }
+
         if (router.TryRespond(requester.Member, requester.Relay, response, Node.Options.QueryResponseSizeMax))
         {
             return;

@@ -10,7 +10,7 @@ namespace Serf.Cluster.Results;
 /// <summary>
 /// Sends the packets of results, stops and output, through a relay if the link to a member is broken
 /// (<c>docs/protocol/extensions.md#indirect-requests</c>). Indirect pings keep such a member alive, and gossip
-/// brings it each command, so the stop must reach it too.
+/// brings it each command, so the stop must reach it too. The same holds for a member that only TCP reaches.
 /// </summary>
 internal sealed class ResultRouter(NodeContext node, IMemberView members, MemberSender sender)
 {
@@ -39,6 +39,17 @@ internal sealed class ResultRouter(NodeContext node, IMemberView members, Member
     /// <inheritdoc cref="MemberSender.MaySend"/>
     public bool MaySend(ClusterMember to, int attempt, Instant now) => sender.MaySend(to, attempt, now);
 
+    /// <inheritdoc cref="MemberSender.NeedsStream"/>
+    public bool NeedsStream(ClusterMember to, Instant now) => sender.NeedsStream(to, now);
+
+    /// <summary>Asks another member for results, also over TCP while it is silent.</summary>
+    public void RequestResults(ClusterMember to, ResultRequest request, Instant now)
+    {
+        IMemberMessage message = request;
+        Request(to, message, now);
+        sender.CallIfSilent(to, message, request.Token, now);
+    }
+
     /// <summary>Sends a request to another member. The caller repeats it until it has a response.</summary>
     /// <param name="mayBeHeld">The member need not respond at once, so its silence says nothing.</param>
     public void Request(ClusterMember to, IMemberMessage request, Instant now, bool mayBeHeld = false)
@@ -59,6 +70,7 @@ internal sealed class ResultRouter(NodeContext node, IMemberView members, Member
         {
             to.ResponseDueAt = Instant.Never;
             Search(to, request);
+            sender.Ping(to, now);
         }
 
         to.ResponseDueAt = Instant.Min(
@@ -80,6 +92,10 @@ internal sealed class ResultRouter(NodeContext node, IMemberView members, Member
         if (members.Find(from) is { } member && (relay is null || member.ResponseDueAt != Instant.Never))
         {
             (member.Relay, member.ResponseDueAt) = (relay, Instant.Never);
+            if (relay is null)
+            {
+                node.Requests.RecordResponse(member.Address, node.Swim.Now);
+            }
         }
     }
 

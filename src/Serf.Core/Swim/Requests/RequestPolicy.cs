@@ -160,6 +160,15 @@ internal sealed class RequestPolicy(SwimContext node)
         }
     }
 
+    /// <summary>A request was answered, but it is not known which of its copies.</summary>
+    public void RecordResponse(in NodeAddress peer, Instant now)
+    {
+        if (!node.Packet.Source.IsNone)
+        {
+            RecordAck(peer, number: 0, now);
+        }
+    }
+
     /// <summary>The handshake of a connection gives the first sample, unless it was repeated.</summary>
     public void RecordHandshake(in NodeAddress peer, TimeSpan time)
     {

@@ -356,6 +356,7 @@ internal enum SerfMessageType : byte
     PieceRequest = 220,
     PieceResponse = 221,
     Call = 222,
+    EventBatch = 223,
 }
 
 /// <summary>

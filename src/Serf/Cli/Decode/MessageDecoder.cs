@@ -225,6 +225,7 @@ internal static class MessageDecoder
             SerfMessageType.PieceRequest => ("fileRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.PieceResponse => ("filePiece", ReadFilePiece(message, decoded)),
             SerfMessageType.Call => ("call", ReadOwn(type, body, decoded, depth)),
+            SerfMessageType.EventBatch => ("eventBatch", ReadOwn(type, body, decoded)),
             _ when JobMessage.HasType(type) =>
                 JobMessageDecoder.Read(type, body, decoded),
             _ => ((string?)null, (string?)null),
@@ -374,6 +375,12 @@ internal static class MessageDecoder
             ReadInner("inner", inner, depth),
         ];
 
+    private static List<DecodedField>? ReadBatch(ReadOnlySpan<byte> body)
+    {
+        using ByteBuffer content = new();
+        return EventBatch.TryUnpack(body, content) ? [new("Size", (long)content.Length)] : null;
+    }
+
     /// <summary>Decodes a Serf message, or shows the raw bytes if they are not one.</summary>
     private static DecodedField ReadInner(string key, ReadOnlySpan<byte> message, int depth)
     {
@@ -416,6 +423,7 @@ internal static class MessageDecoder
                 ReadInner("inner", indirect.Inner, depth: 0),
             ],
             SerfMessageType.Call => ReadCall(body, depth),
+            SerfMessageType.EventBatch => ReadBatch(body),
             SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>
             [
                 new("ID", request.Id.Span.ToArray()),

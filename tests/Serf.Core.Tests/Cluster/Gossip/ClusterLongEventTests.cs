@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Stores;
@@ -143,33 +144,95 @@ public sealed class ClusterLongEventTests
     }
 
     [Fact]
-    public void Streams_at_a_time_and_events_that_wait_are_bounded()
+    public void Requests_at_a_time_and_unsent_events_are_bounded()
     {
-        ClusterWorld world = ClusterWorld.Joined(6, 4, Long);
+        ClusterWorld world = ClusterWorld.Joined(20, 4, Long);
         SerfHost sender = world.Hosts[0];
-        int dials = 0;
-        world.Net.StreamPasses = (from, _) =>
-        {
-            dials += from == sender ? 1 : 0;
-            return true;
-        };
-        for (int number = 0; number < LongEventSender.WaitingCountMax; number++)
+        sender.Records = sender.DropsStreams = true;
+        for (int number = 0; number < LongEventSender.UnsentCountMax; number++)
         {
             Assert.Null(sender.SendEvent("e" + number, new byte[2000]));
         }
 
-        // This sender gets the error. The sender of a received event cannot get one.
         Assert.Contains("event queue is full", sender.SendEvent("refused", new byte[2000]));
+        world.Run(0.5);
+        Assert.Equal(LongEventSender.TargetCount, sender.SentOnStreams.Count);
+
+        // The sender of a received event cannot get an error.
+        for (int number = LongEventSender.UnsentCountMax; number < LongEventSender.WaitingCountMax; number++)
+        {
+            sender.HearEvent("heard" + number, 5000, new byte[2000]);
+        }
+
         Assert.Empty(sender.Serf.Losses());
-        sender.HearEvent("heard", 5000, new byte[2000]);
+        sender.HearEvent("one more", 5001, new byte[2000]);
         Assert.Equal([new("broadcasts", "1")], sender.Serf.Losses());
-        Assert.Equal(0, dials);
-        world.Run(0.001);
-        Assert.Equal(LongEventPushPull.StreamCountMax, dials);
-        world.Run(10);
-        Assert.Equal(
-            LongEventSender.WaitingCountMax,
-            world.Hosts[5].Delivered.OfType<UserEvent>().Count(one => one.Name.ToString() != "heard"));
+    }
+
+    [Fact]
+    public void A_member_gets_all_events_in_order_over_one_connection()
+    {
+        ClusterWorld world = ClusterWorld.Joined(2, 4, Long, SwimOptions.Lan with { PushPullInterval = default });
+        world.Hosts[1].Metrics.Clear();
+        string[] names = [.. Enumerable.Range(0, 200).Select(static number => $"e{number}")];
+        Assert.All(names, name => Assert.Null(world.Hosts[0].SendEvent(name, new byte[9000])));
+        world.Run(1);
+
+        Assert.Equal(names, world.Hosts[1].Delivered.OfType<UserEvent>().Select(static one => one.Name.ToString()));
+        Assert.Single(world.Hosts[1].Metrics[Metric.StreamAccepted.Key]);
+    }
+
+    [Fact]
+    public void A_member_that_confirms_nothing_does_not_hold_up_the_others()
+    {
+        ClusterWorld world = ClusterWorld.Joined(3, 4, Long);
+        world.Hosts[1].DropsStreams = true;
+        const int Count = 2 * LongEventSender.WaitingCountMax;
+        for (int number = 0; number < Count; number++)
+        {
+            Assert.Null(world.Hosts[0].SendEvent("e", new byte[2000]));
+            world.Run(0.001);
+        }
+
+        world.Run(0.1);
+        Assert.Equal(Count, world.Hosts[2].CountOf("user e"));
+        Assert.Empty(world.Hosts[0].Serf.Losses());
+    }
+
+    [Theory]
+    [InlineData("1.12.33")]
+    [InlineData("1.18.0")]
+    public void An_earlier_release_gets_each_event_as_a_message_of_its_own(string release)
+    {
+        ClusterWorld world = new(9);
+        SerfHost sender = world.Add("n0", Long);
+        SerfHost earlier = world.Add("n1", Long with { Release = ProgramRelease.Parse(release) });
+        earlier.Join([sender]);
+        world.Run(6);
+        earlier.Metrics.Clear();
+        for (int number = 0; number < 20; number++)
+        {
+            Assert.Null(sender.SendEvent("e", new byte[2000]));
+        }
+
+        world.Run(0.5);
+        Assert.Equal(20, earlier.CountOf("user e"));
+        Assert.InRange(earlier.Metrics[Metric.StreamAccepted.Key].Count(), 20, 22);
+    }
+
+    [Theory]
+    [InlineData("020380" + "0103", true)]
+    [InlineData("020380" + "0100", false)]
+    [InlineData("020380" + "0203", false)]
+    [InlineData("020380" + "00", false)]
+    public void A_batch_has_only_whole_user_events(string content, bool isValid)
+    {
+        using ByteBuffer batch = new();
+        using ByteBuffer unpacked = new();
+        EventBatch.Write(Convert.FromHexString(content), batch);
+
+        Assert.Equal(isValid, EventBatch.TryUnpack(batch.Written[1..], unpacked));
+        Assert.False(EventBatch.TryUnpack(batch.Written[1..^1], unpacked));
     }
 
     [Fact]

@@ -194,7 +194,7 @@ public sealed class ResultCollectorTests
         ClusterWorld world = ClusterWorld.Joined(3, seed: 1, _ours);
         Book cut = new();
         world.Hosts[2].Runs = cut;
-        world.Net.PacketPasses = (_, to) => to != world.Hosts[2];
+        world.Net.PacketPasses = world.Net.StreamPasses = (_, to) => to != world.Hosts[2];
         Sink sink = Stop(world);
         world.Run(1);
         if (exits)
@@ -204,11 +204,24 @@ public sealed class ResultCollectorTests
 
         world.Run(seconds);
         Assert.Equal((!exits, 0), (sink.HasEnded, cut.StopCount));
-        world.Net.PacketPasses = (_, _) => true;
+        world.Net.PacketPasses = world.Net.StreamPasses = (_, _) => true;
         world.Run(60);
 
         // One request arrives directly and through the relay. After the response, no more are sent.
         Assert.Equal(arrives ? 2 : 0, cut.StopCount);
+    }
+
+    [Fact]
+    public void A_stop_reaches_a_node_that_no_packet_reaches()
+    {
+        ClusterWorld world = ClusterWorld.Joined(3, seed: 1, _ours);
+        Book cut = new();
+        world.Hosts[2].Runs = cut;
+        world.Net.PacketPasses = (_, to) => to != world.Hosts[2];
+        _ = Stop(world);
+        world.Run(5);
+
+        Assert.Equal(1, cut.StopCount);
     }
 
     [Fact]

@@ -14,6 +14,7 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
     private readonly ClusterWorld _world = new(seed: 1);
     private RunState? _state;
     private int _askedCount;
+    private bool _isHeld;
 
     [Theory]
     [InlineData("1.18.0", "1.18.0", true)]
@@ -25,6 +26,29 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
         CutFrom(_world.Hosts[1]);
 
         Assert.Equal(isAnswered, Ask(seconds: 1));
+    }
+
+    [Theory]
+    [InlineData("1.19.0", true)]
+    [InlineData("1.18.0", false)]
+    public void A_member_that_no_packet_reaches_is_asked_in_a_call(string release, bool isAnswered)
+    {
+        Start(ProgramRelease.Current, ProgramRelease.Parse(release));
+        _world.Net.PacketPasses = (_, _) => false;
+
+        Assert.Equal(isAnswered, Ask(seconds: 3));
+    }
+
+    [Fact]
+    public void Only_one_call_is_open_for_a_request()
+    {
+        Start(count: 2);
+        _world.Net.PacketPasses = (_, _) => false;
+        _world.Run(5);
+        _isHeld = true;
+
+        _ = Ask(seconds: 2);
+        Assert.Equal(1, _askedCount);
     }
 
     [Fact]
@@ -72,7 +96,10 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
     void IHandlerResultStore.Report(EventId id, Action<EventReport> found)
     {
         _askedCount++;
-        found(new EventReport(RunState.Ended, []));
+        if (!_isHeld)
+        {
+            found(new EventReport(RunState.Ended, []));
+        }
     }
 
     void IResultSink.Reported(ByteString node, EventReport report) => _state = report.State;
@@ -93,8 +120,8 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
         _world.Run(5);
     }
 
-    private void CutFrom(params SerfHost[] others) =>
-        _world.Net.PacketPasses = (from, to) => from != _world.Hosts[0] || !Array.Exists(others, other => other == to);
+    private void CutFrom(params SerfHost[] others) => _world.Net.PacketPasses = _world.Net.StreamPasses =
+        (from, to) => from != _world.Hosts[0] || !Array.Exists(others, other => other == to);
 
     private bool Ask(double seconds)
     {

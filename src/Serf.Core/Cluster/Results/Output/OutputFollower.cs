@@ -237,8 +237,8 @@ internal sealed class OutputFollower(
         {
             own.HandleRequest(request);
         }
-        else if (member is { Relay: null } && source.Size - request.Offset > 2 * OutputResponder.PacketSize
-            && now >= source.CallsFrom)
+        else if (member is { Relay: null } && now >= source.CallsFrom
+            && (source.Size - request.Offset > 2 * OutputResponder.PacketSize || router.NeedsStream(member, now)))
         {
             (source.IsCalled, source.AskAt) = (true, Instant.Never);
             _uncalled.Enqueue(source);

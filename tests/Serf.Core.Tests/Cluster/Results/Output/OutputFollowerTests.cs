@@ -63,6 +63,19 @@ public sealed class OutputFollowerTests : IReportingStore, IOutputStore
     }
 
     [Fact]
+    public void Output_is_live_although_no_packet_passes()
+    {
+        _world.Net.PacketPasses = (_, _) => false;
+        Watch(_sink);
+        _world.Run(3);
+        Assert.Equal("<Waiting>one\n", _sink.Shown);
+
+        (_output.Text, _report) = ("one\ntwo\n", Ended("", "one\ntwo\n"));
+        _world.Run(5);
+        Assert.Equal("<Waiting>one\ntwo\n<Ended>.", _sink.Shown);
+    }
+
+    [Fact]
     public void A_silent_node_does_not_delay_the_end()
     {
         _world.Hosts[1].Runs = null;
