@@ -69,6 +69,9 @@ internal sealed class Machine
 
     public int ProcessCountMax { get; set; } = 4;
 
+    /// <summary>The setting <c>user_event_size_limit</c>; null for its default.</summary>
+    public int? EventSizeMax { get; set; }
+
     public long FileStoreSize { get; set; } = 1 << 30;
 
     /// <summary>The setting <c>event_store_age</c>.</summary>

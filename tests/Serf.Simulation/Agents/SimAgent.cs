@@ -213,6 +213,7 @@ internal sealed class SimAgent : IHandlerLinkHost
         ReconnectTimeout = Machine.ReapTime,
         TombstoneTimeout = Machine.MemoryTime ?? options.TombstoneTimeout,
         LostPeerTimeout = Machine.MemoryTime ?? options.LostPeerTimeout,
+        UserEventSizeMax = Machine.EventSizeMax ?? options.UserEventSizeMax,
         Lifetime = Machine.Lifetime,
         RejoinsAfterLeave = Machine.Release.IsAtLeast119,
     };

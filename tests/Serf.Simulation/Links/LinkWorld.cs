@@ -2,12 +2,14 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Results;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
 using Serf.Simulation.Network;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Links;
 
@@ -26,21 +28,30 @@ internal enum LinkWork
 
     /// <summary>A catch-up from members of release 1.18, which need two connections for each piece, also of their own.</summary>
     EarlierCatchUp,
+
+    /// <summary>A burst of events that no packet can carry.</summary>
+    LongBurst,
+
+    /// <summary>Events whose results a client waits for, in a cluster of two between which only TCP passes.</summary>
+    ResultsWithoutPackets,
 }
 
 /// <summary>
 /// Three machines, one of them behind a thin or long link. Bytes, time and connections must stay in
 /// proportion to the work, and events must stay in order. Consecutive seeds go through all kinds of work and link.
 /// </summary>
-internal sealed class LinkWorld : AgentObserver
+internal sealed class LinkWorld : AgentObserver, IResultSink
 {
     private const int PayloadSize = 440;
+    private const int LongPayloadSize = 4000;
     private const int JobCount = 10;
+    private const int AwaitedCount = 3;
 
     // A join, a connection and slow start, which alone takes nine.
     private const int RoundTripCountMax = 24;
 
     private static readonly ByteString _note = ByteString.FromText("note");
+    private static readonly ByteString _awaited = ByteString.FromText("awaited");
     private static readonly ByteString _job = ByteString.FromText("job");
 
     // Bits per second, and the round trip in milliseconds.
@@ -54,6 +65,10 @@ internal sealed class LinkWorld : AgentObserver
     private readonly SimCluster _cluster;
     private readonly SimLink _link;
     private readonly int _count;
+    private readonly int _payloadSize;
+    private EventOutcome _outcome = new(Expectation.All);
+    private bool _hasBlamedNetwork;
+    private int _successCount;
     private int _sentCount;
     private int _receivedCount;
 
@@ -63,12 +78,17 @@ internal sealed class LinkWorld : AgentObserver
         (double bits, int roundTrip) = _links[kind % _links.Length];
         (_seed, _work) = (seed, (LinkWork)(kind / _links.Length));
         (_rate, _roundTrip) = (bits / 8, TimeSpan.FromMilliseconds(roundTrip));
-        _count = Math.Clamp((int)(4 * _rate / PayloadSize), 700, 7000);
+        _payloadSize = _work == LinkWork.LongBurst ? LongPayloadSize : PayloadSize;
+        _count = Math.Clamp((int)(4 * _rate / PayloadSize), 700, 7000) * PayloadSize / _payloadSize;
         _cluster = new SimCluster(SimCluster.NewWorld(seed, machineCountMax: 3, logs: logs)) { Sights = sights };
         _cluster.Observers.Add(this);
         _link = World.Network.Shape(slot: 2, _rate, _roundTrip);
-        World.Log += static (host, level, text) => host.Require(
-            level == LogLevel.Warn && text.Contains("were missed", StringComparison.Ordinal) ? text : null);
+        World.Log += (host, level, text) =>
+        {
+            _hasBlamedNetwork |= text.Contains("network may be misconfigured", StringComparison.Ordinal);
+            host.Require(
+                level == LogLevel.Warn && text.Contains("were missed", StringComparison.Ordinal) ? text : null);
+        };
     }
 
     public static int KindCount => Enum.GetValues<LinkWork>().Length * _links.Length;
@@ -93,6 +113,17 @@ internal sealed class LinkWorld : AgentObserver
         }
     }
 
+    void IResultSink.Reported(ByteString node, EventReport report) => _outcome.Add(node.ToString(), report);
+
+    void IResultSink.Ended()
+    {
+        Scenarios.Require(_outcome.Verdict == OutcomeVerdict.Success ? null : $"{this} ends with {_outcome.Verdict}");
+        if (++_successCount < AwaitedCount)
+        {
+            _cluster.After(0, SendAwaited);
+        }
+    }
+
     private void Play()
     {
         FileWorkload files = new(_cluster);
@@ -100,8 +131,10 @@ internal sealed class LinkWorld : AgentObserver
         machines[0].Handlers.Add($"user:{_note}=true");
         files.Equip(Distant, handlerCount: 1);
         Distant.Handlers.Add($"one:{_job}=work");
+        Distant.Handlers.Add($"user:{_awaited}=true");
         machines[0].Release = machines[1].Release = _work == LinkWork.EarlierCatchUp ? Releases.V1_18 : Distant.Release;
-        _cluster.Form(2);
+        Array.ForEach(machines, one => one.EventSizeMax = _work == LinkWork.LongBurst ? Limits.UserEventSizeMax : null);
+        _cluster.Form(_work == LinkWork.ResultsWithoutPackets ? 1 : 2);
 
         // The stores differ for good in what was sent before the third machine joined.
         Send(_job, _work == LinkWork.Backlog ? _count : 1);
@@ -118,14 +151,16 @@ internal sealed class LinkWorld : AgentObserver
 
         // An event counts as missed only after half a minute.
         _cluster.Run(35);
+        bool isBlocked = _work == LinkWork.ResultsWithoutPackets;
+        Scenarios.Require(_hasBlamedNetwork == isBlocked ? null : $"{this}: the warning about UDP is wrong or missing");
     }
 
     private void Work(FileWorkload files)
     {
-        int size = _count * PayloadSize;
+        int size = _count * _payloadSize;
         switch (_work)
         {
-            case LinkWork.Burst:
+            case LinkWork.Burst or LinkWork.LongBurst:
                 Measure(LimitFor(size), () => Send(_note, _count), HasAllEvents);
                 break;
             case LinkWork.CatchUp or LinkWork.CutCatchUp or LinkWork.EarlierCatchUp:
@@ -149,6 +184,16 @@ internal sealed class LinkWorld : AgentObserver
                 int dialCount = 9 + (int)(_roundTrip.TotalSeconds * 6);
                 LinkCost limit = new(100_000, (TimeSpan.FromSeconds(1.1) + _roundTrip) * JobCount, dialCount);
                 Measure(limit, SendJobs, () => Distant.Runs.Count > JobCount);
+                break;
+            case LinkWork.ResultsWithoutPackets:
+                World.Network.Reject(0, Distant.Slot, Instant.Never, Rejected.Packets | Rejected.OnTheWay);
+                World.Network.Reject(Distant.Slot, 0, Instant.Never, Rejected.Packets | Rejected.OnTheWay);
+
+                // Each probe of both nodes needs a connection.
+                TimeSpan time = (TimeSpan.FromSeconds(4) + (_roundTrip * RoundTripCountMax)) * AwaitedCount;
+                LinkCost cost = new(100_000, time, 25 + (int)(2 * time.TotalSeconds));
+                Measure(cost, SendAwaited, () => _successCount == AwaitedCount);
+                Scenarios.Require(Distant.Runs.Count > AwaitedCount ? null : $"{this}: a handler has not run");
                 break;
             default:
                 size = (int)Math.Max(4 * _rate, 2_500_000);
@@ -216,6 +261,13 @@ internal sealed class LinkWorld : AgentObserver
         _cluster.RunUntil(() => Distant.Agent is null ? null : $"{this}: the agent does not stop");
     }
 
+    private void SendAwaited()
+    {
+        _outcome = new EventOutcome(Expectation.All);
+        Sender.Send(_awaited, [], coalesce: false, (id, error) => Sender.Enter(node => Scenarios.Require(
+            error ?? node.BeginRunWatch(id, follows: true, default, 0, TimeSpan.FromSeconds(30), this, World.Now))));
+    }
+
     private void SendJobs()
     {
         for (int count = 0; count < JobCount; count++)
@@ -233,7 +285,7 @@ internal sealed class LinkWorld : AgentObserver
             List<string?> errors = [];
             foreach (int _ in batch)
             {
-                byte[] payload = new byte[PayloadSize];
+                byte[] payload = new byte[_payloadSize];
                 new Random(World.Random.Below(int.MaxValue)).NextBytes(payload);
                 BitConverter.TryWriteBytes(payload, _sentCount++);
                 Sender.Send(name, payload, coalesce: false, (_, error) => errors.Add(error));
