@@ -366,8 +366,7 @@ internal sealed class Prober(
                 End(probe, isDead ? ProbeEnd.Failed : ProbeEnd.Answered, now);
                 break;
             case Probe.Step.Indirect when probe.HasStreamContact:
-                // On a link that is merely full, an ack is late or lost now and then.
-                if (Node.Requests.IsSilent(probe.Address, now))
+                if (Node.Requests.RecordStreamAck(probe.Address, probe.BegunAt, now))
                 {
                     Node.Log.Write(
                         LogLevel.Warn,

@@ -19,6 +19,9 @@ internal sealed class PeerLink
     /// <summary>When the first of those was sent.</summary>
     public Instant UnansweredSince { get; set; }
 
+    /// <summary>When a ping over TCP was first answered, if that is later than <see cref="AnsweredAt"/>.</summary>
+    public Instant StreamAnsweredAt { get; set; } = Instant.LongAgo;
+
     public Instant PingedAt { get; set; } = Instant.LongAgo;
 
     /// <summary>The ping whose ack gives the next sample. Its number is 0 if there is none.</summary>

@@ -169,6 +169,18 @@ internal sealed class RequestPolicy(SwimContext node)
         }
     }
 
+    /// <summary>A probe was answered only over TCP.</summary>
+    /// <returns>
+    /// Whether packets are blocked: the peer is silent, and TCP worked before the probe began. On a full link an ack is
+    /// only late, and at the end of an outage TCP may just be the first to pass.
+    /// </returns>
+    public bool RecordStreamAck(in NodeAddress peer, Instant probedAt, Instant now)
+    {
+        PeerLink link = LinkTo(peer);
+        link.StreamAnsweredAt = link.StreamAnsweredAt > link.AnsweredAt ? link.StreamAnsweredAt : now;
+        return link.StreamAnsweredAt <= probedAt && IsSilent(peer, now);
+    }
+
     /// <summary>The handshake of a connection gives the first sample, unless it was repeated.</summary>
     public void RecordHandshake(in NodeAddress peer, TimeSpan time)
     {
