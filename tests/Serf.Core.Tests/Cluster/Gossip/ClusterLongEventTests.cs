@@ -217,7 +217,7 @@ public sealed class ClusterLongEventTests
 
         world.Run(0.5);
         Assert.Equal(20, earlier.CountOf("user e"));
-        Assert.InRange(earlier.Metrics[Metric.StreamAccepted.Key].Count(), 20, 22);
+        Assert.InRange(earlier.Metrics[Metric.StreamAccepted.Key].Count, 20, 22);
     }
 
     [Theory]
