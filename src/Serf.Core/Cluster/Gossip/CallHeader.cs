@@ -14,7 +14,7 @@ namespace Serf.Cluster.Gossip;
 /// <param name="Known">The hashes of the records that it has, and that the response leaves out.</param>
 internal sealed record CallHeader(TimeSpan RoundTrip, int PieceSize, List<ulong> Known)
 {
-    public const int PieceSizeMax = 12 << 20;
+    public const int PieceSizeMax = 4 << 20;
     public const int KnownCountMax = 16384;
 
     private const int RoundTripMillisecondsMax = 60_000;

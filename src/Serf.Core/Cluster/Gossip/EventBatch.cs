@@ -25,7 +25,7 @@ internal static class EventBatch
     public static bool TryUnpack(ReadOnlySpan<byte> body, ByteBuffer content)
     {
         VarintReader parts = new(body);
-        int size = (int)parts.Number(Limits.StreamSizeMax);
+        int size = (int)parts.Number(2 * CallHeader.PieceSizeMax);
         if (parts.IsDamaged || (size > 0 && !Lz4Block.TryUnpack(parts.Rest, size, content)))
         {
             return false;

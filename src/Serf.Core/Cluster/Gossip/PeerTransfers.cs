@@ -49,9 +49,6 @@ internal sealed class PeerTransfers(NodeContext node, PeerClient peers) : NodePa
     // The link is idle for a round trip between two pieces, and a broken connection loses a piece.
     private const int RoundTripsPerPiece = 16;
 
-    // The request, and slow start from the size of one piece to that of the next. They say nothing about the rate.
-    private const int RampRoundTripCount = 4;
-
     private const int ReportedFailureCount = 3;
 
     private static readonly TimeSpan _pieceTime = TimeSpan.FromSeconds(1);
@@ -117,8 +114,9 @@ internal sealed class PeerTransfers(NodeContext node, PeerClient peers) : NodePa
     public void Resize(in NodeAddress address, int size, TimeSpan duration, Instant now)
     {
         TimeSpan roundTrip = Node.Requests.RoundTripTo(address);
-        TimeSpan ramp = RampRoundTripCount * roundTrip;
-        duration = duration - ramp > duration / 4 ? duration - ramp : duration / 4;
+
+        // The handshake and the request take no longer for a larger piece.
+        duration -= 2 * roundTrip < duration / 2 ? 2 * roundTrip : duration / 2;
         double growth = Math.Min((_pieceTime + (roundTrip * RoundTripsPerPiece)) / duration, GrowthMax);
         double max = Math.Clamp(roundTrip.TotalSeconds * FilledRate, Limits.StorePieceSize, CallHeader.PieceSizeMax);
         Node.Requests.LinkTo(address).Piece = ((int)Math.Clamp(size * growth, PieceSizeMin, max), now);

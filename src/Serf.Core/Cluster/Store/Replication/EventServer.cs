@@ -24,7 +24,7 @@ internal sealed class EventServer(StoreWriter writer, UnsentEvents unsent, IMemb
         }
 
         CallHeader header = call?.Header ?? CallHeader.Plain;
-        int size = int.Min(header.PieceSize, int.Max((OpenSizeMax - _openSize) / 4 * 3, Limits.StorePieceSize));
+        int size = int.Min(header.PieceSize, int.Max((OpenSizeMax - _openSize) / 4, Limits.StorePieceSize));
         int countedSize = int.Max(size, Limits.StorePieceSize);
         _openSize += countedSize;
         (ulong token, ulong from, ulong to) = (request.Token, request.From, request.To);
