@@ -28,7 +28,7 @@ internal static class PlannedShutdowns
     private static void Reboot(SimAgent agent, double downSeconds)
     {
         SimCluster cluster = agent.Machine.Cluster;
-        if (agent.IsAvailable)
+        if (agent.IsAvailable && cluster.World.Chaos.IsOn)
         {
             agent.Terminate(leaves: true, () => cluster.After(downSeconds, () => cluster.Start(agent.Machine)));
         }
