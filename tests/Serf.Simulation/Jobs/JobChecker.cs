@@ -222,9 +222,9 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
             return earlier.GivenAt <= earlier.Agent.FrozenUntil ? JobExcuses.AgainAfterFreeze : null;
         }
 
-        // A node that left before the other one started has never been its member.
+        // By docs/protocol/queue.md, a claim does not ask a node that has handed over its jobs and leaves.
         List<JobLife> witnesses = hasEnded ? [.. later.Witnesses] : [earlier.Agent, .. later.Witnesses];
-        witnesses.RemoveAll(witness => witness.Host.IsLeaving && !later.Agent.Host.WasToldOf(witness.Host.Name));
+        witnesses.RemoveAll(static witness => witness.Host.IsLeaving);
         if (witnesses.Count == 0)
         {
             return JobExcuses.AgainAsNobodyKnew;

@@ -27,9 +27,6 @@ internal sealed partial class SimHost
     /// <summary>Its release learns of a prune that it has missed.</summary>
     public bool KeepsRemovals => Serf.Options.Release.IsAtLeast119;
 
-    /// <summary>The node has reported an event about this member.</summary>
-    public bool WasToldOf(ByteString name) => _lastEvents.ContainsKey(name);
-
     /// <summary>The last such event has said that the member is there.</summary>
     public bool WasToldAlive(ByteString name) =>
         _lastEvents.TryGetValue(name, out SerfEventKind kind) && kind is SerfEventKind.MemberJoin or SerfEventKind.MemberUpdate;

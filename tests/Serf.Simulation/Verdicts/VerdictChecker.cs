@@ -21,6 +21,9 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     // A result is on the disk this long after its run.
     private static readonly TimeSpan _syncTime = TimeSpan.FromSeconds(4);
 
+    // A result crosses the slowest links in this time.
+    private static readonly TimeSpan _reportTime = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<EventId, UserEvent> _events = [];
 
     // The commands that a client was told a machine has not started.
@@ -105,13 +108,15 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         bool isRepaired = wait.Counted.Exists(machine =>
             ReportOf(wait, machine) is { State: RunState.Ended, IsSuccess: false } report
             && RunsOf(wait, machine, report).Exists(static run => run.Invocation.IsRepeat));
-        if (hasSuccess && wait.Counted.TrueForAll(HasOwnSuccess) && !isRepaired)
+        bool isTimedOut = wait.BegunAt + Wait.Limit <= cluster.World.Now;
+        bool isOnItsWay = isTimedOut && wait.Counted.Exists(machine => RunsOf(wait, machine, ReportOf(wait, machine))
+            .Exists(run => run.SeenAt != Instant.Never && run.SeenAt + _reportTime > cluster.World.Now));
+        if (hasSuccess && wait.Counted.TrueForAll(HasOwnSuccess) && !isRepaired && !isOnItsWay)
         {
             return $"it ends with {wait.Outcome.Verdict} without any fault, and all nodes have succeeded";
         }
 
         // A handler may still be behind, for example in the pause after an interrupted run. The time limit ends that.
-        bool isTimedOut = wait.BegunAt + Wait.Limit <= cluster.World.Now;
         bool IsOpen(Machine machine) => ReportOf(wait, machine)?.State switch
         {
             RunState.Ended => false,
