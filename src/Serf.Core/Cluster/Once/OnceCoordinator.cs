@@ -250,10 +250,11 @@ internal sealed class OnceCoordinator : NodePart
         return message is not null;
     }
 
-    /// <returns>False if the message is no request for votes.</returns>
+    /// <returns>False if the message is no request.</returns>
     public bool HandleCall(ReadOnlySpan<byte> body, IncomingCall call)
     {
-        if (OnceMessage.Read(body, out ReadOnlySpan<byte> sender) is not VotePull pull)
+        OnceMessage? request = OnceMessage.Read(body, out ReadOnlySpan<byte> sender);
+        if (request is not (VotePull or BallotRequest or VoterStatus))
         {
             return false;
         }
@@ -261,14 +262,20 @@ internal sealed class OnceCoordinator : NodePart
         ByteString name = ByteString.Copy(sender);
         Node.Later(now =>
         {
-            if (_voting is not null && SenderOf(name) is { } from)
+            switch (request, _voting is null ? null : SenderOf(name))
             {
-                _voting.Transfer.HandlePull(pull, from, call, now);
+                case (VotePull pull, { } from):
+                    _voting!.Transfer.HandlePull(pull, from, call, now);
+                    return;
+                case (BallotRequest ballot, { } from):
+                    _voting!.Acceptor.HandleBallot(ballot, from, call, now);
+                    return;
+                case (VoterStatus status, { } from):
+                    Dispatch(status, from, now);
+                    break;
             }
-            else
-            {
-                call.Respond(Node.Name, _voting?.Gossip.Status(now) ?? new(Id: 0, 0, VoterTraits.None, null));
-            }
+
+            call.Respond(Node.Name, _voting?.Gossip.Status(now) ?? new(Id: 0, 0, VoterTraits.None, null));
         });
         return true;
     }
@@ -380,7 +387,7 @@ internal sealed class OnceCoordinator : NodePart
                 _succession!.Wake(now);
                 break;
             case BallotRequest request when _voting is not null:
-                _voting.Acceptor.HandleBallot(request, from, now);
+                _voting.Acceptor.HandleBallot(request, from, call: null, now);
                 break;
             case VoteRequest request:
                 HandleVoteRequest(request);

@@ -121,6 +121,11 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
         }
 
         sender.Send(member, message, now);
+        if (attempt > 0 && name != node.Name && message is not BallotRequest { Token: 0 })
+        {
+            sender.CallIfSilent(member, message, (message as BallotRequest)?.Token ?? 0, now);
+        }
+
         return true;
     }
 
@@ -141,6 +146,20 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
         if (Find(name) is { AgreesOnVoters: true } member)
         {
             sender.Send(member, message, now, isStreamed);
+        }
+    }
+
+    /// <summary>Answers a request the way that it has come.</summary>
+    /// <param name="call">Null for a packet.</param>
+    public void Respond(ByteString name, OnceMessage response, IncomingCall? call, Instant now)
+    {
+        if (call is null)
+        {
+            Send(name, response, now);
+        }
+        else
+        {
+            call.Respond(node.Name, response);
         }
     }
 

@@ -12,14 +12,15 @@ internal sealed class PaxosAcceptor(
     NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy,
     PaxosProposer proposer, VoteRelay relay, MemberSender sender)
 {
-    public void HandleBallot(BallotRequest request, ClusterMember from, Instant now)
+    /// <param name="call">Null if the request has come in a packet.</param>
+    public void HandleBallot(BallotRequest request, ClusterMember from, IncomingCall? call, Instant now)
     {
         // A final winner holds in all sets of its lineage.
         bool isFinal = request.Wanted.IsFinal && !request.Key.IsEmpty;
         bool isCurrent = request.Stamp == store.Set?.Stamp && gossip.Votes;
-        if (request.Stamp != store.Set?.Stamp || !store.Set.Has(gossip.Self))
+        if (request.Stamp != store.Set?.Stamp || !store.Set.Has(gossip.Self) || (call is not null && !isCurrent))
         {
-            peers.Send(from.Name, gossip.Status(now, wantsReply: request.Stamp != store.Set?.Stamp), now);
+            peers.Respond(from.Name, gossip.Status(now, wantsReply: request.Stamp != store.Set?.Stamp), call, now);
         }
 
         if (!isCurrent && !(isFinal && request.Stamp.Lineage == store.Set?.Lineage))
@@ -55,7 +56,7 @@ internal sealed class PaxosAcceptor(
                         : WinnerState.Open,
                     vote,
                     store.OpenRunsBeside(request.Key, request.NameSize));
-                node.Later(at => peers.Send(from.Name, response, at));
+                node.Later(at => peers.Respond(from.Name, response, call, at));
             }
         }
     }

@@ -6,6 +6,7 @@ using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Once;
+using Serf.Simulation.Reports;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Once;
@@ -68,6 +69,20 @@ public sealed class DistantVoterTests
 
         Assert.Equal(OnceOutcome.Taken, Call(successor, "key"));
         Assert.Equal(OnceOutcome.Won, Call(successor, "next"));
+    }
+
+    [Fact]
+    public void A_server_that_no_packet_reaches_gets_its_votes_over_tcp()
+    {
+        Machine[] all = Form(3, 20, NodeLifetime.Lasting);
+        Assert.Equal(OnceOutcome.Won, Call(all[0], "before"));
+        foreach (Machine other in all[..2])
+        {
+            _cluster.World.Network.Reject(other.Slot, 2, Instant.Never, Rejected.Packets | Rejected.OnTheWay);
+            _cluster.World.Network.Reject(2, other.Slot, Instant.Never, Rejected.Packets | Rejected.OnTheWay);
+        }
+
+        Assert.Equal((OnceOutcome.Won, OnceOutcome.Taken), (Call(all[2], "after"), Call(all[0], "after")));
     }
 
     [Fact]
