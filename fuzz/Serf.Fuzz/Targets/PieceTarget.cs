@@ -20,7 +20,7 @@ internal sealed class PieceTarget : FuzzTarget
     public override IEnumerable<byte[]> Seeds()
     {
         yield return [0, .. Bytes(new PieceRequest(_id, Insists: false, 0, []).Write)[1..]];
-        yield return [0, .. Bytes(new PieceRequest(_id, Insists: true, 7, [0xFF, 1]).Write)[1..]];
+        yield return [0, .. Bytes(new PieceRequest(_id, Insists: true, 7, [0xFF, 1], PartSize: 300, Start: 5).Write)[1..]];
         yield return [1, .. Bytes(new PieceResponse(PieceStatus.Piece, 300).Write), 1, 2, 3];
         yield return [2, .. new EventFiles(_id, IsFetchOnly: false).TagValue.Span];
         yield return [2, .. new EventFiles(_id, IsFetchOnly: true).TagValue.Span];

@@ -109,9 +109,17 @@ internal sealed class FileExchange : NodePart
     public FileSet? AwaitedBy(EventId id) =>
         _claimed.Find(set => set.Claims.Exists(claim => claim.IsWaiting && claim.Event.Id == id));
 
-    /// <returns>The thousandths of those files that are here.</returns>
-    public int? FetchedOf(EventId id) =>
-        AwaitedBy(id) is { } set ? (int)(set.PresentSize * 1000 / Math.Max(set.Size, 1)) : null;
+    /// <returns>The thousandths of those files that are here, also in unfinished pieces.</returns>
+    public int? FetchedOf(EventId id)
+    {
+        if (AwaitedBy(id) is not { } set)
+        {
+            return null;
+        }
+
+        long size = set.PresentSize + (_fetches.Find(fetch => fetch.Set == set)?.UnfinishedSize ?? 0);
+        return (int)(Math.Min(size, set.Size) * 1000 / Math.Max(set.Size, 1));
+    }
 
     public override void Advance(Instant now)
     {

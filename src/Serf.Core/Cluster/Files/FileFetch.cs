@@ -9,12 +9,15 @@ namespace Serf.Cluster.Files;
 
 /// <summary>
 /// Fetches the files with one ID from random members (<c>docs/protocol/files.md#fetching</c>): first the manifest,
-/// and then the pieces in lanes, each of which has one request open.
+/// and then the pieces in lanes, each of which has one request open. Over a thin link, a piece comes in parts.
 /// </summary>
 internal sealed class FileFetch : TimedPart
 {
     // A handshake and slow start take this long for a piece.
     private const int RoundTripsPerPiece = 8;
+
+    // A member that interrupts a piece learns from these requests whether it may go on.
+    private const int ResumeCountMax = 4;
 
     // Eight pieces in this time are 200 Mbit/s.
     private static readonly TimeSpan _longRoundTrip = TimeSpan.FromMilliseconds(80);
@@ -37,6 +40,9 @@ internal sealed class FileFetch : TimedPart
     private readonly Action<FileFetch, string?, Instant> _onEnded;
     private readonly List<Lane> _lanes = [];
     private Instant _progressAt;
+
+    // When a member last sent a part, or said that it has a wanted piece.
+    private Instant _offeredAt = Instant.LongAgo;
     private bool _hasAsked;
     private bool _hasRoom;
     private bool _isOver;
@@ -56,29 +62,46 @@ internal sealed class FileFetch : TimedPart
     /// <summary>The disk has refused the files.</summary>
     public bool HasDiskError { get; private set; }
 
+    /// <summary>The bytes of the pieces that have arrived in part.</summary>
+    public long UnfinishedSize
+    {
+        get
+        {
+            long size = 0;
+            _lanes.ForEach(lane => size += lane.Begun is { } begun && !Set.Has(begun.Number) ? begun.Size : 0);
+            return size;
+        }
+    }
+
     public override Instant Deadline
     {
         get
         {
-            Instant next = _progressAt + _stallMax;
+            Instant next = StalledAt;
             _lanes.ForEach(lane => next = Instant.Min(next, lane.DueAt));
             return next;
         }
     }
 
+    private Instant StalledAt => Instant.Max(_progressAt, _offeredAt) + _stallMax;
+
     /// <summary>Responses that are on their way are dropped.</summary>
-    public void Stop() => _isOver = true;
+    public void Stop()
+    {
+        _isOver = true;
+        _lanes.ForEach(static lane => lane.DropBegun());
+    }
 
     public override void Advance(Instant now)
     {
-        // On a thin link, all lanes may take that long for their first piece.
-        if (now >= _progressAt + _stallMax
+        // Release 1.18 sends no parts, so on a thin link all lanes may take that long for their first piece.
+        if (now >= StalledAt
             && _lanes.Exists(lane => lane.Asked is { } member && _node.Swim.ReceivingUntil(member.Address) > now))
         {
-            _progressAt = now + -(_stallMax - _slowTime);
+            _offeredAt = now + -(_stallMax - _slowTime);
         }
 
-        if (now >= _progressAt + _stallMax)
+        if (now >= StalledAt)
         {
             string doubt =
                 _sources.Silent is { } one ? $", except maybe {one.Name}, which does not answer over TCP" : "";
@@ -111,7 +134,7 @@ internal sealed class FileFetch : TimedPart
     {
         if (!_isOver)
         {
-            _isOver = true;
+            Stop();
             _onEnded(this, error, now);
         }
     }
@@ -143,29 +166,53 @@ internal sealed class FileFetch : TimedPart
         }
 
         lane.Insists |= now > lane.ProgressAt + _insistTime;
-        PieceRequest request = new(Set.Id, lane.Insists, lane.Number, wanted);
         bool isFirst = !_hasAsked || (Set.Manifest?.PieceCount == 1 && lane.MissCount == 0);
         _hasAsked = true;
-        PieceSources.Source? source = (isFirst ? _sources.Sender(now) : null)
+        PieceSources.Source? source = (lane.IsResuming ? lane.Begun!.Source : isFirst ? _sources.Sender(now) : null)
             ?? _sources.Pick(lane.Insists, now - lane.ProgressAt, now);
-        (lane.AskedAt, lane.Asked) = (now, source?.Member);
+        Call(lane, source, wanted, now);
+    }
+
+    private void Call(Lane lane, PieceSources.Source? source, byte[] wanted, Instant now)
+    {
+        // The lane that has most of its piece goes first.
+        BegunPiece? begun = lane.Begun?.Source == source ? lane.Begun : null;
+        if (source is null || source.RequestCountMax <= _lanes.FindAll(other => other.Asked == source.Member
+            && (begun is null || (other.Begun?.Source == source && other.Begun.Size >= begun.Size))).Count)
+        {
+            Pause(lane, now);
+            return;
+        }
+
+        int partSize = _hasRoom && _peers.TakesCalls(source.Member) ? _sources.PartSizeOf(source) : 0;
+        PieceRequest request = begun is not null && partSize > 0
+            ? new(Set.Id, lane.Insists, lane.Number, PieceRequest.Only(begun.Number), partSize, begun.Size)
+            : new(Set.Id, lane.Insists, lane.Number, wanted, partSize);
         using ByteBuffer message = new();
         request.Write(message);
-        if (source is null || !_peers.Call(
+        if (_peers.Call(
             source.Member, message.Written, now, (outcome, at) => Handle(lane, request, source, outcome.Response, at)))
+        {
+            (lane.AskedAt, lane.Asked) = (now, source.Member);
+        }
+        else
         {
             Pause(lane, now);
         }
     }
 
-    private void Pause(Lane lane, Instant now) =>
-        lane.DueAt = now + (now > _progressAt + _slowTime ? _slowDelay : _backoff.DelayAfter(lane.MissCount++));
+    private void Pause(Lane lane, Instant now)
+    {
+        TimeSpan delay = _backoff.DelayAfter(lane.MissCount++);
+        lane.DueAt = now + (now > _progressAt + _slowTime && !lane.IsResuming ? _slowDelay : delay);
+    }
 
     private void Handle(Lane lane, PieceRequest request, PieceSources.Source source, ByteBuffer? message, Instant now)
     {
         lane.Asked = null;
         PieceResponse? response = message is null || _isOver ? null : PieceResponse.Read(message.Written);
-        _sources.Measure(source, now - lane.AskedAt, hasPiece: message?.Written.Length > FileManifest.PieceSize);
+        _sources.Measure(source, now - lane.AskedAt, hasPiece: false);
+        _offeredAt = response?.Status is PieceStatus.Piece or PieceStatus.Busy ? now : _offeredAt;
         if (response is { Status: PieceStatus.Piece } piece)
         {
             Take(lane, request, source, piece, message!, now);
@@ -181,7 +228,7 @@ internal sealed class FileFetch : TimedPart
         else
         {
             _sources.SetAside(source, lacks: response is not null, now);
-            (lane.DueAt, lane.MissCount) = (now, Math.Max(lane.MissCount, 1));
+            (lane.DueAt, lane.MissCount) = (now, Math.Max(lane.MissCount, lane.Begun is null ? 1 : ResumeCountMax));
         }
     }
 
@@ -208,19 +255,53 @@ internal sealed class FileFetch : TimedPart
             });
             message.Dispose();
         }
-        else if (!request.Wants(piece.Number))
+        else if (!request.Wants(piece.Number) || piece.Number >= Set.Manifest!.PieceCount)
         {
             message.Dispose();
             Exclude(lane, source, now);
         }
         else
         {
-            _store.Put(Set, piece.Number, () => message.Written[piece.Offset..], (error, at) =>
-            {
-                message.Dispose();
-                Stored(lane, source, error, at);
-            });
+            TakePart(lane, request, new BegunPiece(source, piece.Number, message, piece.Offset, lane.AskedAt), now);
         }
+    }
+
+    private void TakePart(Lane lane, PieceRequest request, BegunPiece part, Instant now)
+    {
+        PieceSources.Source source = part.Source;
+        int size = part.Size;
+        if (request.Start == 0)
+        {
+            lane.DropBegun();
+            lane.Begun = part;
+        }
+        else
+        {
+            lane.Begun!.Message.Write(part.Bytes);
+            part.Message.Dispose();
+        }
+
+        // The end of a piece may be too short to say anything about the link.
+        if (size >= Math.Min(request.PartSize, PieceRequest.FirstPartSize) && request.PartSize > 0)
+        {
+            _sources.MeasurePart(source, size, now - lane.AskedAt);
+        }
+
+        BegunPiece piece = lane.Begun;
+        if (size > 0 && size == request.PartSize && piece.Size < Set.Manifest!.PieceAt(piece.Number).Size)
+        {
+            (source.Lacks, source.Delay, lane.MissCount) = (false, default, 0);
+            Call(lane, source, request.Wanted, now);
+            return;
+        }
+
+        lane.Begun = null;
+        _sources.Measure(source, now - piece.AskedAt, hasPiece: piece.Size == FileManifest.PieceSize);
+        _store.Put(Set, piece.Number, () => piece.Bytes, (error, at) =>
+        {
+            piece.Message.Dispose();
+            Stored(lane, source, error, at);
+        });
     }
 
     private void Stored(Lane lane, PieceSources.Source source, string? error, Instant now)
@@ -265,7 +346,26 @@ internal sealed class FileFetch : TimedPart
                 now, LogLevel.Warn, $"serf: {source.Member.Name} sent a wrong piece of {Set}, asking other members");
         }
 
+        lane.DropBegun();
         (source.AsideUntil, lane.DueAt, lane.MissCount) = (Instant.Never, now, 1);
+    }
+
+    /// <summary>The first bytes of a piece. All come from one member, which is to blame if they are wrong.</summary>
+    /// <param name="offset">See <see cref="PieceResponse.Offset"/>.</param>
+    private sealed class BegunPiece(
+        PieceSources.Source source, int number, ByteBuffer message, int offset, Instant askedAt)
+    {
+        public PieceSources.Source Source => source;
+
+        public int Number => number;
+
+        public ByteBuffer Message => message;
+
+        public Instant AskedAt => askedAt;
+
+        public ReadOnlySpan<byte> Bytes => message.Written[offset..];
+
+        public int Size => message.Length - offset;
     }
 
     private sealed class Lane(int number)
@@ -289,5 +389,16 @@ internal sealed class FileFetch : TimedPart
 
         /// <summary>Stays set while only the sender delivers.</summary>
         public bool Insists { get; set; }
+
+        /// <summary>It goes on when its member is asked again, unless another has sent something by then.</summary>
+        public BegunPiece? Begun { get; set; }
+
+        public bool IsResuming => Begun is { Source.Lacks: false } && MissCount < ResumeCountMax;
+
+        public void DropBegun()
+        {
+            Begun?.Message.Dispose();
+            Begun = null;
+        }
     }
 }

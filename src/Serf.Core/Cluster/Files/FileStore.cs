@@ -133,12 +133,10 @@ internal sealed partial class FileStore(NodeContext node, IFileHost host, Func<H
             });
     }
 
-    /// <summary>Appends a piece to a buffer. The receiver verifies it.</summary>
+    /// <summary>Appends a piece, or a part of one, to a buffer. The receiver verifies it.</summary>
     /// <param name="onRead">Receives false if the disk no longer has it.</param>
-    public void Read(FileSet set, int number, ByteBuffer output, Action<bool> onRead)
+    public void Read(FileSet set, FilePiece piece, ByteBuffer output, Action<bool> onRead)
     {
-        FilePiece piece = set.Manifest!.PieceAt(number);
-
         // The memory is rented on the thread that will return it.
         _ = output.GetSpan(piece.Size);
         host.Run(() =>

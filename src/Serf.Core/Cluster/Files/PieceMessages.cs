@@ -23,10 +23,16 @@ internal enum PieceStatus : byte
 /// <summary>Asks a member for one piece of the files with an ID (<c>docs/protocol/files.md#messages</c>).</summary>
 /// <param name="Insists">No other member has helped for a while, so the origin sends beyond its share.</param>
 /// <param name="Wanted">Bit <c>i</c> stands for piece <c>Lane + 8 i</c>. Empty for the manifest.</param>
-internal sealed record PieceRequest(ByteString Id, bool Insists, int Lane, byte[] Wanted)
+/// <param name="PartSize">The most bytes of the piece that are wanted; 0 for all, as release 1.18 sends.</param>
+/// <param name="Start">The bytes of the piece that the requester has.</param>
+internal sealed record PieceRequest(
+    ByteString Id, bool Insists, int Lane, byte[] Wanted, int PartSize = 0, int Start = 0)
 {
     /// <summary>The requests that a node has open for one ID. Each asks for other pieces.</summary>
     public const int LaneCount = 8;
+
+    /// <summary>A new connection carries this much in one round trip.</summary>
+    public const int FirstPartSize = 12 * 1024;
 
     /// <returns>Null if the message is damaged.</returns>
     public static PieceRequest? Read(ReadOnlySpan<byte> body)
@@ -35,9 +41,11 @@ internal sealed record PieceRequest(ByteString Id, bool Insists, int Lane, byte[
         ReadOnlySpan<byte> id = reader.Text();
         (bool insists, int lane) = (reader.Number(1) == 1, (int)reader.Number(LaneCount - 1));
         ReadOnlySpan<byte> wanted = reader.Text();
+        int partSize = reader.Rest.IsEmpty ? 0 : (int)reader.Number(FileManifest.PieceSize);
+        int start = partSize == 0 ? 0 : (int)reader.Number(FileManifest.PieceSize);
         return reader.IsDamaged || id.Length != EventFiles.IdSize || wanted.Length > FileManifest.EncodedSizeMax / 1024
             ? null
-            : new(ByteString.Copy(id), insists, lane, wanted.ToArray());
+            : new(ByteString.Copy(id), insists, lane, wanted.ToArray(), partSize, start);
     }
 
     /// <param name="mask">Selects a part of the lane: these bits of each byte.</param>
@@ -54,6 +62,14 @@ internal sealed record PieceRequest(ByteString Id, bool Insists, int Lane, byte[
         return wanted.AsSpan().ContainsAnyExcept((byte)0) ? wanted : [];
     }
 
+    /// <returns>The bits that name only this piece in its lane.</returns>
+    public static byte[] Only(int piece)
+    {
+        byte[] wanted = new byte[(piece / LaneCount / 8) + 1];
+        wanted[^1] = (byte)(1 << (piece / LaneCount % 8));
+        return wanted;
+    }
+
     public bool Wants(int piece) => piece % LaneCount == Lane && piece / LaneCount / 8 < Wanted.Length
         && (Wanted[piece / LaneCount / 8] & (1 << (piece / LaneCount % 8))) != 0;
 
@@ -64,6 +80,11 @@ internal sealed record PieceRequest(ByteString Id, bool Insists, int Lane, byte[
         Varint.Write(Insists ? 1UL : 0, output);
         Varint.Write((ulong)Lane, output);
         Varint.WriteText(Wanted, output);
+        if (PartSize > 0)
+        {
+            Varint.Write((ulong)PartSize, output);
+            Varint.Write((ulong)Start, output);
+        }
     }
 }
 

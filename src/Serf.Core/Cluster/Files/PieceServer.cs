@@ -41,21 +41,32 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
 
         bool isForManifest = request.Wanted.Length == 0;
         int piece = set.Manifest is null ? -1 : isForManifest ? 0 : Choose(set, request);
-        if (piece < 0)
+        if (piece < 0 || (!isForManifest && request.Start >= set.Manifest!.PieceAt(piece).Size))
         {
             bool isGrowing = set.Checking is not null || set.Claims.Exists(static claim => claim.IsWaiting);
             Respond(call, isGrowing ? PieceStatus.NothingYet : PieceStatus.NotFetching);
+            return;
         }
-        else if ((!isForManifest && !request.Insists && HasSentItsShare(set, piece))
-            || _slots.TryTake(call.Peer, now, roundTrip) is not { } slot)
+
+        SendingSlots.Peer peer = _slots.PeerAt(call.Peer, roundTrip, now);
+        SendingSlots.Slot? slot = isForManifest ? null : _slots.FindBegun(peer, set, piece, request.Start);
+        bool isRefused = !isForManifest && set.IsOrigin
+            && ((slot is null && !request.Insists && HasSentItsShare(set, piece))
+                || _slots.IsLeftToOthers(peer, slot, set, piece, request.Start, now));
+        if (!isRefused && (slot ?? _slots.TryTake(peer, now, roundTrip)) is { } taken)
         {
-            Respond(call, PieceStatus.Busy);
+            set.ServedAt = taken.AskedAt = now;
+            Send(set, isForManifest ? null : piece, request, call, taken);
+            return;
         }
-        else
+
+        if (slot is not null)
         {
-            set.ServedAt = now;
-            Send(set, isForManifest ? null : piece, call, slot);
+            _slots.Abandon(slot);
         }
+
+        call.OnClosed = () => node.Later(at => _slots.RecordBusy(peer, now, at));
+        Respond(call, PieceStatus.Busy);
     }
 
     private static bool HasSentItsShare(FileSet set, int piece) =>
@@ -86,20 +97,11 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
     }
 
     /// <param name="piece">Null for the manifest.</param>
-    private void Send(FileSet set, int? piece, StreamCall call, SendingSlots.Slot slot)
+    private void Send(FileSet set, int? piece, PieceRequest request, StreamCall call, SendingSlots.Slot slot)
     {
-        // The slot is free when the disk has read the piece and the requester has received it.
-        int openCount = 2;
-        bool isMeasured = false;
-        call.OnClosed = () => node.Later(now =>
-        {
-            if (isMeasured)
-            {
-                _slots.Measure(slot, now);
-            }
-
-            EndStep();
-        });
+        // The response is over when the disk has read the bytes and the requester has received them.
+        slot.OpenCount += 2;
+        call.OnClosed = EndStep;
         ByteBuffer message = new();
         new PieceResponse(PieceStatus.Piece, piece ?? 0).Write(message);
         if (piece is not { } number)
@@ -109,21 +111,25 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
             return;
         }
 
-        int size = set.Manifest!.PieceAt(number).Size;
-        set.SentCounts[number]++;
+        FilePiece whole = set.Manifest!.PieceAt(number);
+        int rest = whole.Size - request.Start;
+        int size = request.PartSize == 0 ? rest : Math.Min(rest, request.PartSize);
+        (slot.Set, slot.Piece, slot.Next) = (set, number, size < rest ? request.Start + size : 0);
+        slot.SentSize += size;
+        set.SentCounts[number] += request.Start == 0 ? 1 : 0;
         set.SentSize += size;
         SentSize += size;
-        store!.Read(set, number, message, Finish);
+        store!.Read(set, whole with { Offset = whole.Offset + request.Start, Size = size }, message, Finish);
 
         void Finish(bool isRead)
         {
             if (isRead)
             {
-                isMeasured = message.Written.Length > FileManifest.PieceSize;
                 call.Respond(message.Written);
             }
             else
             {
+                _slots.Abandon(slot);
                 Respond(call, PieceStatus.NotFetching);
             }
 
@@ -131,12 +137,6 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
             EndStep();
         }
 
-        void EndStep()
-        {
-            if (--openCount == 0)
-            {
-                _slots.Release(slot);
-            }
-        }
+        void EndStep() => node.Later(now => _slots.EndStep(slot, now));
     }
 }

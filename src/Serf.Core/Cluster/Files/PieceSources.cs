@@ -11,6 +11,14 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
     // A member is slow if its response has taken this many times as long as a usual piece.
     private const int SlowFactor = 4;
 
+    // A request that gets less than this has too small a share of the link.
+    private const int UsefulPartSize = 32 * 1024;
+    private const int PartSizeMin = 8 * 1024;
+
+    // A part is sized to take this long, and longer on a long link. Twice that is within the responder's time limit.
+    private const int RoundTripsPerPart = 12;
+    private static readonly TimeSpan _partTime = TimeSpan.FromSeconds(2);
+
     // Slow members are asked before a lane insists, which would make the sender exceed its share.
     private static readonly TimeSpan _avoidanceMax = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _listLifetime = TimeSpan.FromMilliseconds(500);
@@ -25,6 +33,9 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
 
     // The time for a piece, as a moving average; zero before the first.
     private TimeSpan _usual;
+
+    // For members that have sent nothing yet.
+    private int _partSize = PieceRequest.FirstPartSize;
 
     // When all members were last asked again.
     private Instant _doubtedAt = Instant.LongAgo;
@@ -83,6 +94,19 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
         }
     }
 
+    /// <summary>The bytes to ask for at once. Others say nothing about the sender's link.</summary>
+    public int PartSizeOf(Source source) =>
+        source.PartSize > 0 ? source.PartSize : IsSender(source.Member) ? PieceRequest.FirstPartSize : _partSize;
+
+    /// <summary>The member has sent a piece, or a part of one, in this time.</summary>
+    public void MeasurePart(Source source, int size, TimeSpan duration)
+    {
+        TimeSpan extra = node.Requests.RoundTripTo(source.Member.Address) * RoundTripsPerPart;
+        long fitting = size * (_partTime + (extra < _partTime ? extra : _partTime)).Ticks / Math.Max(duration.Ticks, 1);
+        _partSize = source.PartSize =
+            fitting >= FileManifest.PieceSize / 2 ? FileManifest.PieceSize : Math.Max((int)fitting, PartSizeMin);
+    }
+
     /// <summary>The member does not answer, or is not fetching. It may just not have begun yet.</summary>
     public void SetAside(Source source, bool lacks, Instant now)
     {
@@ -138,6 +162,15 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
 
         /// <summary>The time of its last piece, or of a slower response since.</summary>
         public TimeSpan Duration { get; set; }
+
+        /// <summary>0 until it has sent something.</summary>
+        public int PartSize { get; set; }
+
+        /// <summary>
+        /// The requests that may be open. Over a thin link, pieces are whole sooner if they come one by one.
+        /// </summary>
+        public int RequestCountMax =>
+            PartSize is 0 or FileManifest.PieceSize ? int.MaxValue : Math.Max(PartSize / UsefulPartSize, 1);
 
         public bool Lacks { get => field || AsideUntil == Instant.Never; set; }
     }

@@ -6,7 +6,7 @@ namespace Serf.Cluster.Files;
 
 /// <summary>
 /// Limits the pieces in transit. A piece for a much slower peer leaves the link almost idle, so it does not count
-/// against a faster one (<c>docs/protocol/files.md#fetching</c>).
+/// against a faster one (<c>docs/protocol/files.md#sending</c>).
 /// </summary>
 internal sealed class SendingSlots
 {
@@ -30,17 +30,77 @@ internal sealed class SendingSlots
     private static readonly TimeSpan _slowTime = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan _measurementLifetime = TimeSpan.FromSeconds(10);
 
+    // After this time, a piece that fills the link has built a queue, in which other responses wait at least so long.
+    private static readonly TimeSpan _fillTime = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _queueTime = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan _roundTripLifetime = TimeSpan.FromMinutes(10);
+
+    // A slot waits this long, and a round trip, for the request for its next part.
+    private static readonly TimeSpan _partPause = TimeSpan.FromSeconds(2);
+
     private readonly List<Slot> _slots = [];
 
-    // The last piece that each peer has received.
-    private readonly Dictionary<NodeAddress, Measurement> _last = [];
+    // Slow pieces that have arrived, and that their receivers now pass on.
+    private readonly List<Slot> _spreading = [];
+    private readonly Dictionary<NodeAddress, Peer> _peers = [];
+
+    /// <summary>A request has come. Slots whose time is over end here.</summary>
+    public Peer PeerAt(NodeAddress address, TimeSpan roundTrip, Instant now)
+    {
+        _slots.RemoveAll(slot => slot.OpenCount == 0 && now >= slot.KeptUntil);
+        _spreading.RemoveAll(slot => now >= slot.KeptUntil);
+        if (!_peers.TryGetValue(address.WithPort(0), out Peer? peer))
+        {
+            if (_peers.Count >= PeerCountMax)
+            {
+                _peers.Clear();
+            }
+
+            _peers[address.WithPort(0)] = peer = new Peer();
+        }
+
+        peer.RecordRequest(roundTrip, now);
+        return peer;
+    }
+
+    /// <returns>The slot of a piece whose next part begins at <paramref name="start"/>; null for none.</returns>
+    public Slot? FindBegun(Peer peer, FileSet set, int piece, int start) => start == 0
+        ? null
+        : _slots.Find(slot => slot.Peer == peer && slot.Set == set && slot.Piece == piece && slot.Next == start);
+
+    /// <summary>
+    /// The peer has confirmed a <see cref="PieceStatus.Busy"/>. If a part was on its way all that time, and this node's
+    /// link is the limit, the response has waited in a queue.
+    /// </summary>
+    public void RecordBusy(Peer peer, Instant sentAt, Instant now)
+    {
+        if (_slots.Exists(slot => slot.OpenCount > 0 && sentAt >= slot.AskedAt + _fillTime))
+        {
+            peer.RecordReceipt(now - sentAt, now);
+        }
+    }
+
+    /// <summary>
+    /// Another peer is ahead with the piece or has just got it, and a second copy may have to share a thin link.
+    /// </summary>
+    /// <param name="own">The slot in which the peer has begun the piece.</param>
+    public bool IsLeftToOthers(Peer peer, Slot? own, FileSet set, int piece, int start, Instant now)
+    {
+        // A copy on a fast link must not hold others up, so their first parts may show how their paths are.
+        TimeSpan ageMin = _fillTime + (start == 0 ? peer.RoundTrip * 2 : default);
+        int aheadCount = own is null ? _slots.Count : _slots.FindIndex(slot => slot == own);
+        return own?.HasFreePath != true && !peer.HasFreePath(now)
+            && (_slots.FindIndex(0, aheadCount, IsCopy) >= 0 || _spreading.Exists(IsCopy));
+
+        bool IsCopy(Slot slot) =>
+            slot.Peer != peer && slot.Set == set && slot.Piece == piece && now >= slot.TakenAt + ageMin;
+    }
 
     /// <returns>Null if the peer has to wait.</returns>
-    public Slot? TryTake(NodeAddress address, Instant now, TimeSpan roundTrip = default)
+    public Slot? TryTake(Peer peer, Instant now, TimeSpan roundTrip)
     {
         int flightCount = Math.Min((int)(roundTrip / _flightTime), FlightCountMax);
-        NodeAddress peer = address.WithPort(0);
-        TimeSpan? own = DurationOf(peer, now);
+        TimeSpan? own = peer.DurationAt(now);
         int count = _slots.FindAll(
             slot => own is null || slot.Peer == peer || DurationOf(slot, now) <= own.Value * SlowFactor).Count;
         count -= flightCount;
@@ -58,35 +118,59 @@ internal sealed class SendingSlots
             return null;
         }
 
-        _slots.Add(new Slot(peer, now, isTrial, flightCount));
+        _slots.Add(new Slot(peer, now, isTrial, flightCount) { HasFreePath = peer.HasFreePath(now) });
         return _slots[^1];
     }
 
-    /// <summary>The peer has received a piece of the full size.</summary>
-    public void Measure(Slot slot, Instant now)
+    /// <summary>The peer will get the rest of the piece elsewhere.</summary>
+    public void Abandon(Slot slot)
     {
-        if (_last.Count >= PeerCountMax)
-        {
-            _last.Clear();
-        }
-
-        _last[slot.Peer] = new(now - slot.TakenAt, now);
+        (slot.Set, slot.Next) = (null, 0);
+        _slots.RemoveAll(other => other == slot && slot.OpenCount == 0);
     }
 
-    public void Release(Slot slot) => _slots.Remove(slot);
-
-    private TimeSpan? DurationOf(NodeAddress peer, Instant now) =>
-        _last.TryGetValue(peer, out Measurement? last) && now < last.At + _measurementLifetime
-            ? last.Duration
-            : null;
-
-    private TimeSpan DurationOf(Slot slot, Instant now) =>
-        DurationOf(slot.Peer, now) is { } last && last > now - slot.TakenAt ? last : now - slot.TakenAt;
-
-    /// <summary>One piece in transit.</summary>
-    internal sealed class Slot(NodeAddress peer, Instant takenAt, bool isTrial, int flightCount)
+    /// <summary>See <see cref="Slot.OpenCount"/>.</summary>
+    public void EndStep(Slot slot, Instant now)
     {
-        public NodeAddress Peer => peer;
+        slot.KeptUntil = now + _partPause + slot.Peer.RoundTrip;
+        if (--slot.OpenCount > 0)
+        {
+            return;
+        }
+
+        // A late first part proves nothing: the peer's own link may be thin.
+        TimeSpan duration = now - slot.TakenAt;
+        if (slot.Next > 0)
+        {
+            if (slot.Peer.IsPrompt(duration))
+            {
+                slot.Peer.RecordReceipt(duration, now);
+            }
+
+            return;
+        }
+
+        _slots.Remove(slot);
+        if (slot is { Set: not null, SentSize: FileManifest.PieceSize })
+        {
+            slot.Peer.RecordPiece(duration, now);
+        }
+
+        // Waiting as long as a second copy would take costs at most twice the time.
+        if (duration > _slowTime)
+        {
+            slot.KeptUntil = Instant.Min(now + duration, now + _measurementLifetime);
+            _spreading.Add(slot);
+        }
+    }
+
+    private static TimeSpan DurationOf(Slot slot, Instant now) =>
+        slot.Peer.DurationAt(now) is { } last && last > now - slot.TakenAt ? last : now - slot.TakenAt;
+
+    /// <summary>One piece in transit, from its first part to its last.</summary>
+    internal sealed class Slot(Peer peer, Instant takenAt, bool isTrial, int flightCount)
+    {
+        public Peer Peer => peer;
 
         public Instant TakenAt => takenAt;
 
@@ -94,7 +178,60 @@ internal sealed class SendingSlots
 
         /// <summary>The pieces that fit into the link to its peer.</summary>
         public int FlightCount => flightCount;
+
+        /// <summary>As its peer had when it was taken. The piece then goes on to its end.</summary>
+        public bool HasFreePath { get; init; }
+
+        /// <summary>When its last part was asked for.</summary>
+        public Instant AskedAt { get; set; }
+
+        /// <summary>Null for a manifest, and for a piece that was abandoned.</summary>
+        public FileSet? Set { get; set; }
+
+        public int Piece { get; set; }
+
+        /// <summary>Where the next part begins; 0 if none follows.</summary>
+        public int Next { get; set; }
+
+        public int SentSize { get; set; }
+
+        /// <summary>The reads of the disk, and the receipts, that it waits for.</summary>
+        public int OpenCount { get; set; }
+
+        public Instant KeptUntil { get; set; }
     }
 
-    private sealed record Measurement(TimeSpan Duration, Instant At);
+    /// <summary>What is known of the path to one host.</summary>
+    internal sealed class Peer
+    {
+        private TimeSpan _duration;
+        private TimeSpan _receiptTime;
+        private Instant _pieceAt = Instant.LongAgo;
+        private Instant _receiptAt = Instant.LongAgo;
+        private Instant _requestAt = Instant.LongAgo;
+
+        /// <summary>The shortest that it has named. Longer ones include a queue.</summary>
+        public TimeSpan RoundTrip { get; private set; }
+
+        /// <returns>The time of its last piece of the full size; null if that is too long ago.</returns>
+        public TimeSpan? DurationAt(Instant now) => now < _pieceAt + _measurementLifetime ? _duration : null;
+
+        /// <summary>The pieces for others do not delay what is sent to this peer.</summary>
+        public bool HasFreePath(Instant now) => now < _receiptAt + _measurementLifetime && IsPrompt(_receiptTime);
+
+        public bool IsPrompt(TimeSpan receiptTime) => receiptTime < RoundTrip + (RoundTrip / 4) + _queueTime;
+
+        public void RecordRequest(TimeSpan roundTrip, Instant now)
+        {
+            RoundTrip = roundTrip < RoundTrip || now > _requestAt + _roundTripLifetime ? roundTrip : RoundTrip;
+            _requestAt = now;
+        }
+
+        public void RecordPiece(TimeSpan duration, Instant now) => (_duration, _pieceAt) = (duration, now);
+
+        /// <summary>It has confirmed a short response after this time, while the node was sending pieces.</summary>
+        public void RecordReceipt(TimeSpan time, Instant now) =>
+            (_receiptAt, _receiptTime) =
+                (now, now < _receiptAt + _measurementLifetime ? (_receiptTime + time) / 2 : time);
+    }
 }

@@ -430,6 +430,8 @@ internal static class MessageDecoder
                 new("Insists", request.Insists),
                 new("Lane", (long)request.Lane),
                 new("Wanted", request.Wanted),
+                new("PartSize", (long)request.PartSize),
+                new("Start", (long)request.Start),
             ],
             SerfMessageType.ResultRequest when ResultRequest.TryRead(body, out ResultRequest request) =>
             [

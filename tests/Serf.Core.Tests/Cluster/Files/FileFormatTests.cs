@@ -112,6 +112,20 @@ public sealed class FileFormatTests
         Assert.Null(PieceRequest.Read(message.Written[1..^1]));
     }
 
+    [Fact]
+    public void A_request_for_a_part_ends_with_its_size_and_its_start()
+    {
+        using ByteBuffer message = new();
+
+        new PieceRequest(_id, Insists: false, Lane: 3, PieceRequest.Only(67), PartSize: 300, Start: 5).Write(message);
+
+        Assert.EndsWith("0003020001ac0205", Convert.ToHexStringLower(message.Written));
+        PieceRequest read = PieceRequest.Read(message.Written[1..])!;
+        Assert.Equal((300, 5), (read.PartSize, read.Start));
+        Assert.Equal([67], Enumerable.Range(0, 1000).Where(read.Wants));
+        Assert.Null(PieceRequest.Read(message.Written[1..^1]));
+    }
+
     [Theory]
     [InlineData("dd00ac02ffff", 0, 300, 4)]
     [InlineData("dd0300", 3, 0, 3)]

@@ -166,7 +166,7 @@ public sealed class MessageReadingTests
         "dc20" + "0101010101010101010101010101010101010101010101010101010101010101" + "01030105",
         """
         {"message":"fileRequest","fields":{"ID":"0101010101010101010101010101010101010101010101010101010101010101",
-        "Insists":true,"Lane":3,"Wanted":"05"}}
+        "Insists":true,"Lane":3,"Wanted":"05","PartSize":0,"Start":0}}
         """)]
     [InlineData(
         "d9050304ac0201026e3109",
