@@ -52,7 +52,7 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
         SendingSlots.Slot? slot = isForManifest ? null : _slots.FindBegun(peer, set, piece, request.Start);
         bool isRefused = !isForManifest && set.IsOrigin
             && ((slot is null && !request.Insists && HasSentItsShare(set, piece))
-                || _slots.IsLeftToOthers(peer, slot, set, piece, request.Start, now));
+                || (_slots.IsOtherAhead(peer, set, piece, request.Start, now) && !peer.TryUseFreePath(now)));
         if (!isRefused && (slot ?? _slots.TryTake(peer, now, roundTrip)) is { } taken)
         {
             set.ServedAt = taken.AskedAt = now;

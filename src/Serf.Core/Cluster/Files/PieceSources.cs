@@ -18,6 +18,7 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
     // A part is sized to take this long, and longer on a long link. Twice that is within the responder's time limit.
     private const int RoundTripsPerPart = 12;
     private static readonly TimeSpan _partTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _burstTime = TimeSpan.FromMilliseconds(100);
 
     // Slow members are asked before a lane insists, which would make the sender exceed its share.
     private static readonly TimeSpan _avoidanceMax = TimeSpan.FromSeconds(1);
@@ -101,7 +102,13 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
     /// <summary>The member has sent a piece, or a part of one, in this time.</summary>
     public void MeasurePart(Source source, int size, TimeSpan duration)
     {
-        TimeSpan extra = node.Requests.RoundTripTo(source.Member.Address) * RoundTripsPerPart;
+        TimeSpan roundTrip = node.Requests.RoundTripTo(source.Member.Address);
+        TimeSpan extra = roundTrip * RoundTripsPerPart;
+
+        // A rate limit lets most of a first part through at once, and delays only its end.
+        size /= source.PartSize == 0 && size <= PieceRequest.FirstPartSize && duration > (roundTrip * 3) + _burstTime
+            ? 3
+            : 1;
         long fitting = size * (_partTime + (extra < _partTime ? extra : _partTime)).Ticks / Math.Max(duration.Ticks, 1);
         _partSize = source.PartSize =
             fitting >= FileManifest.PieceSize / 2 ? FileManifest.PieceSize : Math.Max((int)fitting, PartSizeMin);

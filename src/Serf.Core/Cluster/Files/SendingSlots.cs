@@ -72,28 +72,18 @@ internal sealed class SendingSlots
     /// The peer has confirmed a <see cref="PieceStatus.Busy"/>. If a part was on its way all that time, and this node's
     /// link is the limit, the response has waited in a queue.
     /// </summary>
-    public void RecordBusy(Peer peer, Instant sentAt, Instant now)
-    {
-        if (_slots.Exists(slot => slot.OpenCount > 0 && sentAt >= slot.AskedAt + _fillTime))
-        {
-            peer.RecordReceipt(now - sentAt, now);
-        }
-    }
+    public void RecordBusy(Peer peer, Instant sentAt, Instant now) => peer.RecordReceipt(
+        now - sentAt, isTest: _slots.Exists(slot => slot.OpenCount > 0 && sentAt >= slot.AskedAt + _fillTime), now);
 
-    /// <summary>
-    /// Another peer is ahead with the piece or has just got it, and a second copy may have to share a thin link.
-    /// </summary>
-    /// <param name="own">The slot in which the peer has begun the piece.</param>
-    public bool IsLeftToOthers(Peer peer, Slot? own, FileSet set, int piece, int start, Instant now)
+    /// <summary>Another peer will have the piece sooner, or has just got it, and most of it is still to send.</summary>
+    public bool IsOtherAhead(Peer peer, FileSet set, int piece, int start, Instant now)
     {
         // A copy on a fast link must not hold others up, so their first parts may show how their paths are.
         TimeSpan ageMin = _fillTime + (start == 0 ? peer.RoundTrip * 2 : default);
-        int aheadCount = own is null ? _slots.Count : _slots.FindIndex(slot => slot == own);
-        return own?.HasFreePath != true && !peer.HasFreePath(now)
-            && (_slots.FindIndex(0, aheadCount, IsCopy) >= 0 || _spreading.Exists(IsCopy));
+        return start <= set.Manifest!.PieceAt(piece).Size / 2 && (_slots.Exists(IsAhead) || _spreading.Exists(IsAhead));
 
-        bool IsCopy(Slot slot) =>
-            slot.Peer != peer && slot.Set == set && slot.Piece == piece && now >= slot.TakenAt + ageMin;
+        bool IsAhead(Slot slot) => slot.Peer != peer && slot.Set == set && slot.Piece == piece
+            && (slot.Next == 0 || slot.Next > start) && now >= slot.TakenAt + ageMin;
     }
 
     /// <returns>Null if the peer has to wait.</returns>
@@ -118,7 +108,7 @@ internal sealed class SendingSlots
             return null;
         }
 
-        _slots.Add(new Slot(peer, now, isTrial, flightCount) { HasFreePath = peer.HasFreePath(now) });
+        _slots.Add(new Slot(peer, now, isTrial, flightCount));
         return _slots[^1];
     }
 
@@ -138,18 +128,13 @@ internal sealed class SendingSlots
             return;
         }
 
-        // A late first part proves nothing: the peer's own link may be thin.
-        TimeSpan duration = now - slot.TakenAt;
+        slot.Peer.RecordReceipt(now - slot.AskedAt, isTest: slot.Next > 0, now);
         if (slot.Next > 0)
         {
-            if (slot.Peer.IsPrompt(duration))
-            {
-                slot.Peer.RecordReceipt(duration, now);
-            }
-
             return;
         }
 
+        TimeSpan duration = now - slot.TakenAt;
         _slots.Remove(slot);
         if (slot is { Set: not null, SentSize: FileManifest.PieceSize })
         {
@@ -179,9 +164,6 @@ internal sealed class SendingSlots
         /// <summary>The pieces that fit into the link to its peer.</summary>
         public int FlightCount => flightCount;
 
-        /// <summary>As its peer had when it was taken. The piece then goes on to its end.</summary>
-        public bool HasFreePath { get; init; }
-
         /// <summary>When its last part was asked for.</summary>
         public Instant AskedAt { get; set; }
 
@@ -205,21 +187,26 @@ internal sealed class SendingSlots
     internal sealed class Peer
     {
         private TimeSpan _duration;
-        private TimeSpan _receiptTime;
         private Instant _pieceAt = Instant.LongAgo;
-        private Instant _receiptAt = Instant.LongAgo;
+        private Instant _freeAt = Instant.LongAgo;
         private Instant _requestAt = Instant.LongAgo;
 
-        /// <summary>The shortest that it has named. Longer ones include a queue.</summary>
+        /// <summary>The shortest that it has named or shown. Longer ones include a queue.</summary>
         public TimeSpan RoundTrip { get; private set; }
 
         /// <returns>The time of its last piece of the full size; null if that is too long ago.</returns>
         public TimeSpan? DurationAt(Instant now) => now < _pieceAt + _measurementLifetime ? _duration : null;
 
-        /// <summary>The pieces for others do not delay what is sent to this peer.</summary>
-        public bool HasFreePath(Instant now) => now < _receiptAt + _measurementLifetime && IsPrompt(_receiptTime);
-
-        public bool IsPrompt(TimeSpan receiptTime) => receiptTime < RoundTrip + (RoundTrip / 4) + _queueTime;
+        /// <summary>
+        /// Whether its last response has met no queue. That is good for one part, because the queue of a thin link is
+        /// also empty while connections recover from a loss.
+        /// </summary>
+        public bool TryUseFreePath(Instant now)
+        {
+            bool isFree = now < _freeAt + _measurementLifetime;
+            _freeAt = Instant.LongAgo;
+            return isFree;
+        }
 
         public void RecordRequest(TimeSpan roundTrip, Instant now)
         {
@@ -229,9 +216,12 @@ internal sealed class SendingSlots
 
         public void RecordPiece(TimeSpan duration, Instant now) => (_duration, _pieceAt) = (duration, now);
 
-        /// <summary>It has confirmed a short response after this time, while the node was sending pieces.</summary>
-        public void RecordReceipt(TimeSpan time, Instant now) =>
-            (_receiptAt, _receiptTime) =
-                (now, now < _receiptAt + _measurementLifetime ? (_receiptTime + time) / 2 : time);
+        /// <summary>It has confirmed a response after this time.</summary>
+        /// <param name="isTest">A thin link of this node would have delayed the response.</param>
+        public void RecordReceipt(TimeSpan time, bool isTest, Instant now)
+        {
+            _freeAt = !isTest ? _freeAt : time < RoundTrip + (RoundTrip / 4) + _queueTime ? now : Instant.LongAgo;
+            RoundTrip = time < RoundTrip ? time : RoundTrip;
+        }
     }
 }
