@@ -14,6 +14,7 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
     // A request that gets less than this has too small a share of the link.
     private const int UsefulPartSize = 32 * 1024;
     private const int PartSizeMin = 8 * 1024;
+    private const int GrowthMax = 3;
 
     // A part is sized to take this long, and longer on a long link. Twice that is within the responder's time limit.
     private const int RoundTripsPerPart = 12;
@@ -105,11 +106,10 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
         TimeSpan roundTrip = node.Requests.RoundTripTo(source.Member.Address);
         TimeSpan extra = roundTrip * RoundTripsPerPart;
 
-        // A rate limit lets most of a first part through at once, and delays only its end.
-        size /= source.PartSize == 0 && size <= PieceRequest.FirstPartSize && duration > (roundTrip * 3) + _burstTime
-            ? 3
-            : 1;
+        // A rate limit lets a burst through at once, so a small part may seem far faster than its link.
+        bool isPrompt = size >= PieceRequest.FirstPartSize && duration <= (roundTrip * 3) + _burstTime;
         long fitting = size * (_partTime + (extra < _partTime ? extra : _partTime)).Ticks / Math.Max(duration.Ticks, 1);
+        fitting = isPrompt ? fitting : Math.Min(fitting, Math.Max(size, source.PartSize) * GrowthMax);
         _partSize = source.PartSize =
             fitting >= FileManifest.PieceSize / 2 ? FileManifest.PieceSize : Math.Max((int)fitting, PartSizeMin);
     }

@@ -33,6 +33,7 @@ internal sealed class SendingSlots
     // After this time, a piece that fills the link has built a queue, in which other responses wait at least so long.
     private static readonly TimeSpan _fillTime = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _queueTime = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan _longQueueTime = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan _roundTripLifetime = TimeSpan.FromMinutes(10);
 
     // A slot waits this long, and a round trip, for the request for its next part.
@@ -72,8 +73,12 @@ internal sealed class SendingSlots
     /// The peer has confirmed a <see cref="PieceStatus.Busy"/>. If a part was on its way all that time, and this node's
     /// link is the limit, the response has waited in a queue.
     /// </summary>
-    public void RecordBusy(Peer peer, Instant sentAt, Instant now) => peer.RecordReceipt(
-        now - sentAt, isTest: _slots.Exists(slot => slot.OpenCount > 0 && sentAt >= slot.AskedAt + _fillTime), now);
+    public void RecordBusy(Peer peer, Instant sentAt, Instant now)
+    {
+        peer.QueuedAt = now - sentAt > (peer.RoundTrip * 1.25) + _longQueueTime ? now : peer.QueuedAt;
+        bool isTest = _slots.Exists(slot => slot.OpenCount > 0 && sentAt >= slot.AskedAt + _fillTime);
+        peer.RecordReceipt(now - sentAt, isTest, now);
+    }
 
     /// <summary>Another peer will have the piece sooner, or has just got it, and most of it is still to send.</summary>
     public bool IsOtherAhead(Peer peer, FileSet set, int piece, int start, Instant now)
@@ -194,16 +199,19 @@ internal sealed class SendingSlots
         /// <summary>The shortest that it has named or shown. Longer ones include a queue.</summary>
         public TimeSpan RoundTrip { get; private set; }
 
+        /// <summary>When a short response to it last waited in a long queue.</summary>
+        public Instant QueuedAt { get; set; } = Instant.LongAgo;
+
         /// <returns>The time of its last piece of the full size; null if that is too long ago.</returns>
         public TimeSpan? DurationAt(Instant now) => now < _pieceAt + _measurementLifetime ? _duration : null;
 
         /// <summary>
-        /// Whether its last response has met no queue. That is good for one part, because the queue of a thin link is
-        /// also empty while connections recover from a loss.
+        /// Whether its last response has met no queue, and no recent one a long queue. That is good for one part only,
+        /// because the queue of a thin link is also empty while connections recover from a loss.
         /// </summary>
         public bool TryUseFreePath(Instant now)
         {
-            bool isFree = now < _freeAt + _measurementLifetime;
+            bool isFree = now < _freeAt + _measurementLifetime && now >= QueuedAt + _measurementLifetime;
             _freeAt = Instant.LongAgo;
             return isFree;
         }
@@ -220,7 +228,7 @@ internal sealed class SendingSlots
         /// <param name="isTest">A thin link of this node would have delayed the response.</param>
         public void RecordReceipt(TimeSpan time, bool isTest, Instant now)
         {
-            _freeAt = !isTest ? _freeAt : time < RoundTrip + (RoundTrip / 4) + _queueTime ? now : Instant.LongAgo;
+            _freeAt = !isTest ? _freeAt : time < (RoundTrip * 1.25) + _queueTime ? now : Instant.LongAgo;
             RoundTrip = time < RoundTrip ? time : RoundTrip;
         }
     }
