@@ -186,9 +186,11 @@ internal sealed class VoteTransfer(
         bool hasAllLive = peers.Live.TrueForAll(member => _fetched.Contains(member.Name));
         if (store.Set is not { } set)
         {
-            // Half of the members that may have votes, and can hand them over.
-            return hasAllLive && _holderCount
-                >= legacy.Missing().FindAll(name => !store.IsEarlier(name) && !_fetched.Contains(name)).Count;
+            // Half of the members that may have votes, or all that can hand them over. An earlier release cannot, and
+            // has voted even if it has left since.
+            List<ByteString> missing = legacy.Missing().FindAll(name => !_fetched.Contains(name));
+            int downCount = missing.FindAll(name => !store.IsEarlier(name)).Count;
+            return hasAllLive && (downCount == 0 || _holderCount >= Math.Max(missing.Count, downCount + 1));
         }
 
         // The first set takes what all live members know. After an upgrade they must also be a majority, as they

@@ -364,6 +364,37 @@ public sealed class OnceTests
     }
 
     [Fact]
+    public void Newcomers_wait_for_the_member_that_has_voted_with_a_retired_earlier_release()
+    {
+        Machine[] old =
+        [
+            _cluster.Add(OnceMachineKind.LegacyVoter), _cluster.Add(OnceMachineKind.Voter),
+            _cluster.Add(OnceMachineKind.Voter),
+        ];
+        Array.ForEach(old, Join);
+        old[2].Kill();
+        Assert.Equal(OnceOutcome.Won, Call(old[1], "key").Outcome);
+        old[1].Kill();
+        Join(old[2]);
+        old[0].Retire();
+        _cluster.Run(30);
+
+        Join(_cluster.Add(OnceMachineKind.Voter));
+        Join(_cluster.Add(OnceMachineKind.Voter));
+
+        Assert.Equal(OnceOutcome.NoMajority, Call(old[2], "key").Outcome);
+        Join(old[1]);
+        Assert.Equal(OnceOutcome.Taken, Call(old[2], "key").Outcome);
+
+        void Join(Machine machine)
+        {
+            machine.Start();
+            machine.Join(_cluster.Machines);
+            _cluster.Run(15);
+        }
+    }
+
+    [Fact]
     public void Without_a_set_the_keys_of_a_member_that_retires_stay_taken()
     {
         _ = Form(1, kind: OnceMachineKind.LegacyVoter);
