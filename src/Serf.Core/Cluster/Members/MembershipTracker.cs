@@ -209,7 +209,8 @@ internal sealed class MembershipTracker(
         RecentIntents early = absent.Intents;
 
         // Peers knew a member that returns from a failure long before this node does.
-        bool isBack = early.Gone(name) is not null || early.WasNamedBefore(name, now + -RecentIntents.JoinTime);
+        bool isBack = absent.LastDescriptionOf(name) is not null
+            || early.WasNamedBefore(name, now + -RecentIntents.JoinTime);
         ClusterMember record = new(name) { KnownAt = isBack ? 0 : events.Clock.Time };
         record.SetStatus(MemberStatus.Alive);
         if (early.TryGet(name, IntentKind.Join, out ulong joinTime))
