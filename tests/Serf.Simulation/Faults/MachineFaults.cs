@@ -28,7 +28,7 @@ internal static class MachineFaults
             cluster.See("short-lived machine vanished", agent.Machine.Lifetime == NodeLifetime.Ephemeral);
             if (agent.Machine.Lifetime != NodeLifetime.Ephemeral && cluster.Random.Below(2) == 0)
             {
-                cluster.After(cluster.Random.Between(0, 15), () => Remove(cluster, agent.Machine));
+                cluster.After(cluster.Random.Between(0, 15), () => Remove(cluster, agent.Machine, isCalm: false));
             }
         }
         else
@@ -50,7 +50,7 @@ internal static class MachineFaults
                 && !cluster.Agents.Any(agent => agent.Host.Serf.Absent.IsRetired(ByteString.FromText(machine.Name))))));
         SimAgent? down = gone.Count > 0 && !hasEarlier && cluster.Random.Below(2) == 0 ? cluster.AnyAgent() : null;
         down?.Stop();
-        gone.ForEach(machine => Remove(cluster, machine));
+        gone.ForEach(machine => Remove(cluster, machine, isCalm: true));
         if (down is not null)
         {
             cluster.See("removal while a node is down");
@@ -62,14 +62,14 @@ internal static class MachineFaults
     }
 
     // An earlier release that misses a prune never learns of it.
-    private static void Remove(SimCluster cluster, Machine machine)
+    private static void Remove(SimCluster cluster, Machine machine, bool isCalm)
     {
         bool prune = cluster.Present.All(static one => one.Release.IsAtLeast119) && cluster.Random.Below(2) == 0;
         ByteString name = ByteString.FromText(machine.Name);
 
         // On a node that has not joined yet, the command says that there is no such member.
         if (cluster.AnyAgent() is { } agent
-            && (!cluster.World.Chaos.IsOn || agent.Host.Serf.Absent.Of(name, agent.Now) != Presence.Gone))
+            && (isCalm || agent.Host.Serf.Absent.Of(name, agent.Now) != Presence.Gone))
         {
             agent.Note($"removes {machine}, prune={prune}");
             cluster.See("machine pruned", prune);
