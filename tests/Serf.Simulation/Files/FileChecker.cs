@@ -135,7 +135,8 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
     // The member has had all files, and has been within reach, since before the fetch. An agent verifies its
     // files once, so it gives up those that its disk has once read wrongly.
     private bool Keeps(SimAgent member, FileSend send, Instant since) =>
-        member.Machine.Files is { Garbles: false, IsAlteredByHandler: false } disk && disk.HasWhole(send.Files)
+        !member.Host.IsLeaving
+        && member.Machine.Files is { Garbles: false, IsAlteredByHandler: false } disk && disk.HasWhole(send.Files)
         && disk.GarbledUntil < Instant.Min(member.StartedAt, since)
         && disk.SealedAt.GetValueOrDefault(send.Files.Id, Instant.Never) <= since
         && Instant.Max(member.StartedAt, cluster.CutUntil) + _settling <= cluster.World.Now;

@@ -15,6 +15,7 @@ internal sealed class FileExchange : NodePart
     private const int NameCountMax = 1024;
 
     private readonly IMemberView _members;
+    private readonly AbsentMembers _absent;
     private readonly PeerClient _peers;
     private readonly FileStore? _store;
     private readonly List<FileFetch> _fetches = [];
@@ -26,10 +27,12 @@ internal sealed class FileExchange : NodePart
     private readonly Dictionary<ByteString, EventId> _newest = new(ByteString.Comparer);
 
     /// <inheritdoc cref="FileStore" path="/param"/>
-    public FileExchange(NodeContext node, IMemberView members, PeerClient peers, Func<HashSet<ByteString>> jobFiles)
+    public FileExchange(
+        NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers,
+        Func<HashSet<ByteString>> jobFiles)
         : base(node)
     {
-        (_members, _peers) = (members, peers);
+        (_members, _absent, _peers) = (members, absent, peers);
         _store = node.Effects.FileHost is { } host ? new FileStore(node, host, jobFiles) : null;
         Server = new PieceServer(node, _store);
         Uploads = new FileUploads(_store);
@@ -192,7 +195,8 @@ internal sealed class FileExchange : NodePart
         if (Waiting(set) is [{ } first, ..] && _fetches.Count < FetchCountMax
             && !_fetches.Exists(fetch => fetch.Set == set))
         {
-            _fetches.Add(new FileFetch(Node, _members, _peers, _store!, set, first.Event, Fetched, now));
+            PieceSources sources = new(Node, _members, _absent, first.Event);
+            _fetches.Add(new FileFetch(Node, sources, _members.Count, _peers, _store!, set, Fetched, now));
         }
     }
 

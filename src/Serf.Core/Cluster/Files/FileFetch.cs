@@ -49,12 +49,12 @@ internal sealed class FileFetch : TimedPart
 
     /// <param name="onEnded">Receives null when the files are complete, or the error.</param>
     public FileFetch(
-        NodeContext node, IMemberView members, PeerClient peers, FileStore store, FileSet set, UserEvent userEvent,
+        NodeContext node, PieceSources sources, int memberCount, PeerClient peers, FileStore store, FileSet set,
         Action<FileFetch, string?, Instant> onEnded, Instant now)
     {
         (_node, _peers, _store, Set, _onEnded, _progressAt) = (node, peers, store, set, onEnded, now);
-        _sources = new PieceSources(node, members, userEvent);
-        _lanes.Add(new Lane(0) { DueAt = now + node.Random.NextDelay(_spread * members.Count), ProgressAt = now });
+        _sources = sources;
+        _lanes.Add(new Lane(0) { DueAt = now + node.Random.NextDelay(_spread * memberCount), ProgressAt = now });
     }
 
     public FileSet Set { get; }

@@ -6,7 +6,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Files;
 
 /// <summary>Chooses the members that one fetch asks, and sets aside those that do not help.</summary>
-internal sealed class PieceSources(NodeContext node, IMemberView members, UserEvent userEvent)
+internal sealed class PieceSources(NodeContext node, IMemberView members, AbsentMembers absent, UserEvent userEvent)
 {
     // A member is slow if its response has taken this many times as long as a usual piece.
     private const int SlowFactor = 4;
@@ -47,7 +47,8 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
 
     // Every member is alive, and has said that it cannot help.
     private bool DoAllLack => members.Failed.Count == 0 && _selected.Count + _others.Count > 0
-        && _selected.TrueForAll(static one => one.Lacks) && _others.TrueForAll(static one => one.Lacks);
+        && _selected.TrueForAll(static one => one.Lacks) && _others.TrueForAll(static one => one.Lacks)
+        && !absent.ExpectsAny(node.Swim.Now);
 
     /// <summary>A member that was set aside may have got the files since, so all are asked once more.</summary>
     /// <returns>Whether all members have said twice that they cannot help.</returns>

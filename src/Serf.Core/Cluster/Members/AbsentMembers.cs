@@ -100,6 +100,10 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
         return Unseen(now).Count == 0;
     }
 
+    /// <summary>Some node has failed or stopped, and may return.</summary>
+    public bool ExpectsAny(Instant now) =>
+        members.FindOthers(member => Of(member) == Presence.Expected).Count > 0 || Unseen(now).Count > 0;
+
     /// <summary>The node has retired, or an operator has removed it. Its absence has not merely lasted long.</summary>
     public bool IsRetired(ByteString name) => Removals.TimeOf(name.Span) is not null;
 
