@@ -80,6 +80,11 @@ internal sealed class FileExchange : NodePart
         set.EventEnd = set.EventEnd == EndOf(claim.Event) ? 0 : set.EventEnd;
         set.LikelyEnd = Math.Max(set.LikelyEnd, claim.IsForCopy ? 0 : EndOf(claim.Event));
         _store.RecordEvent(set, claim.Event, now);
+        if (claim.IsForProgram && set.IsInherited)
+        {
+            (set.IsInherited, set.IsChecked) = (false, false);
+        }
+
         set.Claims.Add(claim);
         _claimed.AddRange(set.Claims.Count == 1 ? [set] : []);
         Continue(set, now);

@@ -38,6 +38,9 @@ internal sealed class FileSet(ByteString id)
     /// <summary>The pieces have been verified since the start, and since a handler last had them.</summary>
     public bool IsChecked { get; set; }
 
+    /// <summary>A handler of the previous agent may still be running, and may change the files after a check.</summary>
+    public bool IsInherited { get; set; }
+
     /// <summary>Those who wait for the check in progress; null if there is none.</summary>
     public List<Action<Instant>>? Checking { get; set; }
 

@@ -36,6 +36,7 @@ internal sealed partial class FileStore(NodeContext node, IFileHost host, Func<H
                 Size = stored.Size,
                 UsedAt = stored.UsedAt,
                 LikelyEnd = storeEnd,
+                IsInherited = true,
                 Purpose = stored.IsForCommands ? FilePurpose.Commands : FilePurpose.Events,
 
                 // The restart may be a part of a rollout.
