@@ -28,9 +28,6 @@ internal interface IPartObserver
     /// <returns>The name with a <see cref="SenderMark"/>; empty if this node sends the event without one.</returns>
     ByteString MarkedName(ReadOnlySpan<byte> wireName);
 
-    /// <returns>Whether such an event is a job that this node can run, and no other kind of handler wants.</returns>
-    bool IsOwnJob(ReadOnlySpan<byte> wireName);
-
     /// <returns>Whether events of this name are jobs of a declared queue.</returns>
     bool IsQueue(ByteString name);
 

@@ -123,6 +123,8 @@ internal sealed partial class SerfNode : ISwimObserver
         GossipTarget target, int overhead, int limit, IBroadcastSink sink) =>
         _broadcasts.Fill(target, overhead, limit, sink);
 
+    bool ISwimObserver.ReadsTrees(SwimMember member) => member.IsEager && ProgramRelease.In(member.Meta).IsAtLeast119;
+
     void ISwimObserver.WriteLocalState(bool join, ByteBuffer destination) =>
         _pushPull.Exchange.WriteWhole(join, destination);
 

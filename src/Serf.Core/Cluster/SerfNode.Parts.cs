@@ -26,8 +26,6 @@ internal sealed partial class SerfNode : IPartObserver
 
     ByteString IPartObserver.MarkedName(ReadOnlySpan<byte> wireName) => _workQueue.MarkedName(wireName);
 
-    bool IPartObserver.IsOwnJob(ReadOnlySpan<byte> wireName) => _workQueue.IsOwnJob(wireName);
-
     bool IPartObserver.IsQueue(ByteString name) => _workQueue.IsQueue(name);
 
     void IPartObserver.OnEventAccepted(UserEvent userEvent, Instant now)

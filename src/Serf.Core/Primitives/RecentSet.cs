@@ -9,6 +9,8 @@ internal sealed class RecentSet<T>(int countMax)
     private readonly HashSet<T> _items = [];
     private readonly Queue<T> _order = new();
 
+    public int Count => _items.Count;
+
     public bool Contains(T item) => _items.Contains(item);
 
     /// <returns>Whether the item was there. It must not be added again.</returns>

@@ -56,6 +56,9 @@ internal interface ISwimObserver
     /// <paramref name="overhead"/>) stays within <paramref name="limit"/>.</summary>
     void CollectBroadcasts(GossipTarget target, int overhead, int limit, IBroadcastSink sink);
 
+    /// <summary>Returns whether the member understands the messages of <see cref="SwimNode.CreateTree"/>.</summary>
+    bool ReadsTrees(SwimMember member) => false;
+
     /// <summary>Appends the state of the layer above for a state exchange.</summary>
     void WriteLocalState(bool join, ByteBuffer destination);
 

@@ -2,6 +2,7 @@ using System;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim.FailureDetection;
+using Serf.Swim.Gossip.Tree;
 using Serf.Swim.Membership;
 using Serf.Wire.Codec;
 using Serf.Wire.Crypto;
@@ -24,17 +25,15 @@ internal sealed class PacketHandler(
 {
     private bool _hasUserMessages;
 
+    /// <summary>Null if the layer above has none.</summary>
+    public BroadcastTree? Tree { get; set; }
+
     public void Receive(in NodeAddress source, ReadOnlySpan<byte> packet, Instant now)
     {
         node.Metrics.Add(Metric.PacketReceived, packet.Length);
         node.Packet.Begin(source);
-        _hasUserMessages = false;
         reader.Read(packet, this, source.GetHashCode());
-        if (_hasUserMessages)
-        {
-            node.Observer.UserMessagesEnded(now);
-        }
-
+        EndUserMessages(now);
         node.Packet.End();
     }
 
@@ -85,6 +84,7 @@ internal sealed class PacketHandler(
         MessageType.Nack => "nack response",
         MessageType.Suspect => "suspect message",
         MessageType.Alive => "alive message",
+        MessageType.TreeBatch or MessageType.TreeAck => "tree message",
         _ => "dead message",
     };
 
@@ -120,6 +120,10 @@ internal sealed class PacketHandler(
             case MessageType.Dead when IsOk(status = WireCodec.Read(body, out Dead dead)):
                 failureClaims.HandleDead(dead, now);
                 break;
+            case MessageType.TreeBatch or MessageType.TreeAck:
+                EndUserMessages(now);
+                status = Tree?.Handle(type, body, now) == false ? ReadStatus.Mismatch : status;
+                break;
             case MessageType.User:
                 _hasUserMessages = true;
                 node.Observer.UserMessage(body, now);
@@ -127,6 +131,15 @@ internal sealed class PacketHandler(
         }
 
         return status;
+    }
+
+    private void EndUserMessages(Instant now)
+    {
+        if (_hasUserMessages)
+        {
+            _hasUserMessages = false;
+            node.Observer.UserMessagesEnded(now);
+        }
     }
 
     private static bool IsOk(ReadStatus status) => status == ReadStatus.Ok;

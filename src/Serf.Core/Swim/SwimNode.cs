@@ -4,6 +4,7 @@ using Serf.Primitives;
 using Serf.Swim.FailureDetection;
 using Serf.Swim.Gossip;
 using Serf.Swim.Gossip.Eager;
+using Serf.Swim.Gossip.Tree;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
 using Serf.Swim.Requests;
@@ -44,9 +45,10 @@ internal sealed class SwimNode : IGossipNode
     private readonly PushPullScheduler _exchanges;
     private readonly PushPullExchange _exchange;
     private readonly DeltaExchange _comparison;
+    private readonly Func<GossipQueue, BroadcastTree> _newTree;
 
     // Advance runs the parts in this order.
-    private readonly TimedPart[] _parts;
+    private TimedPart[] _parts;
 
     private bool _isStopped;
 
@@ -101,6 +103,7 @@ internal sealed class SwimNode : IGossipNode
         _updatesSender = new EagerSender(_node, _gossipPeers, neighbour, rates, _updatesQueues, pace);
         _urgentSender = new EagerSender(_node, _gossipPeers, neighbour, rates, _urgentQueues, null);
         _firstSender = new FirstHopSender(_node, _gossipPeers, rates, _urgentQueues);
+        _newTree = queue => new BroadcastTree(_node, _gossipPeers, rates, packet, queue);
         _ticks = new GossipScheduler(_node, _gossipPeers, packet, Broadcasts, _queues);
         StateMerge merge = new(_node, _gossipPeers, alive, _failureClaims, _moves);
         _exchange = new PushPullExchange(_node, _streams, _exchanges, merge);
@@ -199,6 +202,15 @@ internal sealed class SwimNode : IGossipNode
         return queue;
     }
 
+    /// <summary>Makes the node's only tree, which spares the messages of a queue their repetitions.</summary>
+    public BroadcastTree CreateTree(GossipQueue queue)
+    {
+        Invariant.Holds(_packets.Tree is null);
+        _packets.Tree = _newTree(queue);
+        _parts = [_packets.Tree, .. _parts];
+        return _packets.Tree;
+    }
+
     /// <summary>Announces the node to itself and starts the timers.</summary>
     public void Start(Instant now)
     {
@@ -250,6 +262,7 @@ internal sealed class SwimNode : IGossipNode
     {
         if (IsRunning && _gossipPeers.FirstTick != Instant.Never)
         {
+            _packets.Tree?.Finish();
             _updatesSender.Finish(_node.Now);
             _firstSender.Advance(_node.Now);
             _urgentSender.Finish(_node.Now);

@@ -7,6 +7,7 @@ using Serf.Simulation.Reports;
 using Serf.Swim;
 using Serf.Swim.Gossip;
 using Serf.Swim.Gossip.Eager;
+using Serf.Swim.Gossip.Tree;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
 using Serf.Wire.Framing;
@@ -26,7 +27,7 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
     private const string SuspectStart = "memberlist: Suspect n";
 
     private readonly ScaleWorld _world;
-    private readonly GossipQueue _messages;
+    private readonly BroadcastTree _messages;
     private readonly Dictionary<long, ScaleStream> _streams = [];
 
     public ScaleHost(ScaleWorld world, int number, SwimOptions options, PacketReader reader, PacketWriter writer,
@@ -41,7 +42,7 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
             seed,
             reader,
             writer);
-        _messages = Node.CreateQueue(Limits.BroadcastCountMax, options.BroadcastSizeMax - 1);
+        _messages = Node.CreateTree(Node.CreateQueue(Limits.BroadcastCountMax, options.BroadcastSizeMax - 1));
     }
 
     public int Number { get; }
@@ -55,7 +56,8 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
     public bool IsInformed { get; private set; }
 
     /// <summary>Nothing waits to be gossiped, and no exchange is under way.</summary>
-    public bool IsQuiet => Node.Broadcasts.Count == 0 && _messages.Count == 0 && _streams.Count == 0;
+    public bool IsQuiet => Node.Broadcasts.Count == 0 && _messages.Count == 0
+        && _messages.Deadline == Instant.Never && _streams.Count == 0;
 
     ILog ISwimEffects.Log => this;
 
@@ -86,14 +88,12 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
         return (ip[1] << 16) | (ip[2] << 8) | ip[3];
     }
 
+    /// <summary>This node sends the message of the run.</summary>
     public void Inform(ReadOnlySpan<byte> message)
     {
-        if (!IsInformed)
-        {
-            IsInformed = true;
-            _messages.Add(message);
-            _world.Measure.Informed(_world.Now);
-        }
+        _ = TryInform();
+        Node.Advance(_world.Now);
+        _messages.Add(message);
     }
 
     public void RefuseDial(StreamId stream)
@@ -149,7 +149,9 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
     void ISwimObserver.MemberConflict(SwimMember existing, in NodeAddress claimed, Instant now) =>
         throw new SimFailureException($"{existing.Name} is said to be at {claimed}");
 
-    void ISwimObserver.UserMessage(ReadOnlySpan<byte> message, Instant now) => Inform(message);
+    void ISwimObserver.UserMessage(ReadOnlySpan<byte> message, Instant now) => _messages.PassOn(message, TryInform());
+
+    bool ISwimObserver.ReadsTrees(SwimMember member) => member.IsEager;
 
     void ISwimObserver.UserMessagesEnded(Instant now)
     {
@@ -157,7 +159,7 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
 
     void ISwimObserver.CollectBroadcasts(
         GossipTarget target, int overhead, int limit, IBroadcastSink sink) =>
-        _messages.Take(target, overhead, limit, Limits.CompoundPartCountMax, sink);
+        _messages.Gossip.Take(target, overhead, limit, Limits.CompoundPartCountMax, sink);
 
     void ISwimObserver.WriteLocalState(bool join, ByteBuffer destination)
     {
@@ -187,5 +189,17 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
             ReadOnlySpan<char> digits = text.AsSpan(SuspectStart.Length, 5);
             _world.Measure.Suspected(int.Parse(digits, CultureInfo.InvariantCulture), _world.Now);
         }
+    }
+
+    private bool TryInform()
+    {
+        if (IsInformed)
+        {
+            return false;
+        }
+
+        IsInformed = true;
+        _world.Measure.Informed(_world.Now);
+        return true;
     }
 }

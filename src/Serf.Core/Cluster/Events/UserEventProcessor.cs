@@ -217,10 +217,7 @@ internal sealed class UserEventProcessor(
             ReadOnlySpan<byte> message = _arrivalBytes.Written.Slice(arrival.Start, arrival.Size);
             ReadStatus status = WireCodec.Read(message[1..], out UserEventMessage serfEvent);
             Invariant.Holds(status == ReadStatus.Ok);
-            bool isNew = Accept(serfEvent, now) || RemoveReplayed(serfEvent);
-
-            // A job that has reached a worker is in no hurry to reach the last node.
-            broadcasts.PassOn(message, isNew, endsAtEcho: isNew && node.Observer.IsOwnJob(serfEvent.Name));
+            broadcasts.PassOn(message, isNew: Accept(serfEvent, now) || RemoveReplayed(serfEvent));
         }
 
         _arrivals.Clear();

@@ -4,6 +4,7 @@ using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 using Serf.Swim.Gossip;
+using Serf.Swim.Gossip.Tree;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;
 
@@ -28,6 +29,7 @@ internal sealed class BroadcastQueues : NodePart
     private readonly Lane _intents;
     private readonly Lane _queries;
     private readonly Lane _events;
+    private readonly BroadcastTree _tree;
 
     public BroadcastQueues(NodeContext node, IMemberView members, LongEventSender longEvents)
         : base(node)
@@ -41,7 +43,8 @@ internal sealed class BroadcastQueues : NodePart
         _queries = NewLane("Query", Metric.QueryQueueDepth);
         _events = NewLane(
             "Event", Metric.EventQueueDepth, repeatCountMax: EventBursts.RepeatCountMax);
-        Bursts = new EventBursts(node, members, _events.Queue);
+        _tree = node.Swim.CreateTree(_events.Queue);
+        Bursts = new EventBursts(node, members, _tree);
     }
 
     public EventBursts Bursts { get; }
@@ -50,7 +53,7 @@ internal sealed class BroadcastQueues : NodePart
 
     public int QueryCount => _queries.Queue.Count;
 
-    public int EventCount => _events.Queue.Count;
+    public int EventCount => _tree.Count;
 
     /// <summary>Messages that were dropped before any member received them.</summary>
     public long DroppedCount => _longEvents.DroppedCount + _intents.Queue.DroppedCount
@@ -90,40 +93,52 @@ internal sealed class BroadcastQueues : NodePart
     public void AddQuery(ReadOnlySpan<byte> message) => _queries.Queue.Add(message);
 
     /// <summary>Queues a query or event of another node, or notes that a member repeats one.</summary>
-    /// <param name="endsAtEcho">For an event: see <see cref="BroadcastEntry.EndsAtEcho"/>.</param>
-    public void PassOn(ReadOnlySpan<byte> message, bool isNew, bool endsAtEcho = false)
+    public void PassOn(ReadOnlySpan<byte> message, bool isNew)
     {
-        bool isQuery = message[0] == (byte)SerfMessageType.Query;
-        if (!isNew)
+        if (message[0] == (byte)SerfMessageType.Query)
         {
-            (isQuery ? _queries : _events).Queue.RecordEcho(message);
+            if (isNew)
+            {
+                AddQuery(message);
+            }
+            else
+            {
+                _queries.Queue.RecordEcho(message);
+            }
         }
-        else if (isQuery)
+        else if (message.Length <= MessageSizeMax)
         {
-            AddQuery(message);
+            if (_tree.PassOn(message, isNew))
+            {
+                OnEventQueued(message);
+            }
         }
-        else
+        else if (isNew)
         {
-            AddEvent(message, isOwn: false, endsAtEcho);
+            _longEvents.Add(message, isOwn: false);
         }
     }
 
-    /// <param name="isOwn">This node is the sender of the event.</param>
-    private void AddEvent(ReadOnlySpan<byte> message, bool isOwn, bool endsAtEcho = false)
+    private void AddEvent(ReadOnlySpan<byte> message)
     {
         if (message.Length > MessageSizeMax)
         {
-            _longEvents.Add(message, isOwn);
+            _longEvents.Add(message, isOwn: true);
         }
         else
         {
-            Bursts.Record(message, Node.Swim.Now);
-            _events.Queue.Add(message, endsAtEcho: endsAtEcho);
-            if (EventCount >= 2 * KeptEventCountMax && !_members.HasOtherAlive)
-            {
-                // A first peer would not get them.
-                _events.Queue.Prune(KeptEventCountMax);
-            }
+            _tree.Add(message);
+            OnEventQueued(message);
+        }
+    }
+
+    private void OnEventQueued(ReadOnlySpan<byte> message)
+    {
+        Bursts.Record(message, Node.Swim.Now);
+        if (EventCount >= 2 * KeptEventCountMax && !_members.HasOtherAlive)
+        {
+            // A first peer would not get them.
+            _events.Queue.Prune(KeptEventCountMax);
         }
     }
 
@@ -131,7 +146,7 @@ internal sealed class BroadcastQueues : NodePart
     public void AddEvent(in UserEventMessage message)
     {
         ReadOnlySpan<byte> encoded = Node.Encode(message);
-        AddEvent(encoded.Length <= MessageSizeMax ? encoded : Node.Encode(Fitted(message)), isOwn: true);
+        AddEvent(encoded.Length <= MessageSizeMax ? encoded : Node.Encode(Fitted(message)));
     }
 
     /// <summary>Queues an event that this node has delivered already.</summary>
@@ -168,7 +183,7 @@ internal sealed class BroadcastQueues : NodePart
 
     /// <summary>One more event of this size would push out another that no member has received yet.</summary>
     public bool IsFullOfUnsentEvents(int size) =>
-        size > MessageSizeMax ? _longEvents.IsFull : _events.Queue.IsFullOfUnsent;
+        size > MessageSizeMax ? _longEvents.IsFull : _tree.IsFullOfUnsent;
 
     /// <summary>
     /// Drops old messages when a first peer comes to a node that was alone. Old queries have ended, and the

@@ -1,7 +1,7 @@
 using System;
 using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Swim.Gossip;
+using Serf.Swim.Gossip.Tree;
 using Serf.Swim.Membership;
 
 namespace Serf.Cluster.Gossip;
@@ -11,7 +11,7 @@ namespace Serf.Cluster.Gossip;
 /// multiply the load on the links that are losing packets because they are full. Event stores notice a loss from the
 /// next event, so only the last one is repeated afterwards, like TCP's tail loss probe (RFC 8985).
 /// </summary>
-internal sealed class EventBursts(NodeContext node, IMemberView members, GossipQueue queue) : NodePart(node)
+internal sealed class EventBursts(NodeContext node, IMemberView members, BroadcastTree tree) : NodePart(node)
 {
     /// <summary>
     /// Sent events that wait until gossip repeats them. Above 25,000 events a second no event stays long
@@ -40,14 +40,15 @@ internal sealed class EventBursts(NodeContext node, IMemberView members, GossipQ
     private bool AreAllStores => members.Count <= MemberTable.SentBitCount && Node.Swim.HasOnlyEagerPeers
         && members.FindOthers(static one => one is { Status: MemberStatus.Alive, AnnouncesStore: false }).Count == 0;
 
-    /// <summary>An event is about to be queued.</summary>
+    /// <summary>An event has been queued.</summary>
     public void Record(ReadOnlySpan<byte> message, Instant now)
     {
         double before = Math.Max(_level - (Math.Max((now - _addedAt).TotalSeconds, 0) * SteadyRate), 0);
         (_level, _addedAt) = (Math.Min(before + message.Length, 2 * BurstSize), now);
         if (before < BurstSize)
         {
-            queue.Eager.RepeatCountMax = _level >= BurstSize && AreAllStores ? BurstRepeatCountMax : RepeatCountMax;
+            tree.Gossip.Eager.RepeatCountMax =
+                _level >= BurstSize && AreAllStores ? BurstRepeatCountMax : RepeatCountMax;
         }
 
         if (_level >= ProbedSize)
@@ -61,9 +62,9 @@ internal sealed class EventBursts(NodeContext node, IMemberView members, GossipQ
     public override void Advance(Instant now)
     {
         DueAt = Instant.Never;
-        if (AreAllStores)
+        if (!tree.IsSettled && AreAllStores)
         {
-            queue.Add(_last.Written);
+            tree.Gossip.Add(_last.Written);
             DueAt = ++_probeCount < ProbeCountMax ? now + _probeDelay.DelayAfter(_probeCount) : DueAt;
         }
     }

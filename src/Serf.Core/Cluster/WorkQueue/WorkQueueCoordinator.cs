@@ -251,11 +251,6 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <inheritdoc cref="IPartObserver.IsQueue"/>
     public bool IsQueue(ByteString name) => _table.Find(name) is { IsDeclared: true };
 
-    /// <inheritdoc cref="IPartObserver.IsOwnJob"/>
-    public bool IsOwnJob(ReadOnlySpan<byte> wireName) =>
-        _isUsed && _table.Find(SenderMark.RemoveFrom(wireName)) is { IsDeclared: true, HasOwnHandler: true } queue
-        && !_registry.IsHandled(queue.Name, queue);
-
     /// <summary>Other nodes receive an early event of this node under another Lamport time.</summary>
     public void Retime(EventId stored, EventId sent, Instant now)
     {

@@ -114,6 +114,9 @@ internal sealed class Metric
     /// <summary>A request for events, jobs or votes that got no response. The original has no such key.</summary>
     public static readonly Metric TransferFailed = new("serf.transfer.failed", MetricKind.Counter);
 
+    /// <summary>The sender of events has turned from its tree to gossip. The original has no such key.</summary>
+    public static readonly Metric TreeFallback = new("serf.tree.fallback", MetricKind.Counter);
+
     /// <summary>One exchange of states that this node began.</summary>
     public static readonly Metric PushPullTime = new("memberlist.pushPullNode", MetricKind.Sample);
 

@@ -48,9 +48,6 @@ internal sealed class BroadcastEntry : IResettable
     /// <summary>Eager gossip: how often members have repeated the message to this node.</summary>
     public int EchoCount { get; set; }
 
-    /// <summary>Eager gossip in a large cluster: the first echo ends the repetitions, as in Trickle.</summary>
-    public bool EndsAtEcho { get; set; }
-
     public ReadOnlySpan<byte> Message => _bytes.AsSpan(0, Length);
 
     public void Set(ReadOnlySpan<byte> message, ByteString name, Action<bool>? onCompleted, long id)
@@ -73,7 +70,6 @@ internal sealed class BroadcastEntry : IResettable
         Due = default;
         IsSent = false;
         EchoCount = 0;
-        EndsAtEcho = false;
     }
 
     public bool TryReset()

@@ -8,7 +8,7 @@ namespace Serf.Swim.Gossip;
 /// Messages that wait to be gossiped: one lane is for eager members, the other for members that wait for
 /// ticks. Without peers a message waits in both lanes for the first peer.
 /// </summary>
-internal sealed class GossipQueue
+internal sealed class GossipQueue : IBroadcastSink
 {
     private readonly SwimContext _node;
     private readonly GossipPeerSet _gossipPeers;
@@ -21,9 +21,12 @@ internal sealed class GossipQueue
         _node = node;
         _gossipPeers = gossipPeers;
         _isNew = isNew;
+        CountMax = countMax;
         Eager = new EagerQueue(countMax, sizeMax) { RepeatCountMax = repeatCountMax };
         Others = new BroadcastQueue(countMax, sizeMax);
     }
+
+    public int CountMax { get; }
 
     public int Count => Math.Max(Eager.Count, Others.Count);
 
@@ -52,10 +55,7 @@ internal sealed class GossipQueue
     /// Called with true at the end if the message was sent often enough, and false if it was replaced or
     /// dropped. It is called in the middle of work, and must not call the node.
     /// </param>
-    /// <param name="endsAtEcho">See <see cref="BroadcastEntry.EndsAtEcho"/>.</param>
-    public void Add(
-        ReadOnlySpan<byte> message, ByteString name = default, Action<bool>? onCompleted = null,
-        bool endsAtEcho = false)
+    public void Add(ReadOnlySpan<byte> message, ByteString name = default, Action<bool>? onCompleted = null)
     {
         _mayHold = true;
 
@@ -67,7 +67,7 @@ internal sealed class GossipQueue
             _gossipPeers.ReadyVersion++;
             ulong source = _node.Packet.SourceBit;
             ulong firstHop = _isNew ? EagerRing.Anyone : _gossipPeers.Ring.FirstHopAfter(source);
-            Eager.Add(message, name, isEagerAwaited ? onCompleted : null, source, firstHop, _node.Now, endsAtEcho);
+            Eager.Add(message, name, isEagerAwaited ? onCompleted : null, source, firstHop, _node.Now);
         }
 
         if (_gossipPeers.HasOthers || _gossipPeers.ExpectsOthers || isAlone)
@@ -106,6 +106,8 @@ internal sealed class GossipQueue
         Eager.Prune(countMax);
         Others.Prune(countMax);
     }
+
+    void IBroadcastSink.Add(ReadOnlySpan<byte> message) => Add(message);
 
     /// <summary>Drops the messages for members of the other kind.</summary>
     internal void KeepLane(bool isEager)

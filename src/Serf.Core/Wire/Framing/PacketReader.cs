@@ -118,6 +118,8 @@ internal sealed class PacketReader
             case MessageType.Dead:
             case MessageType.User:
             case MessageType.Nack:
+            case MessageType.TreeBatch:
+            case MessageType.TreeAck:
                 sink.Accept(type, command[1..]);
                 break;
             case MessageType.Compound or MessageType.Compress when depth == Limits.PacketDepthMax:

@@ -308,5 +308,7 @@ internal enum MessageType : byte
     /// <summary>Messages that originals do not know. Sent only to members that run this program.</summary>
     Digest = 200,
     Difference = 201,
+    TreeBatch = 202,
+    TreeAck = 203,
     HasLabel = 244,
 }

@@ -103,6 +103,13 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
 
         message.Rejected = message.Error is null ? null : [(byte)type, .. body];
         Add(message, hasContent: false);
+        if (type == MessageType.TreeBatch && TreeBatch.TryRead(body, out TreeBatch batch))
+        {
+            for (VarintReader messages = new(batch.Messages); !messages.Rest.IsEmpty;)
+            {
+                Add(MessageDecoder.Read(MessageType.User, messages.Text()), hasContent: false);
+            }
+        }
     }
 
     void IPacketSink.Reject(PacketError failure, int detail, ReadOnlySpan<byte> part)

@@ -44,6 +44,8 @@ internal static class MessageDecoder
         MessageType.Err => "err",
         MessageType.Digest => "digest",
         MessageType.Difference => "difference",
+        MessageType.TreeBatch => "treeBatch",
+        MessageType.TreeAck => "treeAck",
         _ => null,
     };
 
@@ -73,6 +75,8 @@ internal static class MessageDecoder
             MessageType.PushPull => ReadMembers(body, message),
             MessageType.Digest => ReadDigest(body, message),
             MessageType.Difference => ReadDifference(body, message),
+            MessageType.TreeBatch => ReadTreeBatch(body, message),
+            MessageType.TreeAck => ReadTreeAck(body, message),
             _ => FieldCollector.Read<ErrReply>(body, message),
         };
         return message;
@@ -166,6 +170,33 @@ internal static class MessageDecoder
     }
 
     // A digest's checksums mean nothing to a human, so they are omitted.
+    private static string? ReadTreeBatch(ReadOnlySpan<byte> body, DecodedObject message)
+    {
+        if (!TreeBatch.TryRead(body, out TreeBatch batch))
+        {
+            return Reason(ReadStatus.Mismatch);
+        }
+
+        message.Add("session", (ulong)batch.Session);
+        message.Add("number", (ulong)batch.Number);
+        message.Add("stable", (ulong)batch.Stable);
+        message.Add("range", (ulong)batch.Range);
+        return null;
+    }
+
+    private static string? ReadTreeAck(ReadOnlySpan<byte> body, DecodedObject message)
+    {
+        if (!TreeAck.TryRead(body, out TreeAck ack))
+        {
+            return Reason(ReadStatus.Mismatch);
+        }
+
+        message.Add("session", (ulong)ack.Session);
+        message.Add("next", (ulong)ack.Next);
+        message.Add("broken", ack.IsBroken);
+        return null;
+    }
+
     private static string? ReadDigest(ReadOnlySpan<byte> content, DecodedObject message)
     {
         Span<ulong> sums = stackalloc ulong[BucketChecksums.Count];

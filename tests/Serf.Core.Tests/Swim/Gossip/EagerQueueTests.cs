@@ -33,22 +33,6 @@ public sealed class EagerQueueTests
         Assert.Equal([0, 1, 2, 3, 4, 5, 6, 7, 8, 9], Take(queue, place: 2, limit: 500));
     }
 
-    [Theory]
-    [InlineData(false, 2)]
-    [InlineData(true, 1)]
-    public void An_echo_ends_only_a_message_that_allows_it_and_only_after_it_was_sent(bool endsAtEcho, int countAfter)
-    {
-        EagerQueue queue = new(100, sizeMax: 50);
-        Add(queue, 0);
-        queue.Add([1], default, onCompleted: null, sentTo: 0, endsAtEcho: endsAtEcho);
-        queue.RecordEcho([1], default);
-        Assert.Equal([0, 1], Round(queue, place: 1));
-
-        queue.RecordEcho([1], default);
-
-        Assert.Equal(countAfter, Round(queue, place: 2).Count);
-    }
-
     [Fact]
     public void A_full_queue_gives_up_what_was_told_before_what_was_not()
     {

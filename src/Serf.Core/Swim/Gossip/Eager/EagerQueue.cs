@@ -48,6 +48,8 @@ internal sealed class EagerQueue
 
     public int Count => UnsentCount + _lines[1].Count + _lines[2].Count + _lines[TickStage].Count;
 
+    public int UnsentCount => _lines[0].Count + _unsent.Count;
+
     /// <summary>Messages that were dropped without being sent to any member.</summary>
     public long DroppedCount { get; private set; }
 
@@ -72,8 +74,6 @@ internal sealed class EagerQueue
         }
     }
 
-    private int UnsentCount => _lines[0].Count + _unsent.Count;
-
     // The first round has one line.
     private int LastStage => _isFirstRound ? 0 : TickStage;
 
@@ -86,7 +86,7 @@ internal sealed class EagerQueue
     /// </param>
     public void Add(
         ReadOnlySpan<byte> message, ByteString name, Action<bool>? onCompleted, ulong sentTo,
-        ulong firstHop = EagerRing.Anyone, Instant now = default, bool endsAtEcho = false)
+        ulong firstHop = EagerRing.Anyone, Instant now = default)
     {
         if (message.Length > _sizeMax)
         {
@@ -119,7 +119,6 @@ internal sealed class EagerQueue
         BroadcastEntry entry = _entries.Create(message, name, onCompleted);
         entry.SentTo = sentTo;
         entry.FirstHop = firstHop;
-        entry.EndsAtEcho = endsAtEcho;
         if (firstHop == 0)
         {
             entry.Stage = 1;
@@ -163,12 +162,6 @@ internal sealed class EagerQueue
                 if (line[index] is { } entry && entry.Message.SequenceEqual(message))
                 {
                     entry.EchoCount++;
-                    if (entry.EndsAtEcho)
-                    {
-                        line.RemoveAt(index);
-                        _entries.End(entry, transmitted: true);
-                    }
-
                     return;
                 }
             }

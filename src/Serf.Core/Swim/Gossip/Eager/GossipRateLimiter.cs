@@ -122,6 +122,67 @@ internal sealed class GossipRateLimiter(
         return count * targets.Count;
     }
 
+    /// <summary>Sends all members the same packet, except the strangers that have used up their rate.</summary>
+    /// <param name="targets">Those strangers are removed.</param>
+    public void SendAll(List<SwimMember> targets, ReadOnlySpan<byte> message, bool compresses, Instant now)
+    {
+        for (int index = targets.Count - 1; index >= 0; index--)
+        {
+            if (targets[index].IsUnverified && FreeAt(targets[index]) >= now)
+            {
+                targets.RemoveAt(index);
+            }
+        }
+
+        if (targets.Count == 0)
+        {
+            return;
+        }
+
+        packet.Begin(targets);
+        packet.Add(message);
+        packet.Send(compresses);
+        Spend(targets.Count, now);
+        foreach (SwimMember target in targets)
+        {
+            Count(target, now);
+        }
+
+        foreach (SwimMember target in targets)
+        {
+            if (target.IsUnverified)
+            {
+                AskInTime(target, now);
+            }
+        }
+    }
+
+    /// <summary>None of the members would hold up the others: it answers pings, or is a stranger with room.</summary>
+    public bool TakeFullRate(List<SwimMember> members, Instant now)
+    {
+        foreach (SwimMember member in members)
+        {
+            if (member.IsUnverified ? FreeAt(member) >= now : _halvings[member.SentBitNumber] > 0)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>After this instant, each of the members can be sent a packet.</summary>
+    public Instant LastFree(List<SwimMember> members)
+    {
+        Instant last = Instant.LongAgo;
+        foreach (SwimMember member in members)
+        {
+            last = Instant.Max(last, FreeAt(member));
+        }
+
+        return last;
+    }
+
     /// <summary>
     /// Returns how many packets each of the given number of members may be sent now, at the node's rate.
     /// </summary>

@@ -228,6 +228,8 @@ internal sealed class MetricsPage(
         Add("serf_throttled_retries_total", totals[Metric.RetryThrottled.Index].Count);
         Begin("serf_failed_transfers_total", Counter, "Requests for events, jobs or votes that got no response.");
         Add("serf_failed_transfers_total", totals[Metric.TransferFailed.Index].Count);
+        Begin("serf_tree_fallbacks_total", Counter, "Times that events were gossiped because a member did not ack.");
+        Add("serf_tree_fallbacks_total", totals[Metric.TreeFallback.Index].Count);
         Begin("serf_udp_received_bytes_total", Counter, "Gossip bytes received over UDP.");
         Add("serf_udp_received_bytes_total", totals[Metric.PacketReceived.Index].Sum);
         Begin("serf_udp_sent_bytes_total", Counter, "Gossip bytes sent over UDP.");

@@ -1,0 +1,265 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Gossip.Eager;
+using Serf.Swim.Membership;
+using Serf.Swim.Requests;
+using Serf.Wire.Messages;
+
+namespace Serf.Swim.Gossip.Tree;
+
+/// <summary>
+/// Sends this node's messages once to each member, down a tree (<c>docs/protocol/tree.md</c>). At the first doubt that
+/// all have them, it hands them to gossip, whose repetitions get around lost packets, broken links and silent members.
+/// </summary>
+internal sealed class TreeSender(SwimContext node, GossipPeerSet gossipPeers, GossipRateLimiter rates, GossipQueue gossip)
+    : SwimPart(node), IBroadcastSink
+{
+    // A message is prefixed with its length.
+    private const int Overhead = 2;
+
+    // After this many stable batches, earlier failures no longer lengthen a pause.
+    private const uint ProvenCount = 16;
+
+    // Messages that are queued within this time share packets.
+    private static readonly TimeSpan _roundInterval = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan _margin = TimeSpan.FromMilliseconds(30);
+    private static readonly Backoff _pause = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
+
+    private readonly EagerQueue _queue = new(gossip.CountMax, int.MaxValue);
+    private readonly UnstableBatches _unstable = new();
+    private readonly ByteBuffer _batch = new();
+
+    // Null unless all members that were alive at this sum take part.
+    private TreeBranch? _branch;
+    private uint? _memberSum;
+    private uint _session;
+    private uint _next;
+    private uint _stable;
+
+    // From sending a batch until it is stable.
+    private RoundTripEstimator _roundTrip;
+    private (uint Number, Instant SentAt)? _timed;
+
+    private Instant _sendAt;
+    private Instant _checkAt = Instant.Never;
+    private Instant _pausedUntil = Instant.LongAgo;
+    private int _failureCount;
+    private bool _isBroken;
+
+    /// <summary>Messages that no member has been sent yet.</summary>
+    public int Count => _queue.Count;
+
+    /// <summary>All members have acknowledged the last message.</summary>
+    public bool IsSettled { get; private set; }
+
+    public override Instant Deadline => Instant.Min(Count > 0 ? _sendAt : Instant.Never, _checkAt);
+
+    private int BatchSize => Node.Options.BroadcastSizeMax - TreeBatch.HeadSizeMax;
+
+    /// <returns>False if the message must be gossiped.</returns>
+    public bool TryAdd(ReadOnlySpan<byte> message, Instant now)
+    {
+        IsSettled = false;
+
+        // A message must not overtake those that wait in the other queue.
+        if (message.Length + Overhead > BatchSize || now < _pausedUntil || gossip.Eager.UnsentCount > 0
+            || !TryBeginSession(now))
+        {
+            HandOverUnsent();
+            return false;
+        }
+
+        _queue.Add(message, name: default, onCompleted: null, sentTo: 0);
+        return true;
+    }
+
+    /// <returns>False if the ack is for another session.</returns>
+    public bool HandleAck(in TreeAck ack, Instant now)
+    {
+        if (_branch is null || ack.Session != _session || ack.Next > _next || !_branch.Record(ack))
+        {
+            return false;
+        }
+
+        if (ack.IsBroken && !_isBroken)
+        {
+            // Gossip would take the sender of this packet to have the messages.
+            (_isBroken, _checkAt) = (true, now);
+        }
+        else if (!_isBroken && _branch.Acked > _stable)
+        {
+            RecordStable(_branch.Acked, now);
+        }
+
+        return true;
+    }
+
+    public override void Advance(Instant now)
+    {
+        if (_checkAt <= now)
+        {
+            Check(now);
+        }
+
+        if (Count > 0 && _sendAt <= now)
+        {
+            long start = Node.Metrics.Start();
+            Send(now);
+            Node.Metrics.Stop(Metric.GossipTime, start);
+        }
+    }
+
+    /// <summary>Gossip takes all messages that some member may lack.</summary>
+    public void HandOver()
+    {
+        VarintReader messages = new(_unstable.Messages);
+        while (!messages.Rest.IsEmpty && Count + gossip.Eager.UnsentCount < gossip.CountMax)
+        {
+            gossip.Add(messages.Text());
+        }
+
+        _unstable.DropBefore(uint.MaxValue);
+        HandOverUnsent();
+    }
+
+    void IBroadcastSink.Add(ReadOnlySpan<byte> message)
+    {
+        Node.Metrics.Add(Metric.MessageSent, message.Length);
+        Varint.WriteText(message, _batch);
+    }
+
+    private bool TryBeginSession(Instant now)
+    {
+        uint sum = TreeBranch.SumOf(Node.Members);
+        if (sum != _memberSum || _isBroken || _next == uint.MaxValue - 1 || (_stable < _next && _checkAt == Instant.Never))
+        {
+            HandOver();
+            bool isPossible = gossipPeers is { HasLiveEager: true, HasOthers: false } && !Node.Self.IsGone
+                && gossipPeers.FirstTick != Instant.Never && new List<SwimMember>(Node.Members.List)
+                    .TrueForAll(member => member.IsGone || Node.Observer.ReadsTrees(member));
+            _branch = isPossible ? new TreeBranch(Node, rates, Node.Members.AliveCount - 1, stable: 0) : null;
+            _memberSum = gossipPeers.HasOthers ? null : sum;
+            _session = isPossible ? (uint)Node.Random.NextUInt64() : 0;
+            (_next, _stable, _timed, _isBroken, _checkAt) = (0, 0, null, false, Instant.Never);
+        }
+
+        return _branch is not null && gossip.Eager.UnsentCount == 0 && rates.TakeFullRate(_branch.Children, now);
+    }
+
+    private void Send(Instant now)
+    {
+        _sendAt = now + _roundInterval;
+        List<SwimMember> children = _branch!.Children;
+        if (TreeBranch.SumOf(Node.Members) != _memberSum || !rates.TakeFullRate(children, now))
+        {
+            HandOverUnsent();
+            return;
+        }
+
+        TimeSpan timeout = Timeout();
+        _checkAt = _stable == _next ? now + timeout : _checkAt;
+        long room = rates.RoomFor(children.Count, now, out Instant freeAt);
+        BeginRound(now);
+        for (int count = 0; count < room && rates.LastFree(children) < now && TryFillBatch(); count++)
+        {
+            _timed ??= (_next, now);
+            _unstable.Add(_next, _batch.Written);
+            _branch.Send(BatchOf(_batch.Written, timeout), compresses: count == 0, now);
+            _next++;
+        }
+
+        _queue.EndRound();
+        _sendAt = Instant.Max(Instant.Max(_sendAt, rates.LastFree(children)), room < 1 ? freeAt : now);
+    }
+
+    private void BeginRound(Instant now) =>
+        _queue.BeginRound(new EagerRound(now, now, Everybody: ulong.MaxValue, TransmitLimit: 1, EagerLimit: 1, now));
+
+    private bool TryFillBatch()
+    {
+        _batch.Clear();
+        return _queue.Take(new GossipTarget(SentBits: 1), Overhead, BatchSize, int.MaxValue, this) > 0;
+    }
+
+    private TreeBatch BatchOf(ReadOnlySpan<byte> messages, TimeSpan timeout) => new()
+    {
+        Session = _session,
+        MemberSum = _memberSum!.Value,
+        Number = _next,
+        Stable = _stable,
+        Patience = (int)Math.Min(2 * timeout.TotalMilliseconds, TreeBatch.PatienceMax),
+        Messages = messages,
+    };
+
+    // Each level of the tree takes a round trip, until the whole way has been measured.
+    private TimeSpan Timeout()
+    {
+        TimeSpan timeout = _roundTrip.Timeout(_margin);
+        if (!_roundTrip.HasSample)
+        {
+            int depth = (int)Math.Ceiling(Math.Log(Math.Max(Node.Members.AliveCount - 1, 2), TreeBranch.ChildCountMax));
+            foreach (SwimMember child in _branch!.Children)
+            {
+                TimeSpan needed = TreeReceiver.AckDelay + _margin + (2 * depth * Node.Requests.RoundTripTo(child.Address));
+                timeout = needed > timeout ? needed : timeout;
+            }
+        }
+
+        return timeout;
+    }
+
+    private void RecordStable(uint stable, Instant now)
+    {
+        if (_timed is (uint number, Instant sentAt) && number < stable)
+        {
+            _roundTrip.Add(now - sentAt);
+            _timed = null;
+        }
+
+        // Acks that were merely late are no reason for a pause.
+        if (_checkAt == Instant.Never && stable == _next && now < _pausedUntil)
+        {
+            (_pausedUntil, _failureCount) = (now, _failureCount - 1);
+        }
+
+        (_stable, _failureCount) = (stable, stable >= ProvenCount ? 0 : _failureCount);
+        _unstable.DropBefore(stable);
+        if (_checkAt != Instant.Never)
+        {
+            (_checkAt, IsSettled) = (now + Timeout(), stable == _next && Count == 0 && now >= _pausedUntil);
+        }
+    }
+
+    private void Check(Instant now)
+    {
+        _checkAt = Instant.Never;
+        if (_stable == _next && !_isBroken)
+        {
+            _branch!.Send(BatchOf([], Timeout()), compresses: false, now);
+            return;
+        }
+
+        if (now >= _pausedUntil)
+        {
+            _pausedUntil = now + _pause.DelayAfter(_failureCount++);
+            Node.Metrics.Add(Metric.TreeFallback, 1);
+        }
+
+        IsSettled = false;
+        HandOver();
+    }
+
+    private void HandOverUnsent()
+    {
+        if (Count == 0)
+        {
+            return;
+        }
+
+        BeginRound(Node.Now);
+        _ = _queue.Take(new GossipTarget(SentBits: 1), overhead: 0, int.MaxValue, int.MaxValue, gossip);
+        _queue.EndRound();
+    }
+}
