@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
@@ -108,6 +109,9 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
 
     /// <inheritdoc cref="NodePeer.LastToken"/>
     public ulong LastToken => _peer.LastToken;
+
+    /// <inheritdoc cref="TreeBatch.MemberSum"/>
+    public uint MemberSum => (uint)_node.Swim.StateSums.ToArray().Aggregate(static (sum, one) => sum + one);
 
     public ILog Log => this;
 

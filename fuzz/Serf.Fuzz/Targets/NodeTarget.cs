@@ -39,7 +39,28 @@ internal sealed class NodeTarget : FuzzTarget
     public override IEnumerable<byte[]> Seeds() =>
         Scripts().Select((script, index) => (byte[])[(byte)(index % NodeFixture.LayersCount), .. script])
             .Concat(Stores().Select(script => (byte[])[NodeFixture.StoreMark, .. script]))
-            .Concat(Items());
+            .Concat(Items())
+            .Concat(Batches());
+
+    // The node is a leaf or an inner node of a tree, and misses a batch.
+    private static IEnumerable<byte[]> Batches()
+    {
+        UserEventMessage serfEvent = new() { LamportTime = 4, Name = "q"u8 };
+        byte[] message = new byte[WireCodec.SizeOf(serfEvent)];
+        WireCodec.Write(serfEvent, message);
+        uint sum = Script([0]).MemberSum;
+        return [Play(range: 0), Play(range: 1)];
+
+        byte[] Play(int range) => [0, .. Batch(0, range), .. Batch(2, range), .. Step(2, [40])];
+
+        byte[] Batch(uint number, int range)
+        {
+            using ByteBuffer bytes = new();
+            new TreeBatch { MemberSum = sum, Number = number, Range = range, Patience = 50 }.Write(bytes);
+            Varint.WriteText(message, bytes);
+            return Step(0, bytes.Written.ToArray());
+        }
+    }
 
     // The messages of the work queue: from a peer, and as answers to what the node asks about an item.
     private static IEnumerable<byte[]> Items()

@@ -225,7 +225,11 @@ internal sealed class PacketTarget : FuzzTarget
 
         private static void CheckMessage(MessageType type, ReadOnlySpan<byte> body)
         {
-            if (type != MessageType.User)
+            if (type is MessageType.TreeBatch or MessageType.TreeAck)
+            {
+                _ = TreeBatch.TryRead(body, out _) | TreeAck.TryRead(body, out _);
+            }
+            else if (type != MessageType.User)
             {
                 Fixpoint.Check(SwimCodecTarget.NameOf(type), body);
             }

@@ -9,7 +9,7 @@ public sealed class MetricTests
     [Fact]
     public void Every_metric_has_a_key_of_its_own()
     {
-        Assert.Equal(59, Metric.All.Count);
+        Assert.Equal(60, Metric.All.Count);
         Assert.Equal(Metric.All.Count, Metric.All.Select(metric => metric.Key).Distinct().Count());
         Assert.All(Metric.All, metric => Assert.Matches("^[a-z_]+(\\.[A-Za-z_-]+)+\\.?$", metric.Key));
         Assert.All(Metric.All, metric => Assert.Same(metric, Metric.All[metric.Index]));

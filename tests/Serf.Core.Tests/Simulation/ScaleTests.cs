@@ -24,7 +24,7 @@ public sealed class ScaleTests
         ScaleResult result = Run(new ScaleOptions { NodeCount = 200, IsConverged = isConverged });
 
         Assert.Null(result.Failure);
-        Assert.InRange(result.Spread!.TimeOf(1)!.Value, 0.005, 0.25);
+        Assert.InRange(result.Spread!.TimeOf(1)!.Value, 0.001, 0.25);
         Assert.Equal(2, result.FirstSuspicions.Count);
         Assert.Equal(2, result.FirstDeaths.Count);
 

@@ -168,7 +168,8 @@ public sealed class BroadcastTreeTests(ITestOutputHelper output)
             for (int count = 0; count < eventCount; count++)
             {
                 _sentAt.Add(SentCount, Cluster.World.Now);
-                Sender.Send(ByteString.FromText("event"), BitConverter.GetBytes(SentCount - 1), false, static (_, _) => { });
+                byte[] payload = BitConverter.GetBytes(SentCount - 1);
+                Sender.Send(ByteString.FromText("event"), payload, coalesce: false, static (_, _) => { });
                 Cluster.Run(interval);
             }
         }

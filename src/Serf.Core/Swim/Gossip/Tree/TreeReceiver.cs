@@ -172,7 +172,11 @@ internal sealed class TreeReceiver(SwimContext node, GossipRateLimiter rates, Ou
         int count = BitOperations.TrailingZeroCount(~session.Ahead);
         (session.Next, session.Ahead) = (session.Next + (uint)count, session.Ahead >> count);
         session.GapAt = session.Ahead == 0 ? Instant.Never : Instant.Min(session.GapAt, now + _reorderTime);
-        session.AckAt = count > 0 && session.Branch is null ? Instant.Min(session.AckAt, now + AckDelay) : session.AckAt;
+        if (count > 0 && session.Branch is null)
+        {
+            session.AckAt = Instant.Min(session.AckAt, now + AckDelay);
+        }
+
         Schedule(session);
     }
 
@@ -226,7 +230,8 @@ internal sealed class TreeReceiver(SwimContext node, GossipRateLimiter rates, Ou
 
     private void Acknowledge(Session session)
     {
-        (session.Acked, session.AckAt) = (Math.Min(session.Next, session.Branch?.Acked ?? uint.MaxValue), Instant.Never);
+        session.Acked = Math.Min(session.Next, session.Branch?.Acked ?? uint.MaxValue);
+        session.AckAt = Instant.Never;
         Send(session.Parent, new TreeAck(session.Id, (uint)Node.Self.RingPosition, session.Acked, session.IsBroken));
     }
 

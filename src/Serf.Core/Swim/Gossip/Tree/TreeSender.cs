@@ -13,7 +13,8 @@ namespace Serf.Swim.Gossip.Tree;
 /// Sends this node's messages once to each member, down a tree (<c>docs/protocol/tree.md</c>). At the first doubt that
 /// all have them, it hands them to gossip, whose repetitions get around lost packets, broken links and silent members.
 /// </summary>
-internal sealed class TreeSender(SwimContext node, GossipPeerSet gossipPeers, GossipRateLimiter rates, GossipQueue gossip)
+internal sealed class TreeSender(
+    SwimContext node, GossipPeerSet gossipPeers, GossipRateLimiter rates, GossipQueue gossip)
     : SwimPart(node), IBroadcastSink
 {
     // A message is prefixed with its length.
@@ -21,6 +22,7 @@ internal sealed class TreeSender(SwimContext node, GossipPeerSet gossipPeers, Go
 
     // After this many stable batches, earlier failures no longer lengthen a pause.
     private const uint ProvenCount = 16;
+    private const uint BatchCountMax = int.MaxValue;
 
     // Messages that are queued within this time share packets.
     private static readonly TimeSpan _roundInterval = TimeSpan.FromMilliseconds(1);
@@ -55,6 +57,8 @@ internal sealed class TreeSender(SwimContext node, GossipPeerSet gossipPeers, Go
     public bool IsSettled { get; private set; }
 
     public override Instant Deadline => Instant.Min(Count > 0 ? _sendAt : Instant.Never, _checkAt);
+
+    private bool HasTimedOut => _stable < _next && _checkAt == Instant.Never;
 
     private int BatchSize => Node.Options.BroadcastSizeMax - TreeBatch.HeadSizeMax;
 
@@ -133,7 +137,7 @@ internal sealed class TreeSender(SwimContext node, GossipPeerSet gossipPeers, Go
     private bool TryBeginSession(Instant now)
     {
         uint sum = TreeBranch.SumOf(Node.Members);
-        if (sum != _memberSum || _isBroken || _next == uint.MaxValue - 1 || (_stable < _next && _checkAt == Instant.Never))
+        if (sum != _memberSum || _isBroken || HasTimedOut || _next >= BatchCountMax)
         {
             HandOver();
             bool isPossible = gossipPeers is { HasLiveEager: true, HasOthers: false } && !Node.Self.IsGone
@@ -202,7 +206,8 @@ internal sealed class TreeSender(SwimContext node, GossipPeerSet gossipPeers, Go
             int depth = (int)Math.Ceiling(Math.Log(Math.Max(Node.Members.AliveCount - 1, 2), TreeBranch.ChildCountMax));
             foreach (SwimMember child in _branch!.Children)
             {
-                TimeSpan needed = TreeReceiver.AckDelay + _margin + (2 * depth * Node.Requests.RoundTripTo(child.Address));
+                TimeSpan way = 2 * depth * Node.Requests.RoundTripTo(child.Address);
+                TimeSpan needed = way + TreeReceiver.AckDelay + _margin;
                 timeout = needed > timeout ? needed : timeout;
             }
         }
