@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Simulation.Agents;
@@ -52,6 +53,26 @@ public sealed class FileWorldTests
         world.AwaitSuccess(send, [machines[1]], seconds: 2 + (2 * slowCount));
         world.AwaitSuccess(send, machines, seconds: 120);
         Assert.InRange(machines[0].Agent!.Host.Serf.Files.Server.SentSize, 20_000_000, 39_999_999);
+    }
+
+    [Fact]
+    public void A_fetch_waits_for_a_sender_that_reboots()
+    {
+        FileWorld world = new(seed: 1, []);
+        world.Found(3, static machine => machine.Slot == 2 ? 1 : 0);
+        (SimCluster cluster, FileWorkload files) = (world.Cluster, world.Files);
+        cluster.Machines[2].Agent!.Stop();
+        cluster.Machines[2].Retries = new(0, KeepsOrder: true, TimeSpan.Zero);
+        FileSend send = files.Plan(new SentFiles(cluster.Random, 100));
+        Assert.Null(files.SendAndWait(cluster.Machines[0].Agent!, send));
+        cluster.Machines[0].Agent!.Terminate(leaves: true, static () => { });
+        cluster.Run(10);
+
+        cluster.Start(cluster.Machines[2]);
+        cluster.Run(30);
+        cluster.Start(cluster.Machines[0]);
+
+        world.AwaitSuccess(send, [cluster.Machines[2]]);
     }
 
     [Fact]
