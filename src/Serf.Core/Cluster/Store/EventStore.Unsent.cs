@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
@@ -100,12 +101,10 @@ internal sealed partial class EventStore
     {
         if (_head.Unsent is { } place && sent.LamportTime < place.End && AsStored(sent) is null)
         {
-            if (_head.Retimed.Count >= RetimedCountMax)
-            {
-                _head.Retimed.RemoveAt(0);
-            }
-
-            _head.Retimed.Add(new RetimedRange(sent.Origin.Sender, sent.LamportTime, place.End, place.Shift));
+            // The store may have the events under this node's former name.
+            RetimedRange range = new(sent.Origin.Sender, sent.LamportTime, place.End, place.Shift);
+            _head.Retimed.AddRange(place.Former > 0 ? [range with { Sender = place.Former }, range] : [range]);
+            _head.Retimed.RemoveRange(0, Math.Max(_head.Retimed.Count - RetimedCountMax, 0));
             return WriteHead();
         }
 
