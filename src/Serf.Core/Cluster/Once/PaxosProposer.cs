@@ -181,6 +181,11 @@ internal sealed class PaxosProposer(
         Ballot own = call.Wanted.Promised;
         bool hasMajority = HasMajority(call, response => call.IsGranted(response.Vote));
         bool isChosen = hasMajority && call.Wanted.Accepted == own;
+        if (isChosen && MayBeReplaced(call))
+        {
+            return false;
+        }
+
         if (latest.IsFinal || isChosen)
         {
             Winner chosen = (latest.IsFinal ? latest : call.Wanted).Winner;
@@ -214,6 +219,12 @@ internal sealed class PaxosProposer(
 
         return false;
     }
+
+    // New nodes may make a set just before they meet their cluster. A member that has just come may bring its set.
+    private bool MayBeReplaced(PaxosProposal call) =>
+        call is { Set: { } set, Decided: null } && set.Has(gossip.Self) && !gossip.IsEstablished(set)
+        && peers.Live.Exists(member => member.Since > (long)set.FoundedAt && peers.StatusOf(member.Name) is null
+            && Node.WallTime < member.Since + peers.PatienceWith(member.Name).TotalMilliseconds);
 
     // A voter may have accepted a call that has lost. That call's release says nothing about the winner.
     private bool IsReleased(PaxosProposal call, Winner winner)

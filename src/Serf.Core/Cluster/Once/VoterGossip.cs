@@ -81,6 +81,10 @@ internal sealed class VoterGossip(
     /// <summary>Asks a few members, because this node may not know the latest set.</summary>
     public void Sample(Instant now) => Ask(peers.Some(peers.Live, SampleCount), now);
 
+    /// <summary>Not so a set that new nodes may have made just before they met the minority of their cluster.</summary>
+    public bool IsEstablished(VoterSet set) => set.Voters.Length > 1
+        && (ulong)Math.Max(Node.Effects.WallTime - _establishedTime.TotalMilliseconds, 0) > set.FoundedAt;
+
     public void HandleStatus(VoterStatus status, ClusterMember from, Instant now)
     {
         peers.Record(from.Name, status, now);
@@ -182,10 +186,6 @@ internal sealed class VoterGossip(
 
     private bool HasLiveMajority(VoterSet set) => VoterRoster.HasMajority(
         set, voter => OncePeers.IsLive(peers.Find(voter.Name)) && !(voter.Name == Node.Name && store.HasLeft(set)));
-
-    // New nodes may make a set just before they meet the minority of their cluster, and must then yield.
-    private bool IsEstablished(VoterSet set) => set.Voters.Length > 1
-        && (ulong)Math.Max(Node.Effects.WallTime - _establishedTime.TotalMilliseconds, 0) > set.FoundedAt;
 
     private bool IsLasting(ByteString name) => peers.Find(name)?.Lifetime == NodeLifetime.Lasting;
 
