@@ -149,6 +149,7 @@ internal sealed partial class SerfNode : ISwimObserver
         {
             _queries.Clock.WitnessClock(view.QueryTime);
             _membership.State.Merge(view, now);
+            _operations.OnStateMerged(now);
             if (!view.Store.IsEmpty)
             {
                 _workQueue.OnStoreSeen(now);

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -17,6 +18,9 @@ internal sealed class OperationParts
     private readonly BroadcastQueues _broadcasts;
     private readonly BroadcastWaiters _forceLeaves;
     private readonly BroadcastWaiters _tagChanges;
+
+    // Forced leaves that no member has heard. A node that is alone may lag behind the cluster's Lamport clock.
+    private readonly List<Removal> _unheard = [];
 
     public OperationParts(NodeContext node, IMemberView members, IntentTracker intents, GossipParts gossip)
     {
@@ -58,8 +62,31 @@ internal sealed class OperationParts
         }
         else
         {
+            _unheard.Add(new Removal(ByteString.Copy(name), Time: 0, now, prune));
+            _unheard.RemoveRange(0, Math.Max(_unheard.Count - Removals.CountMax, 0));
             _forceLeaves.End(waiting, isSent: true);
         }
+    }
+
+    /// <summary>Repeats the forced leaves of the time when this node was alone, unless the node is alive.</summary>
+    public void OnStateMerged(Instant now)
+    {
+        if (!_members.HasOtherAlive)
+        {
+            return;
+        }
+
+        foreach (Removal removal in _unheard)
+        {
+            if (_node.Options.Release.IsAtLeast119
+                && _members.Find(removal.Name.Span) is not { Status: MemberStatus.Alive })
+            {
+                ReadOnlySpan<byte> name = removal.Name.Span;
+                _broadcasts.AddIntent(_intents.MakeForcedLeave(name, removal.IsPruned, now), name);
+            }
+        }
+
+        _unheard.Clear();
     }
 
     /// <summary>The gossip layer has finished announcing this node's new tags, or its leave.</summary>

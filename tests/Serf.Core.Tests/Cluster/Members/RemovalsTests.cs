@@ -62,6 +62,25 @@ public sealed class RemovalsTests
     }
 
     [Fact]
+    public void A_prune_on_a_node_that_is_not_back_yet_holds_although_its_clock_is_behind()
+    {
+        FormAndLoseOld();
+        Kill(Absent);
+        for (int count = 0; count < 5; count++)
+        {
+            Start(Old);
+            Join(Old, through: 0);
+            Kill(Old);
+        }
+
+        Run(30);
+        Start(Absent).ForceLeave(_old, prune: true);
+        Join(Absent, through: 0);
+
+        AssertOldIs(MemberStatus.None);
+    }
+
+    [Fact]
     public void A_node_that_has_only_missed_the_gossip_learns_of_a_prune_in_a_regular_exchange()
     {
         FormAndLoseOld();
