@@ -102,6 +102,12 @@ internal sealed class JobQueue(ByteString name)
         return Open.GetViewBetween(oldest, new Job(new(time, ulong.MaxValue), oldest.Event, this)).Reverse();
     }
 
+    /// <summary>The open jobs in a range of Lamport times, oldest first.</summary>
+    /// <param name="last">Inclusive, and not below the first.</param>
+    public SortedSet<Job> OpenBetween(ulong first, ulong last) => Open.Min is { } any
+        ? Open.GetViewBetween(new(new(first, 0), any.Event, this), new(new(last, ulong.MaxValue), any.Event, this))
+        : Open;
+
     /// <summary>Writes the journal record of the properties.</summary>
     public void Write(ByteBuffer output)
     {

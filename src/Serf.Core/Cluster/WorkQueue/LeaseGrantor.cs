@@ -135,7 +135,8 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
         list.Waiting.Remove(requester);
 
         // A node that has never met a member gives out nothing, and notifies nobody.
-        if (isServed || _firstTime is null || !request.Ids.Exists(id => id.Time >= list.LastTime))
+        if (isServed || _firstTime is null
+            || (request.Until < list.LastTime && !request.Ids.Exists(id => id.Time >= list.LastTime)))
         {
             return 0;
         }

@@ -74,6 +74,9 @@ internal enum LeaseRequestKind : byte
 
     /// <summary>To the sender of the jobs: "I still have these". It gets no answer.</summary>
     Renew = 2,
+
+    /// <summary>To the sender, from release 1.19: "give me some of these, or later ones of your choice".</summary>
+    Credit = 3,
 }
 
 /// <summary>Asks a member about jobs of one name.</summary>
@@ -88,16 +91,22 @@ internal sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Coun
     /// </summary>
     public const int JobsPerMessageMax = 48;
 
+    /// <summary>For a credit: the asking member has the sender's jobs up to this Lamport time.</summary>
+    public ulong Until { get; init; }
+
+    public bool IsToSender => Kind is LeaseRequestKind.Take or LeaseRequestKind.Credit;
+
     internal override SerfMessageType Type => SerfMessageType.LeaseRequest;
 
     internal static LeaseRequest Read(ref VarintReader parts)
     {
         LeaseRequest request = new(
             parts.Number(),
-            (LeaseRequestKind)parts.Number((ulong)LeaseRequestKind.Renew),
+            (LeaseRequestKind)parts.Number((ulong)LeaseRequestKind.Credit),
             (int)parts.Number(JobsPerMessageMax),
             (uint)parts.Fixed(sizeof(uint)),
             []);
+        request = request.Kind == LeaseRequestKind.Credit ? request with { Until = parts.Number() } : request;
         while (!parts.Rest.IsEmpty && request.Ids.Count < JobsPerMessageMax)
         {
             request.Ids.Add(JobCompletion.ReadId(ref parts));
@@ -112,6 +121,11 @@ internal sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Coun
         output.WriteByte((byte)Kind);
         Varint.Write((ulong)Count, output);
         Varint.WriteFixed(Name, sizeof(uint), output);
+        if (Kind == LeaseRequestKind.Credit)
+        {
+            Varint.Write(Until, output);
+        }
+
         Ids.ForEach(id => JobCompletion.WriteId(id, output));
     }
 }
@@ -148,6 +162,12 @@ internal sealed record LeaseResponse(
     // In place of a LeaseStatus: a JobState comes first.
     private const byte HasState = 8;
 
+    // Before all statuses: an ID follows.
+    private const byte IsChosen = 9;
+
+    /// <summary>Further jobs that the sender grants against a credit.</summary>
+    public List<EventId> Chosen { get; init; } = [];
+
     /// <summary>The states of claimed jobs that have had a turn, with their indexes in <see cref="Jobs"/>.</summary>
     public List<(int Index, JobState State)> States { get; init; } = [];
 
@@ -156,6 +176,12 @@ internal sealed record LeaseResponse(
     internal static LeaseResponse Read(ref VarintReader parts)
     {
         LeaseResponse response = new(parts.Number(), (int)parts.Number(int.MaxValue), []);
+        while (parts.Rest is [IsChosen, ..] && response.Chosen.Count < LeaseRequest.JobsPerMessageMax)
+        {
+            _ = parts.Number();
+            response.Chosen.Add(JobCompletion.ReadId(ref parts));
+        }
+
         while (!parts.Rest.IsEmpty && response.Jobs.Count < LeaseRequest.JobsPerMessageMax)
         {
             bool hasState = parts.Rest[0] == HasState;
@@ -177,6 +203,12 @@ internal sealed record LeaseResponse(
     {
         Varint.Write(Token, output);
         Varint.Write((ulong)WaitingCount, output);
+        foreach (EventId id in Chosen)
+        {
+            output.WriteByte(IsChosen);
+            JobCompletion.WriteId(id, output);
+        }
+
         int next = 0;
         for (int index = 0; index < Jobs.Count; index++)
         {

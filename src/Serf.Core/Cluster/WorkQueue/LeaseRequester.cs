@@ -189,7 +189,7 @@ internal sealed class LeaseRequester(
             Node.Requests.RecordResponse(from.Member.Address, round.BegunAt, now);
         }
 
-        bool isToSender = round.Request.Kind == LeaseRequestKind.Take;
+        bool isToSender = round.Request.IsToSender;
         if (isToSender)
         {
             RecordWaiting(round.Request, response.WaitingCount, from, now);
@@ -215,7 +215,24 @@ internal sealed class LeaseRequester(
             }
         }
 
+        AddChosen(round, response.Chosen, won, now);
         FinishIfComplete(round, won, now);
+    }
+
+    // A job that is refused here is claimed when its lease has expired. That is rare: the sender knows what suits.
+    private void AddChosen(LeaseRound round, List<EventId> chosen, List<Job> won, Instant now)
+    {
+        List<QueuePeer>? workers = null;
+        foreach (EventId id in round.Request.Kind == LeaseRequestKind.Credit ? chosen : [])
+        {
+            if (won.Count < round.Request.Count
+                && table.Find(id) is { Holder: null, Round: null, Witness: null, NeedsClaim: false, State.Turn: 0 } job
+                && job.Queue == round.Jobs[0].Queue && job.CameAt >= guard.TakesFrom(now) && !won.Contains(job)
+                && Suits(job, ref workers, now))
+            {
+                won.Add(job);
+            }
+        }
     }
 
     /// <param name="won">Jobs that their sender has given.</param>
@@ -432,6 +449,14 @@ internal sealed class LeaseRequester(
         LeaseRequest request = new(
             Node.Random.NextUInt64(), kind, count, jobs[0].Queue.Hash,
             jobs.ConvertAll(static job => job.Id));
+        if (kind == LeaseRequestKind.Take && target!.IsCurrent && jobs[0].Queue.Backoff.Probe is null)
+        {
+            request = request with
+            {
+                Kind = LeaseRequestKind.Credit, Count = consumer.WantedCount, Until = NewestTimeAfter(jobs[^1]),
+            };
+        }
+
         LeaseRound round = new(consumer, request, jobs, target, now);
 
         // A claim lists more jobs than it claims, so that a node that was away learns sooner which jobs are
@@ -441,6 +466,21 @@ internal sealed class LeaseRequester(
             target is null ? peers.Alive.FindAll(peer => !jobs.TrueForAll(peer.HasStoppedAfter)) : [target];
         asked.ForEach(round.Await);
         _rounds.Add(round);
+    }
+
+    // Of the jobs from the same sender.
+    private static ulong NewestTimeAfter(Job last)
+    {
+        int lookCount = 0;
+        foreach (Job job in last.Queue.Open.Reverse())
+        {
+            if (job.Sender == last.Sender || ++lookCount == ScanCountMax)
+            {
+                return Math.Max(job.Id.Time, last.Id.Time);
+            }
+        }
+
+        return last.Id.Time;
     }
 
     private void Send(LeaseRound round, Instant now)

@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Primitives;
 
@@ -8,6 +9,9 @@ internal sealed class LeaseResponder(
     QueuePeers peers, JobTable table, LeaseGrantor grantor, JobCollisionResolver collisions,
     LeaseRequester leaseRequester)
 {
+    // More than a hundred workers hold at once.
+    private const int ScanCountMax = 8192;
+
     public void HandleRequest(LeaseRequest request, QueuePeer requester, Instant now)
     {
         if (request.Kind == LeaseRequestKind.Renew)
@@ -50,10 +54,44 @@ internal sealed class LeaseResponder(
             response.Jobs.Add((state, completion ?? default));
         }
 
-        int waitingCount = request.Kind == LeaseRequestKind.Take
-            ? grantor.RecordAsked(request, requester, isServed: givenCount > 0)
+        List<EventId> chosen = request is { Kind: LeaseRequestKind.Credit, Ids.Count: > 0 }
+            ? requester.Choices.To(request.Token, () => Choose(request, request.Count - givenCount, requester, now))
+            : [];
+        int waitingCount = request.IsToSender
+            ? grantor.RecordAsked(request, requester, isServed: givenCount + chosen.Count > 0)
             : 0;
-        peers.Send(requester, response with { WaitingCount = waitingCount }, now);
+        peers.Send(requester, response with { WaitingCount = waitingCount, Chosen = chosen }, now);
+    }
+
+    // All workers name the oldest jobs. Those who come too late for them get the next ones.
+    private List<EventId> Choose(LeaseRequest request, int count, QueuePeer requester, Instant now)
+    {
+        List<EventId> chosen = [];
+        EventId last = request.Ids[^1];
+        if (count == 0 || last.Time >= request.Until
+            || table.Queues.Find(one => one.IsDeclared && one.Hash == request.Name) is not { } queue)
+        {
+            return chosen;
+        }
+
+        int lookCount = 0;
+        foreach (Job job in queue.OpenBetween(last.Time + 1, request.Until))
+        {
+            if (job is { Holder: null, State.Turn: 0 } && job.Sender == peers.Self.Hash && !grantor.IsGiven(job.Id)
+                && !collisions.Holds(job.Id)
+                && job.Event.Target?.Selects(requester.Member.Name, requester.Member.Tags) != false
+                && grantor.Grant(job.Id, requester, isWanted: true, now) == LeaseStatus.Granted)
+            {
+                chosen.Add(job.Id);
+            }
+
+            if (chosen.Count == count || ++lookCount == ScanCountMax)
+            {
+                break;
+            }
+        }
+
+        return chosen;
     }
 
     private void Renew(EventId id, QueuePeer holder, Instant now)

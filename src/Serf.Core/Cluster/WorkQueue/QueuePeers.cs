@@ -47,6 +47,11 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// </summary>
     public ReplicationCursor? UpdateCursor { get; set; }
 
+    public RecentChoices Choices => field ??= new();
+
+    /// <summary>The member and this node know the messages of release 1.19.</summary>
+    public bool IsCurrent => ReplicatesJobs && Member.Release.IsAtLeast119 && node.Options.Release.IsAtLeast119;
+
     /// <summary>When this node first dealt with the member.</summary>
     public Instant MetAt { get; } = metAt;
 

@@ -11,7 +11,7 @@ namespace Serf.Cli.Decode;
 /// <summary>The messages of the work queue (<c>docs/protocol/queue.md#messages</c>).</summary>
 internal static class JobMessageDecoder
 {
-    private static readonly string[] _requestKinds = ["take", "claim", "keep"];
+    private static readonly string[] _requestKinds = ["take", "claim", "keep", "credit"];
     private static readonly string[] _states = ["free", "yours", "taken", "done", "open"];
 
     /// <returns>The name of the message, and null or the reason why it cannot be read.</returns>
@@ -59,6 +59,8 @@ internal static class JobMessageDecoder
             new("Waiting", (long)response.WaitingCount),
             new("Items", response.Jobs.ConvertAll<object>(
                 static item => ByteString.FromText(_states[(int)item.State]))),
+            .. response.Chosen.Count == 0 ? [] : (DecodedField[])
+                [new("Chosen", response.Chosen.ConvertAll<object>(static id => ByteString.FromText(id.ToString())))],
         ],
         JobNotification call => [new("NameHash", (long)call.Name), new("LTime", call.Time)],
         JobCompletions done =>
