@@ -31,6 +31,7 @@ internal static class JobMessageSamples
         JobState state = new(2, JobPhase.Waiting, 9, 1_800_000_000_000) { FailureCount = 1, FailedOn = [9] };
         yield return Bytes(new LeaseResponse(5, 0, [(LeaseStatus.Free, default)]) { States = [(0, state)] });
         yield return Bytes(new StreamedMessage(new LeaseRequest(5, LeaseRequestKind.Claim, 1, name, ids)));
+        yield return Bytes(new RelayRequest(9, new JobUpdates(5, [new(ids[1], marks[1], null)])));
         yield return Bytes(new JobUpdates(5, [new(ids[0], null, state), new(ids[1], marks[1], null)]));
         yield return Bytes(new JobHello(1, 1, 0, HelloTraits.HasStore | HelloTraits.HandsOver, 7, 8, [name], [new(queue, true)]));
         foreach (TableSection section in Enum.GetValues<TableSection>())

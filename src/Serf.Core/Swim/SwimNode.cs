@@ -202,6 +202,9 @@ internal sealed class SwimNode : IGossipNode
         return queue;
     }
 
+    /// <summary>Null before <see cref="CreateTree"/>.</summary>
+    public BroadcastTree? Tree => _packets.Tree;
+
     /// <summary>Makes the node's only tree, which spares the messages of a queue their repetitions.</summary>
     public BroadcastTree CreateTree(GossipQueue queue)
     {

@@ -65,6 +65,8 @@ internal sealed class JobScript
 
     public JobRecorder Record => _jobs.Jobs.Record;
 
+    public List<AgentObserver> Observers => _jobs.Cluster.Observers;
+
     public Machine Machine(int slot) => _jobs.Cluster.Machines[slot];
 
     public SimAgent Agent(int slot) => Machine(slot).Agent!;

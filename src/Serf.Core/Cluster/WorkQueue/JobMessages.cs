@@ -39,7 +39,9 @@ internal sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMes
         return message;
     }
 
-    private protected override void WriteBody(ByteBuffer output)
+    private protected override void WriteBody(ByteBuffer output) => WriteUpdates(output);
+
+    internal void WriteUpdates(ByteBuffer output)
     {
         Varint.Write(Token, output);
         foreach (JobUpdate update in Updates)
@@ -49,6 +51,19 @@ internal sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMes
             update.Completion?.WriteEnd(output);
             update.State?.Write(output);
         }
+    }
+}
+
+/// <summary>Asks a member to pass updates to all others. The ack says that all have them.</summary>
+/// <param name="MemberSum">See <see cref="Swim.Gossip.Tree.BroadcastTree.MemberSum"/>.</param>
+internal sealed record RelayRequest(uint MemberSum, JobUpdates Updates) : JobMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.JobRelay;
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.WriteFixed(MemberSum, sizeof(uint), output);
+        Updates.WriteUpdates(output);
     }
 }
 

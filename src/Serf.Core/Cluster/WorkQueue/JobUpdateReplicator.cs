@@ -27,11 +27,14 @@ internal sealed class ReplicationCursor(long next)
 
 /// <summary>
 /// Sends the completions and job states of this node to all members, until each has confirmed them
-/// (<c>docs/protocol/queue.md#updates</c>). A member that was down or partitioned receives them when it
-/// returns.
+/// (<c>docs/protocol/queue.md#updates</c>): through a <see cref="JobUpdateRelay"/> where that saves packets, and directly
+/// otherwise. A member that was down or partitioned receives them when it returns.
 /// </summary>
 internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : NodePart(node)
 {
+    /// <summary>The bytes of the updates in one message.</summary>
+    public const int BatchSize = 1152;
+
     /// <summary>
     /// Own updates that a node keeps for members that are away. A member that misses older ones gets them
     /// when it compares its table.
@@ -41,11 +44,15 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     // How many earlier updates a new member receives.
     private const int PastCount = 1024;
 
-    // The bytes of the updates in one message.
-    private const int BatchSize = 1152;
-
     // State exchanges at once with members that may not know this node. Each of them gossips what it learns.
     private const int IntroductionCountMax = 8;
+
+    // Members that get a batch beside the relay, in case that one dies together with this node.
+    private const int CopyCount = 2;
+
+    // Beyond the round trips to the relay and down its tree.
+    private static readonly TimeSpan _relayTimeout = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan _relayPause = TimeSpan.FromSeconds(2);
 
     private readonly List<JobUpdate> _updates = [];
 
@@ -56,6 +63,14 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     // Added to a number to get a token. Acks from before this node's restart do not match.
     private ulong? _salt;
     private Instant _nextAt;
+
+    // Earlier updates are sent directly to the members that lack them. Later ones are with the relay, or wait for it.
+    private long _directEnd;
+    private Instant _directUntil = Instant.LongAgo;
+    private RelayedBatch? _relayed;
+
+    /// <summary>The hash of the member that is asked to relay: the sender of the latest job.</summary>
+    public uint RelayHash { get; set; }
 
     /// <summary>The number of updates so far.</summary>
     public long End => _first + _updates.Count;
@@ -95,6 +110,11 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
 
     public void HandleAck(UpdateAck ack, QueuePeer peer, Instant now)
     {
+        if (_relayed is { } batch && ack.Token == batch.Token)
+        {
+            Confirm(batch, now);
+        }
+
         if (peer.UpdateCursor is not { SendCount: > 0 } cursor || ack.Token != TokenOf(cursor))
         {
             return;
@@ -120,13 +140,13 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     public override void Advance(Instant now)
     {
         List<QueuePeer> others = peers.Others;
-        _nextAt = now + GatherTime(others.Count);
-        DueAt = Instant.Never;
+        _nextAt = now + (TryRelay(others, now) ? JobUpdateRelay.GatherTime : GatherTime(others.Count));
+        DueAt = _relayed?.Until ?? Instant.Never;
         int introductionCount = 0;
         foreach (QueuePeer peer in others)
         {
             ReplicationCursor cursor = CursorOf(peer);
-            if (cursor.Next < End)
+            if (cursor.Next < _directEnd || (cursor.SendCount > 0 && cursor.Next < End))
             {
                 if (cursor.SendCount == 0 || cursor.RepeatAt <= now)
                 {
@@ -145,6 +165,58 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
         }
 
         _sentEnd = End;
+    }
+
+    /// <returns>False if all updates are sent directly.</returns>
+    private bool TryRelay(List<QueuePeer> others, Instant now)
+    {
+        // Full batches cost no more packets on the direct way.
+        if (_relayed?.Until <= now || EndOfBatch(Math.Max(_relayed?.End ?? _directEnd, _first)) < End)
+        {
+            _directUntil = now + _relayPause;
+        }
+
+        if (now < _directUntil || others.Count <= CopyCount + 1 || !others.TrueForAll(static peer => peer.IsCurrent)
+            || peers.Find(RelayHash) is not { IsAlive: true } relay)
+        {
+            (_relayed, _directEnd) = (null, End);
+            return false;
+        }
+
+        if (_relayed is null && _directEnd < End)
+        {
+            JobUpdates copy = new(Token: 0, _updates.GetRange((int)(_directEnd - _first), (int)(End - _directEnd)));
+            List<QueuePeer> rest = others.FindAll(peer => peer != relay);
+            TimeSpan roundTrip = relay.RoundTrip;
+            for (int index = 0; index < CopyCount; index++)
+            {
+                QueuePeer keeper = rest[(int)((peers.Self.Hash + (long)index) % rest.Count)];
+                roundTrip = keeper.RoundTrip > roundTrip ? keeper.RoundTrip : roundTrip;
+                peers.Send(keeper, copy, now);
+            }
+
+            // The tokens of cursors are far lower.
+            ulong token = (Node.Random.NextUInt64() >> 24) | (1UL << 40);
+            _relayed = new RelayedBatch(token, End, others, now + _relayTimeout + (4 * roundTrip));
+            peers.Send(relay, new RelayRequest(Node.Swim.Tree!.MemberSum, copy with { Token = token }), now);
+        }
+
+        return true;
+    }
+
+    // After a change of members, one that has returned may not have been in the tree.
+    private void Confirm(RelayedBatch batch, Instant now)
+    {
+        foreach (QueuePeer peer in batch.Members == peers.Others ? batch.Members : [])
+        {
+            if (CursorOf(peer) is { SendCount: 0 } cursor && cursor.Next >= _directEnd)
+            {
+                cursor.Next = Math.Max(cursor.Next, batch.End);
+            }
+        }
+
+        (_relayed, _directEnd) = (null, batch.End);
+        Schedule(now);
     }
 
     // Every worker sends to every member, so the packets of a busy cluster grow with the square of its size, and
@@ -187,5 +259,17 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
         }
 
         return end;
+    }
+
+    /// <param name="members">The other live members when it was sent.</param>
+    private sealed class RelayedBatch(ulong token, long end, List<QueuePeer> members, Instant until)
+    {
+        public ulong Token => token;
+
+        public long End => end;
+
+        public List<QueuePeer> Members => members;
+
+        public Instant Until => until;
     }
 }

@@ -26,6 +26,7 @@ internal sealed class JobUpdater(
     /// <summary>Applies a completion of this node.</summary>
     public void Publish(JobCompletion completion, Instant now)
     {
+        replicator.RelayHash = table.Find(completion.Id)?.Sender ?? replicator.RelayHash;
         if (Apply(completion, now))
         {
             Send(new JobUpdate(completion.Id, completion, null), now);
@@ -35,6 +36,7 @@ internal sealed class JobUpdater(
     /// <summary>Applies a state that this node has made.</summary>
     public void Publish(Job job, JobState state, Instant now)
     {
+        replicator.RelayHash = job.Sender;
         if (Merge(job, state, now))
         {
             Send(new JobUpdate(job.Id, null, state), now);

@@ -28,7 +28,7 @@ internal abstract record JobMessage : IMemberMessage
     /// <summary>Whether messages of this type belong to the work queue.</summary>
     public static bool HasType(SerfMessageType type) => type
         is (>= SerfMessageType.LeaseRequest and <= SerfMessageType.JobStreamed)
-        or (>= SerfMessageType.JobHello and <= SerfMessageType.JobTableResponse);
+        or (>= SerfMessageType.JobHello and <= SerfMessageType.JobTableResponse) or SerfMessageType.JobRelay;
 
     /// <summary>Writes the whole message, with its type.</summary>
     public void Write(ReadOnlySpan<byte> from, ByteBuffer output)
@@ -55,6 +55,7 @@ internal abstract record JobMessage : IMemberMessage
             SerfMessageType.JobStreamed => StreamedMessage.Read(ref parts),
             SerfMessageType.JobHello => JobHello.Read(ref parts),
             SerfMessageType.JobUpdates => JobUpdates.Read(ref parts),
+            SerfMessageType.JobRelay => new RelayRequest((uint)parts.Fixed(sizeof(uint)), JobUpdates.Read(ref parts)),
             SerfMessageType.JobTableRequest => JobTableRequest.Read(ref parts),
             SerfMessageType.JobTableResponse => JobTableResponse.Read(ref parts),
             _ => null,

@@ -29,6 +29,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     private readonly QueuePeers _peers;
     private readonly JobTable _table;
     private readonly JobUpdateReplicator _replicator;
+    private readonly JobUpdateRelay _relay;
     private readonly JobUpdater _updater;
     private readonly WorkerRegistry _registry;
     private readonly JobClassifier _classifier;
@@ -64,7 +65,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _peers = new QueuePeers(node, members, new MemberSender(node, peers, HandleOwnMessage));
         _table = new JobTable(Math.Min((store?.SizeMax ?? StoreOptions.SizeDefault) / 2, Limits.JobRoomMax));
         Grantor = new LeaseGrantor(node, _peers);
-        _replicator = new JobUpdateReplicator(node, _peers);
+        (_replicator, _relay) = (new JobUpdateReplicator(node, _peers), new JobUpdateRelay(node, _peers));
         _updater = new JobUpdater(node, eventState, _table, Grantor, _replicator, stored?.Writer, OnJobState, OnEnded);
         _registry = new WorkerRegistry(node, members, _peers, _table);
         _unhandled = store is null ? null : new UnhandledExpiry(node, _table, store.Options.AgeMax);
@@ -105,7 +106,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             _scanner, _unhandled);
         JobExpiry expiry = new(node, _peers, _table, _updater, Grantor, _guard);
         _parts = [Grantor, _requester, _attempts, _replicator, Collisions, _registry, _antiEntropy, _shutdown, expiry,
-            Administration];
+            Administration, _relay];
         _parts = _table.Journal is null ? _parts : [.. _parts, _unhandled!, _table.Journal];
     }
 
@@ -450,6 +451,10 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
                     _peers.Send(from, new UpdateAck(updates.Token), now);
                 }
 
+                break;
+            case RelayRequest relayed when from.IsCurrent:
+                Dispatch(relayed.Updates with { Token = 0 }, from, now);
+                _relay.HandleRequest(relayed, from, now);
                 break;
             case UpdateAck ack:
                 _replicator.HandleAck(ack, from, now);

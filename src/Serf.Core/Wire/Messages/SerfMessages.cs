@@ -357,6 +357,7 @@ internal enum SerfMessageType : byte
     PieceResponse = 221,
     Call = 222,
     EventBatch = 223,
+    JobRelay = 224,
 }
 
 /// <summary>

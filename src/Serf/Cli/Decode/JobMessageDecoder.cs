@@ -39,6 +39,7 @@ internal static class JobMessageDecoder
         SerfMessageType.JobStreamed => "jobStreamed",
         SerfMessageType.JobHello => "jobHello",
         SerfMessageType.JobUpdates => "jobUpdates",
+        SerfMessageType.JobRelay => "jobRelay",
         SerfMessageType.JobTableRequest => "jobRequest",
         _ => "jobPiece",
     };
@@ -75,6 +76,7 @@ internal static class JobMessageDecoder
             new("Queues", hello.Queues.ConvertAll<object>(static worker => worker.Queue.Name)),
         ],
         JobUpdates update => [new("Token", update.Token), new("Updates", update.Updates.ConvertAll(ReadUpdate))],
+        RelayRequest relay => [new("MemberSum", (long)relay.MemberSum), .. Fields(relay.Updates)],
         JobTableRequest request =>
         [
             new("Token", request.Token),

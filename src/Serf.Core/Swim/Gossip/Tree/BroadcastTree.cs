@@ -26,6 +26,9 @@ internal sealed class BroadcastTree(
     /// <inheritdoc cref="TreeSender.IsSettled"/>
     public bool IsSettled => _sender.IsSettled;
 
+    /// <inheritdoc cref="TreeBranch.SumOf"/>
+    public uint MemberSum => TreeBranch.SumOf(Node.Members);
+
     public override Instant Deadline => Instant.Min(_sender.Deadline, _receiver.Deadline);
 
     /// <summary>Sends a message of this node.</summary>
@@ -36,6 +39,10 @@ internal sealed class BroadcastTree(
             gossip.Add(message);
         }
     }
+
+    /// <inheritdoc cref="TreeSender.SendConfirmed"/>
+    public void SendConfirmed(ReadOnlySpan<byte> message, Instant now, Action onStable) =>
+        _sender.SendConfirmed(message, now, onStable);
 
     /// <summary>Forwards a message of another node, unless the tree takes care of that.</summary>
     /// <param name="isNew">This node has not had it before.</param>

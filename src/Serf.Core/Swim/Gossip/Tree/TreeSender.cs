@@ -33,6 +33,9 @@ internal sealed class TreeSender(
     private readonly UnstableBatches _unstable = new();
     private readonly ByteBuffer _batch = new();
 
+    // One for each batch that is not stable, oldest first; null for a batch of events.
+    private readonly List<Action?> _onStable = [];
+
     // Null unless all members that were alive at this sum take part.
     private TreeBranch? _branch;
     private uint? _memberSum;
@@ -49,6 +52,7 @@ internal sealed class TreeSender(
     private Instant _pausedUntil = Instant.LongAgo;
     private int _failureCount;
     private bool _isBroken;
+    private bool _hasLastMessage;
 
     /// <summary>Messages that no member has been sent yet.</summary>
     public int Count => _queue.Count;
@@ -65,7 +69,7 @@ internal sealed class TreeSender(
     /// <returns>False if the message must be gossiped.</returns>
     public bool TryAdd(ReadOnlySpan<byte> message, Instant now)
     {
-        IsSettled = false;
+        (IsSettled, _hasLastMessage) = (false, false);
 
         // A message must not overtake those that wait in the other queue.
         if (message.Length + Overhead > BatchSize || now < _pausedUntil || gossip.Eager.UnsentCount > 0
@@ -76,7 +80,21 @@ internal sealed class TreeSender(
         }
 
         _queue.Add(message, name: default, onCompleted: null, sentTo: 0);
+        _hasLastMessage = true;
         return true;
+    }
+
+    /// <summary>Sends a message at once, or drops it if the tree is not in use. Gossip never takes it.</summary>
+    /// <param name="onStable">Runs if all members acknowledge it within the session.</param>
+    public void SendConfirmed(ReadOnlySpan<byte> message, Instant now, Action onStable)
+    {
+        if (message.Length + Overhead <= BatchSize && now >= _pausedUntil && TryBeginSession(now)
+            && rates.LastFree(_branch!.Children) < now + Node.Options.GossipInterval)
+        {
+            _batch.Clear();
+            ((IBroadcastSink)this).Add(message);
+            SendBatch(Timeout(), compresses: false, onStable, now);
+        }
     }
 
     /// <returns>False if the ack is for another session.</returns>
@@ -140,6 +158,8 @@ internal sealed class TreeSender(
         if (sum != _memberSum || _isBroken || HasTimedOut || _next >= BatchCountMax)
         {
             HandOver();
+            _hasLastMessage &= IsSettled;
+            _onStable.Clear();
             bool isPossible = gossipPeers is { HasLiveEager: true, HasOthers: false } && !Node.Self.IsGone
                 && gossipPeers.FirstTick != Instant.Never && new List<SwimMember>(Node.Members.List)
                     .TrueForAll(member => member.IsGone || Node.Observer.ReadsTrees(member));
@@ -163,19 +183,25 @@ internal sealed class TreeSender(
         }
 
         TimeSpan timeout = Timeout();
-        _checkAt = _stable == _next ? now + timeout : _checkAt;
         long room = rates.RoomFor(children.Count, now, out Instant freeAt);
         BeginRound(now);
         for (int count = 0; count < room && rates.LastFree(children) < now && TryFillBatch(); count++)
         {
-            _timed ??= (_next, now);
-            _unstable.Add(_next, _batch.Written);
-            _branch.Send(BatchOf(_batch.Written, timeout), compresses: count == 0, now);
-            _next++;
+            SendBatch(timeout, compresses: count == 0, onStable: null, now);
         }
 
         _queue.EndRound();
         _sendAt = Instant.Max(Instant.Max(_sendAt, rates.LastFree(children)), room < 1 ? freeAt : now);
+    }
+
+    private void SendBatch(TimeSpan timeout, bool compresses, Action? onStable, Instant now)
+    {
+        _checkAt = _stable == _next ? now + timeout : _checkAt;
+        _timed ??= (_next, now);
+        _unstable.Add(_next, onStable is null ? _batch.Written : []);
+        _onStable.Add(onStable);
+        _branch!.Send(BatchOf(_batch.Written, timeout), compresses, now);
+        _next++;
     }
 
     private void BeginRound(Instant now) =>
@@ -229,11 +255,18 @@ internal sealed class TreeSender(
             (_pausedUntil, _failureCount) = (now, _failureCount - 1);
         }
 
+        for (int index = 0; index < stable - _stable; index++)
+        {
+            _onStable[index]?.Invoke();
+        }
+
+        _onStable.RemoveRange(0, (int)(stable - _stable));
         (_stable, _failureCount) = (stable, stable >= ProvenCount ? 0 : _failureCount);
         _unstable.DropBefore(stable);
         if (_checkAt != Instant.Never)
         {
-            (_checkAt, IsSettled) = (now + Timeout(), stable == _next && Count == 0 && now >= _pausedUntil);
+            _checkAt = now + Timeout();
+            IsSettled |= _hasLastMessage && stable == _next && Count == 0 && now >= _pausedUntil;
         }
     }
 
@@ -263,6 +296,7 @@ internal sealed class TreeSender(
             return;
         }
 
+        _hasLastMessage = false;
         BeginRound(Node.Now);
         _ = _queue.Take(new GossipTarget(SentBits: 1), overhead: 0, int.MaxValue, int.MaxValue, gossip);
         _queue.EndRound();

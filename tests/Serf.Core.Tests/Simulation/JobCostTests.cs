@@ -1,0 +1,101 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Jobs;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+/// <summary>What jobs cost, in packets and in simulated time.</summary>
+public sealed class JobCostTests(ITestOutputHelper output)
+{
+    private const int WorkerCount = 29;
+
+    [Fact]
+    public void Nine_distant_workers_finish_five_times_as_many_jobs_as_one()
+    {
+        double ratio = TimeOfBacklog(1) / TimeOfBacklog(9);
+
+        output.WriteLine($"cost: ratio {ratio:F1}");
+        Assert.InRange(ratio, 5, 10);
+    }
+
+    [Theory]
+    [InlineData(2.0, 20, 120)]
+    [InlineData(0.01, 500, 65)]
+    public void A_job_takes_few_packets_among_thirty_nodes(double interval, int count, int packetCountMax)
+    {
+        JobScript script = Found(WorkerCount);
+        Counter counter = new();
+        script.Observers.Add(counter);
+        SendAll(script, count: 5, interval: 1);
+        script.Run(10);
+        double idle = counter.During(() => script.Run(count * interval));
+        double busy = counter.During(() => SendAll(script, count, interval));
+
+        output.WriteLine($"cost: {(busy - idle) / count:F0} packets");
+        Assert.InRange((busy - idle) / count, WorkerCount, packetCountMax);
+        Assert.Null(script.Finish());
+    }
+
+    [Fact]
+    public void All_members_get_a_completion_although_its_relay_dies()
+    {
+        JobScript script = Found(workerCount: 8);
+        SimJob job = script.Send(0);
+        script.RunUntil(() => job.Turns is [{ IsDone: true }]);
+        script.Agent(0).Kill(isPowerLost: true);
+        script.Run(0.5);
+
+        Assert.All(Enumerable.Range(1, 8), slot => Assert.Null(script.Host(slot).Serf.Jobs.Find(job.Ids.Single())));
+    }
+
+    private static JobScript Found(int workerCount) =>
+        new JobScript([JobRole.Store, .. Enumerable.Repeat(JobRole.Worker, workerCount)]).Found(workerCount + 1);
+
+    private static List<SimJob> SendAll(JobScript script, int count, double interval)
+    {
+        List<SimJob> jobs = [];
+        for (int index = 0; index < count; index++)
+        {
+            jobs.Add(script.Send(0));
+            jobs[^1].RunTime = TimeSpan.FromMilliseconds(0.1);
+            script.Run(interval);
+        }
+
+        return jobs;
+    }
+
+    private static double TimeOfBacklog(int workerCount)
+    {
+        JobScript script = Found(workerCount);
+        _ = script.World.Network.Shape(0, rate: 1e9, TimeSpan.FromMilliseconds(120));
+        script.Run(20);
+        Instant start = script.World.Now;
+        List<SimJob> jobs = SendAll(script, count: 3000, interval: 0.0001);
+        while (jobs.Exists(static job => job.Turns is not [{ IsDone: true }]) && script.World.Now < start + TimeSpan.FromMinutes(2))
+        {
+            script.Run(0.1);
+        }
+
+        double time = (script.World.Now - start).TotalSeconds;
+        Assert.Null(script.Finish());
+        return time;
+    }
+
+    private sealed class Counter : AgentObserver
+    {
+        private int _count;
+
+        public override void OnPacketSent(SimAgent agent, ReadOnlySpan<byte> packet) => _count++;
+
+        public int During(Action action)
+        {
+            _count = 0;
+            action();
+            return _count;
+        }
+    }
+}
