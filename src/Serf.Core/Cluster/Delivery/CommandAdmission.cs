@@ -61,7 +61,8 @@ internal static class CommandAdmission
 
         // The agent before this one may have refused it, and have had no room on the disk to record that.
         bool isNewAgent = wallTime - gate.Used.OpenedAt < signature.ExpiresAt - signature.SignedAt;
-        if (error is null && isNewAgent && command.LamportTime < contactedAt)
+        bool isOlder = command.Origin.SentAt != 0 && command.Origin.SentAt < gate.Used.OpenedAt;
+        if (error is null && isNewAgent && (command.LamportTime < contactedAt || isOlder))
         {
             error = FailureText.PerhapsSignedBeforeStart + ", because it was sent before the agent joined";
         }

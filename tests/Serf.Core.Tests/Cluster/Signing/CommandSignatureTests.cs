@@ -75,6 +75,24 @@ public sealed class CommandSignatureTests : ISignatureFile
     }
 
     [Fact]
+    public void A_new_agent_refuses_what_is_older_by_the_senders_clock()
+    {
+        string? Rejection(long sentAt)
+        {
+            _file = [];
+            UserEvent signed = Event();
+            UserEvent sent = new(signed.LamportTime, signed.WireName, signed.Payload, signed.Coalesce)
+            {
+                Origin = signed.Origin with { SentAt = sentAt },
+            };
+            return CommandAdmission.UseSignature(Open(SignedAt - 500), sent, SignedAt).Rejection;
+        }
+
+        Assert.EndsWith("before the agent joined", Rejection(SignedAt - 600), StringComparison.Ordinal);
+        Assert.Null(Rejection(SignedAt - 400));
+    }
+
+    [Fact]
     public void The_signers_of_names_cannot_run_commands()
     {
         _gate.Signers = new([new("*", ["anna:" + Convert.ToBase64String(SimSigner.Key)])]);
