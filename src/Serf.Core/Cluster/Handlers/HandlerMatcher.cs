@@ -25,7 +25,6 @@ internal sealed class HandlerMatcher
             }
 
             own.Add(handler.Filter);
-            TakesOnlyJobs &= handler.Filter.IsForJobs;
         }
 
         _handlers = [.. filters.Values];
@@ -35,8 +34,22 @@ internal sealed class HandlerMatcher
     /// <summary>No handler is configured.</summary>
     public bool IsEmpty => _handlers.Length == 0;
 
-    /// <summary>All handlers get their work from the work queue, so the arrival of an event starts no run.</summary>
-    public bool TakesOnlyJobs { get; } = true;
+    /// <summary>Whether the event's arrival can start a run. Handlers for jobs get them from the work queue.</summary>
+    public bool StartsRun(SerfEvent serfEvent)
+    {
+        foreach (List<EventFilter> filters in _handlers)
+        {
+            foreach (EventFilter filter in filters)
+            {
+                if (!filter.IsForJobs && filter.Matches(serfEvent))
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>A command runs once for each filter that matches, or once for an event of the
     /// store.</summary>

@@ -193,7 +193,8 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
         }
 
         // The next sync of the store wakes the thread at the latest, to save the position.
-        _inbox.Post(new HandlerMessage(invocation, isMerging), canWait: Matcher.TakesOnlyJobs && invocation.IsStored);
+        bool canWait = invocation.IsStored && !Matcher.StartsRun(invocation.Event);
+        _inbox.Post(new HandlerMessage(invocation, isMerging), canWait);
         Start();
         return true;
     }

@@ -23,7 +23,7 @@ internal sealed class ConsoleWriter : IDisposable
     private const int BatchSizeMax = 64 * 1024;
 
     // Pause before a write, to batch more lines. One wake-up of the thread costs more than writing a line.
-    private const int GatherMilliseconds = 5;
+    private const int GatherMilliseconds = 25;
     private const string OutputPrefix = "==> ";
     private const string InformationPrefix = "    ";
 

@@ -13,8 +13,10 @@ public sealed class HandlerInboxTests
 {
     [Theory]
     [InlineData("one:queue=work", HandlerInbox.GatheredCountMax)]
-    [InlineData("one:queue=work user:other=work", 0)]
-    public void Events_gather_without_a_wake_up_only_if_all_handlers_take_jobs(string handlers, int quietCount)
+    [InlineData("one:queue=work user:other=work", HandlerInbox.GatheredCountMax)]
+    [InlineData("one:other=work user:queue=work", 0)]
+    [InlineData("*=work", 0)]
+    public void Events_gather_without_a_wake_up_only_if_they_start_no_run(string handlers, int quietCount)
     {
         HandlerMatcher matcher = new([.. handlers.Split(' ').SelectMany(static one => HandlerRule.Parse(one))], hasStore: true);
         ByteString name = ByteString.FromText("queue");
@@ -25,7 +27,7 @@ public sealed class HandlerInboxTests
         {
             Assert.False(IsSignalled(inbox));
             UserEvent job = new((ulong)count, name, null, coalesce: false) { Position = (ulong)count };
-            inbox.Post(new HandlerMessage(new HandlerInvocation(job, name, Tags.Empty)), matcher.TakesOnlyJobs);
+            inbox.Post(new HandlerMessage(new HandlerInvocation(job, name, Tags.Empty)), !matcher.StartsRun(job));
         }
 
         Assert.True(IsSignalled(inbox));
