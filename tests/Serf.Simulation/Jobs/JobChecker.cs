@@ -113,9 +113,10 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
                 return $"it ends while it runs {job}";
             }
 
-            // A node reports no end for a job whose tombstone it has fetched.
+            // A node reports no end for a job whose tombstone it has fetched, or that fails again after a retry.
             if (turn.IsDone && hasPeer && !job.Ends.Exists(end => end.News.Agent.Slot != agent.Slot)
-                && !others.Exists(other => job.Ids.Any(id => other.Host.Serf.Jobs.FindEnd(id) is not null)))
+                && !others.Exists(other => job.Ids.Any(id => other.Host.Serf.Jobs.FindEnd(id) is not null
+                    || (turn.HasFailed && other.Host.Serf.Jobs.Find(id)?.State.Phase == JobPhase.Failed))))
             {
                 return $"it ends, and no other node knows that {job} is done";
             }

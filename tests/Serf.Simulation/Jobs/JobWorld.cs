@@ -160,9 +160,11 @@ internal sealed class JobWorld
     private void Retire(Machine machine)
     {
         machine.IsRetired = true;
-        if (machine.Agent is { IsEnding: false, Host.IsPaused: false } agent && (Options.IsGentle || _random.Below(2) == 0))
+        if (machine.Agent is { IsEnding: false, Host.IsPaused: false } agent && (Options.IsGentle || _random.Below(4) > 0))
         {
-            End(agent, static () => { });
+            // A server that merely stops stays a voter.
+            See(JobCoveragePoint.NodeLeft);
+            agent.Terminate(leaves: true, static () => { });
         }
         else if (machine.Agent is { } living)
         {
