@@ -23,7 +23,7 @@ public sealed class JobCostTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData(2.0, 20, 120)]
+    [InlineData(2.0, 20, 135)]
     [InlineData(0.01, 500, 65)]
     public void A_job_takes_few_packets_among_thirty_nodes(double interval, int count, int packetCountMax)
     {

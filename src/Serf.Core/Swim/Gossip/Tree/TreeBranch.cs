@@ -13,9 +13,6 @@ internal sealed class TreeBranch
     /// <summary>More children would take too much of one node's rate.</summary>
     public const int ChildCountMax = 32;
 
-    // Two, so that one lost packet does not leave a sender without any.
-    private const int WitnessCount = 2;
-
     private readonly SwimContext _node;
     private readonly GossipRateLimiter _rates;
     private readonly List<SwimMember> _group = [];
@@ -83,18 +80,15 @@ internal sealed class TreeBranch
         return false;
     }
 
-    /// <summary>Children with the same duties get the same packet, which is encrypted once.</summary>
-    /// <param name="batch">Only the first children get its patience, and only they get one without messages.</param>
+    /// <summary>Children with ranges of one size get the same packet, which is encrypted once.</summary>
     public void Send(TreeBatch batch, bool compresses, Instant now)
     {
-        int witnessCount = batch.Patience > 0 ? Math.Min(WitnessCount, _ranges.Length) : 0;
-        int end = batch.Messages.IsEmpty ? witnessCount : _ranges.Length;
-        for (int index = 0; index < end; index++)
+        for (int index = 0; index < _ranges.Length; index++)
         {
             _group.Add(Children[index]);
-            if (index + 1 == end || index + 1 == witnessCount || _ranges[index + 1] != _ranges[index])
+            if (index + 1 == _ranges.Length || _ranges[index + 1] != _ranges[index])
             {
-                (batch.Range, batch.Patience) = (_ranges[index], index < witnessCount ? batch.Patience : 0);
+                batch.Range = _ranges[index];
                 _node.Scratch.Clear();
                 batch.Write(_node.Scratch);
                 _rates.SendAll(_group, _node.Scratch.Written, compresses, now);

@@ -48,7 +48,7 @@ internal sealed class TreeReceiver(SwimContext node, GossipRateLimiter rates, Ou
     public void HandleBatch(in TreeBatch batch, Instant now)
     {
         Session? session = SessionOf(batch, now);
-        if (session is not null && batch.Patience > 0)
+        if (session is not null && (batch.Patience > 0 || session.Unstable is not null))
         {
             Watch(session, batch, now);
         }
@@ -195,12 +195,13 @@ internal sealed class TreeReceiver(SwimContext node, GossipRateLimiter rates, Ou
     {
         if (!batch.Messages.IsEmpty && (session.Unstable is not null || _timed.Count < WatchedCountMax))
         {
-            (session.Unstable ??= new()).Add(batch.Number, batch.Messages);
+            (session.Unstable ??= new()).Add(batch.Number, batch.Patience > 0 ? batch.Messages : []);
         }
 
+        session.Patience = batch.Patience > 0 ? TimeSpan.FromMilliseconds(batch.Patience) : session.Patience;
         session.Unstable?.DropBefore(batch.Stable);
         session.Unstable = session.Unstable is { IsEmpty: true } ? null : session.Unstable;
-        session.TakeOverAt = session.Unstable is null ? Instant.Never : now + TimeSpan.FromMilliseconds(batch.Patience);
+        session.TakeOverAt = session.Unstable is null ? Instant.Never : now + session.Patience;
         Schedule(session);
     }
 
@@ -265,6 +266,8 @@ internal sealed class TreeReceiver(SwimContext node, GossipRateLimiter rates, Ou
         public bool IsBroken { get; set; }
 
         public UnstableBatches? Unstable { get; set; }
+
+        public TimeSpan Patience { get; set; }
 
         public Instant UsedAt { get; set; }
 

@@ -43,6 +43,9 @@ internal sealed class TreeSender(
     private uint _next;
     private uint _stable;
 
+    // The children wait to hear that the batches before this number are stable; 0 if they have heard it.
+    private uint _watchedEnd;
+
     // From sending a batch until it is stable.
     private RoundTripEstimator _roundTrip;
     private (uint Number, Instant SentAt)? _timed;
@@ -160,6 +163,7 @@ internal sealed class TreeSender(
             HandOver();
             _hasLastMessage &= IsSettled;
             _onStable.Clear();
+            _watchedEnd = 0;
             bool isPossible = gossipPeers is { HasLiveEager: true, HasOthers: false } && !Node.Self.IsGone
                 && gossipPeers.FirstTick != Instant.Never && new List<SwimMember>(Node.Members.List)
                     .TrueForAll(member => member.IsGone || Node.Observer.ReadsTrees(member));
@@ -200,8 +204,9 @@ internal sealed class TreeSender(
         _timed ??= (_next, now);
         _unstable.Add(_next, onStable is null ? _batch.Written : []);
         _onStable.Add(onStable);
-        _branch!.Send(BatchOf(_batch.Written, timeout), compresses, now);
+        _branch!.Send(BatchOf(_batch.Written, onStable is null ? timeout : default), compresses, now);
         _next++;
+        _watchedEnd = onStable is null ? _next : _watchedEnd > _stable ? _watchedEnd : 0;
     }
 
     private void BeginRound(Instant now) =>
@@ -275,7 +280,12 @@ internal sealed class TreeSender(
         _checkAt = Instant.Never;
         if (_stable == _next && !_isBroken)
         {
-            _branch!.Send(BatchOf([], Timeout()), compresses: false, now);
+            if (_watchedEnd > 0)
+            {
+                _branch!.Send(BatchOf([], timeout: default), compresses: false, now);
+            }
+
+            _watchedEnd = 0;
             return;
         }
 
