@@ -121,7 +121,10 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
         }
 
         sender.Send(member, message, now);
-        if (attempt > 0 && name != node.Name && message is not BallotRequest { Token: 0 })
+
+        // Each phase of a ballot begins with a first attempt, and none would outlast the wait for a packet.
+        if ((attempt > 0 || member.Status == MemberStatus.Alive) && name != node.Name
+            && message is not BallotRequest { Token: 0 })
         {
             sender.CallIfSilent(member, message, (message as BallotRequest)?.Token ?? 0, now);
         }

@@ -356,7 +356,8 @@ internal sealed class PaxosProposer(
         // A refusal that the call has outbid since may have come from this node alone.
         if (LacksSet(call, own => !call.Wanted.Promised.IsAbove(own.Vote.Promised)))
         {
-            return $"no majority of the voters {store.Set} has answered" + (error.Length > 0 ? error : ResetAdvice);
+            return $"no majority of the voters {store.Set} has answered"
+                + (error.Length > 0 ? error : missing.Absences(missing.Blocking(now), now) + ResetAdvice);
         }
 
         if (IsTooSmall(call) && call.Parameters.VoterCountMin == 0)
