@@ -38,6 +38,40 @@ public sealed class ServerTests : BlackboxTest
         Assert.Contains("encrypted = true", servers.On(2, "serf info"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_server_that_boots_with_the_hostname_of_a_stopped_one_does_not_stand_in_for_it()
+    {
+        Require.Isolation("ip");
+        const string Stop = "kill $(cat pid); while serf info > /dev/null 2>&1 || kill -0 $(cat pid) 2> /dev/null; do sleep 0.1; done\n";
+        Servers servers = Keep(new Servers(Folder, 2));
+        servers.On(1, First + "echo $! > pid");
+        servers.On(2, Join + "echo $! > pid");
+        servers.On(2, Stop);
+        servers.On(1, Stop);
+
+        string output = servers.On(1, $"hostname web2\n{StartAgent}\nserf wait\nserf event -wait=2s hello || echo failed; cat serf.log");
+
+        Assert.Contains("web2: down", output, StringComparison.Ordinal);
+        Assert.Contains("\nfailed\n", output, StringComparison.Ordinal);
+        Assert.Contains("so this node is still called web1", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Once_works_on_a_server_that_receives_no_packets()
+    {
+        Require.Isolation("ip", "nft");
+        Servers servers = Keep(new Servers(Folder, 2));
+        servers.On(1, First);
+        servers.On(2, Join + "serf once first -- true");
+
+        string output = servers.On(2, """
+            nft 'add table inet t; add chain inet t c { type filter hook input priority 0; }; add rule inet t c udp dport 7946 drop'
+            serf once -timeout=30s second -- echo ran
+            """);
+
+        Assert.Contains("ran\n", output, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(1, "tcp")]
     [InlineData(1, "udp")]

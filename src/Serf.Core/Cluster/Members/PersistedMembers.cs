@@ -72,6 +72,41 @@ internal sealed class PersistedMembers(
 
     private ByteString OwnAddress => ByteString.FromText(Node.Swim.Address.ToString());
 
+    /// <returns>The name of the last run, if the data is in its place and lists a member of the given name.</returns>
+    public static ByteString OwnerBeside(ByteString member, ReadOnlySpan<byte> content, ulong place)
+    {
+        VarintReader parts = new(content is [Version, ..] ? content[1..] : default);
+        _ = parts.Number();
+        _ = FormerTags.ReadAll(ref parts);
+        List<Entry> entries = [];
+        if (!ReadEntries(ref parts, entries) || !entries.Exists(entry => entry.Name == member))
+        {
+            return default;
+        }
+
+        // Two numbers for each entry, the lost peers, the flags and the status time come first.
+        Skip(ref parts, 2 * entries.Count);
+        for (ulong left = parts.Number(LostPeers.LostPeerCountMax); left > 0; left--)
+        {
+            _ = parts.Text();
+            Skip(ref parts, 2);
+        }
+
+        Skip(ref parts, 2);
+        List<ByteString> names = ReadNames(ref parts);
+        return parts.Number() == place && !parts.IsDamaged && names is [{ } last, ..] && !names.Contains(member)
+            ? last
+            : default;
+
+        static void Skip(ref VarintReader parts, int count)
+        {
+            for (; count > 0; count--)
+            {
+                _ = parts.Number();
+            }
+        }
+    }
+
     /// <summary>Reads up to the first damaged entry, and treats each member as if a peer listed it.</summary>
     public void Load(ReadOnlySpan<byte> content, MemberFileWrite write, ulong place, Instant now)
     {
@@ -159,16 +194,23 @@ internal sealed class PersistedMembers(
         return false;
     }
 
-    private void ReadOwnNames(ref VarintReader parts)
+    /// <returns>The name of the last run, and the names before it.</returns>
+    private static List<ByteString> ReadNames(ref VarintReader parts)
     {
-        ByteString last = default;
+        List<ByteString> names = [];
         for (ulong left = parts.Number(AbsentMembers.FormerNameCountMax + 1); left > 0; left--)
         {
-            ByteString name = ByteString.Copy(parts.Text());
-            last = last.IsEmpty ? name : last;
-            absent.RecallOwnName(name);
+            names.Add(ByteString.Copy(parts.Text()));
         }
 
+        return names;
+    }
+
+    private void ReadOwnNames(ref VarintReader parts)
+    {
+        List<ByteString> names = ReadNames(ref parts);
+        names.ForEach(absent.RecallOwnName);
+        ByteString last = names.Count > 0 ? names[0] : default;
         ulong place = parts.Number();
         ByteString address = ByteString.Copy(parts.Text());
         _elsewhere = !parts.IsDamaged && place != 0 && _place != 0 && place != _place ? new(last, address) : null;

@@ -5,6 +5,7 @@ using System.Text;
 using Serf.Agent.Discovery;
 using Serf.Agent.Handlers;
 using Serf.Agent.Signing;
+using Serf.Agent.State;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
@@ -122,7 +123,7 @@ internal sealed record AgentOptions
         if (!config.Has(Settings.NodeName))
         {
             StartStep step = new("Error determining hostname: ");
-            config.Add(Settings.NodeName, step.Run(machine.HostName));
+            config.Add(Settings.NodeName, MemberFile.NameFor(step.Run(machine.HostName), config, warnings));
         }
 
         List<HandlerRule> handlers = [];

@@ -246,6 +246,9 @@ internal sealed class ConfigWarnings(bool isCheck = false)
         }
     }
 
+    /// <summary>Adds a warning that is about no file or variable.</summary>
+    public void Add(string text) => _warnings.Add(new(text));
+
     public void Warn(string text)
     {
         if (_warnings.Count < Limits.ConfigErrorCountMax)

@@ -4,6 +4,7 @@ using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Host;
 using Serf.Linux.Interop;
 using Serf.Primitives;
@@ -49,6 +50,24 @@ internal static class MemberFile
         });
     }
 
+    /// <summary>The hostname, unless the node knows another member of that name. It then keeps its own.</summary>
+    public static string NameFor(string hostName, AgentConfig config, ConfigWarnings warnings)
+    {
+        string path = PathOf(config);
+        ByteString last = path.Length == 0
+            ? default
+            : PersistedMembers.OwnerBeside(ByteString.FromText(hostName), Read(path, log: null), PlaceOf(path));
+        if (last.IsEmpty)
+        {
+            return hostName;
+        }
+
+        warnings.Add(
+            $"the hostname {hostName} is the name of another member, so this node is still called {last}. "
+            + $"To take that member's place, set node_name to {hostName}");
+        return last.ToString();
+    }
+
     /// <returns>Empty if the agent has no such file.</returns>
     public static string PathOf(AgentConfig config) =>
         config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "members")
@@ -76,7 +95,7 @@ internal static class MemberFile
         }
     }
 
-    private static ReadOnlySpan<byte> Read(string path, ILog log)
+    private static ReadOnlySpan<byte> Read(string path, ILog? log)
     {
         try
         {
@@ -84,7 +103,7 @@ internal static class MemberFile
         }
         catch (SerfException exception)
         {
-            log.Write(LogLevel.Warn, "agent: Cannot load the members: " + exception.Message);
+            log?.Write(LogLevel.Warn, "agent: Cannot load the members: " + exception.Message);
             return default;
         }
     }
