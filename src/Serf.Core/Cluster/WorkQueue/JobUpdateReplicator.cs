@@ -27,8 +27,8 @@ internal sealed class ReplicationCursor(long next)
 
 /// <summary>
 /// Sends the completions and job states of this node to all members, until each has confirmed them
-/// (<c>docs/protocol/queue.md#updates</c>): through a <see cref="JobUpdateRelay"/> where that saves packets, and directly
-/// otherwise. A member that was down or partitioned receives them when it returns.
+/// (<c>docs/protocol/queue.md#updates</c>): through a <see cref="JobUpdateRelay"/> where that saves packets, and
+/// directly otherwise. A member that was down or partitioned receives them when it returns.
 /// </summary>
 internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : NodePart(node)
 {
