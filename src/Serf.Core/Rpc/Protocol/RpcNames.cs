@@ -38,6 +38,7 @@ internal static class RpcNames
     public const string RespondFailed = "failed to respond to key query: ";
     public const string ReservedQueryName = "Queries cannot contain the '_serf_' prefix";
     public const string NoSuchHandler = "no handler has this command";
+    public const string ChainBroken = "event queue is full: the previous event was refused";
 
     /// <summary>The prefix of the reason why an agent has not joined.</summary>
     public const string NotJoined = "the agent has not joined its cluster yet: ";

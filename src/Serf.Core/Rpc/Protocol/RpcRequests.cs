@@ -43,11 +43,19 @@ internal record struct EventRequest(
     /// <summary>The client will wait for the results.</summary>
     public bool IsAwaited { get; set; }
 
+    /// <summary>The event must not overtake the connection's previous one, if the agent had no room for that.</summary>
+    public bool IsChained { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         if (fields.Includes(IsAwaited))
         {
             IsAwaited = fields.Flag(4, "Awaited"u8, IsAwaited);
+        }
+
+        if (fields.Includes(IsChained))
+        {
+            IsChained = fields.Flag(5, "Chained"u8, IsChained);
         }
 
         Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
@@ -67,7 +75,7 @@ internal record struct EventRequest(
 /// </summary>
 internal record struct PublishToRequest(
     ByteString Name, byte[]? Payload, bool Coalesce, uint Lifetime, IReadOnlyList<ByteString> FilterNodes,
-    Tags FilterTags, bool IsAwaited = false) : IRecord
+    Tags FilterTags, bool IsAwaited = false, bool IsChained = false) : IRecord
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
 
@@ -75,6 +83,7 @@ internal record struct PublishToRequest(
     {
         Target = new EventTarget(FilterNodes ?? [], FilterTags ?? Tags.Empty),
         IsAwaited = IsAwaited,
+        IsChained = IsChained,
     };
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -82,6 +91,11 @@ internal record struct PublishToRequest(
         if (fields.Includes(IsAwaited))
         {
             IsAwaited = fields.Flag(6, "Awaited"u8, IsAwaited);
+        }
+
+        if (fields.Includes(IsChained))
+        {
+            IsChained = fields.Flag(7, "Chained"u8, IsChained);
         }
 
         Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);

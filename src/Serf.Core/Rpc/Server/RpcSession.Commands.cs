@@ -130,8 +130,16 @@ internal sealed partial class RpcSession
         _agent.Reload((reply, _) => onCompleted(reply));
     }
 
+    private bool WouldOvertake(in EventRequest request) => _wasEventTooMany &= request.IsChained;
+
     private void SendEvent(EventRequest request)
     {
+        if (WouldOvertake(request))
+        {
+            Reply(RpcNames.ChainBroken);
+            return;
+        }
+
         ulong sequence = _header.Sequence;
         bool isLate = false;
         _isReplyDue = true;
@@ -143,6 +151,7 @@ internal sealed partial class RpcSession
             }
             else
             {
+                _wasEventTooMany = RpcErrors.KindOf(error ?? "") == RpcErrorKind.Overload;
                 ReplyOnce(error);
             }
         });
@@ -152,10 +161,19 @@ internal sealed partial class RpcSession
 
     private void Publish(EventRequest request)
     {
+        if (WouldOvertake(request))
+        {
+            Reply(RpcNames.ChainBroken, new PublishReply(""));
+            return;
+        }
+
         ulong sequence = _header.Sequence;
         HoldFiles(request.Target);
-        _agent.Publish(request, (id, rejection) => Send(
-            rejection?.Text, sequence, new PublishReply(rejection is null ? id.ToString() : "")));
+        _agent.Publish(request, (id, rejection) =>
+        {
+            _wasEventTooMany |= rejection?.Kind == EventRejectionKind.Overload;
+            Send(rejection?.Text, sequence, new PublishReply(rejection is null ? id.ToString() : ""));
+        });
     }
 
     private void ChangeKeys(KeyOperation operation, ByteString key)

@@ -63,6 +63,9 @@ internal sealed partial class RpcSession : IClientSession
     // The agent is handling an event or a query of this client, which has no reply yet.
     private bool _isReplyDue;
 
+    // The agent had no room for the client's last event. It decides that before it takes the next request.
+    private bool _wasEventTooMany;
+
     private int _requestSize;
 
     /// <param name="guard">Shared by all sessions of an agent.</param>
