@@ -57,6 +57,12 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
 
     public string? Refusal { get; set; }
 
+    /// <summary>The error for one event, or null. A <see cref="SocketException"/> ends the connection.</summary>
+    public Func<EventRequest, string?>? Judge { get; set; }
+
+    /// <summary>Does not know the field <c>Chained</c>, like an earlier release.</summary>
+    public bool IgnoresChains { get; set; }
+
     /// <summary>The records of a query. A name alone is an ack, a name with a payload is an answer.</summary>
     public List<(string Name, byte[]? Payload)> Answers { get; } = [];
 
@@ -113,7 +119,7 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
         string bytes = request.Payload is null ? "nil" : Convert.ToHexString(request.Payload);
         string lifetime = request.Lifetime == 0 ? "" : $" {request.Lifetime}s";
         Calls.Add($"event {request.Name} {bytes} {request.Coalesce}{lifetime}");
-        ended(Refusal);
+        ended(Refusal ?? Judge?.Invoke(request));
     }
 
     public void Join(CallCompleted ended, IReadOnlyList<ByteString> addresses, bool replay)
@@ -203,7 +209,11 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
     public void Publish(EventRequest request, Action<EventId, EventRejection?> sent)
     {
         Calls.Add("publish " + request.Name);
-        sent(new EventId(5, 6), EventRejection.Invalid(Refusal));
+        sent(
+            new EventId(5, 6),
+            Judge?.Invoke(request) is { } full
+                ? new(EventRejectionKind.Overload, full)
+                : EventRejection.Invalid(Refusal));
     }
 
     public string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink)
@@ -307,6 +317,11 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
                     if (DropsMemberRequests && buffer.AsSpan(0, size).IndexOf("members"u8) >= 0)
                     {
                         break;
+                    }
+
+                    while (IgnoresChains && buffer.AsSpan(0, size).IndexOf("Chained"u8) is >= 0 and int at)
+                    {
+                        buffer[at] = (byte)'X';
                     }
 
                     session.Receive(buffer.AsSpan(0, size), default);

@@ -53,7 +53,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public const string QueryLost =
         "Error: the agent ended the connection before the query was over. Answers may be missing.\n";
 
-    private const string ConnectionEnded = "client closed";
+    public const string ConnectionEnded = "client closed";
 
     private static readonly TimeSpan _responseTimeoutDefault = TimeSpan.FromSeconds(30);
 
@@ -79,6 +79,9 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
 
     /// <summary>Whether <see cref="Interrupt"/> closed the connection.</summary>
     public bool IsInterrupted => _isInterrupted;
+
+    /// <summary>For <c>poll</c>. While no request is open, it is readable only if the connection has ended.</summary>
+    public int Descriptor => (int)socket.Handle;
 
     /// <summary>Connects, performs the handshake, and authenticates if there is a token.</summary>
     /// <exception cref="RpcClientException">Also thrown by the other calls of this class.</exception>
@@ -184,14 +187,27 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     /// <returns>The ID of the event.</returns>
     public string Publish(EventRequest request)
     {
-        (ByteString name, byte[]? payload, bool coalesce, uint lifetime) = request;
         RpcResponse response = request.Target is { } target
-            ? Call(
-                RpcCommands.PublishTo,
-                new(name, payload, coalesce, lifetime, target.WireNodes, target.WireTags, request.IsAwaited))
+            ? Call(RpcCommands.PublishTo, Targeted(request, target))
             : Call(RpcCommands.Publish, request);
         return Read<PublishReply>(response).Id;
     }
+
+    /// <summary>Writes an event, which <see cref="AwaitReply"/> sends together with the others.</summary>
+    /// <returns>The number of the request.</returns>
+    public ulong Enqueue(in EventRequest request) => request.Target is { } target
+        ? _calls.Send(RpcCommands.PublishTo, Targeted(request, target))
+        : _calls.Send(RpcCommands.Event, request);
+
+    /// <summary>Sends what is written, and waits for the reply to any request. It may be an error.</summary>
+    public RpcResponse AwaitReply()
+    {
+        Send();
+        return Take(Environment.TickCount64 + (long)responseTimeout.TotalMilliseconds);
+    }
+
+    /// <returns>A further reply that has been received already; null for none.</returns>
+    public RpcResponse? TakeReceived() => _calls.TryTake(out RpcResponse? response) ? response : null;
 
     /// <inheritdoc cref="UploadReply" path="/param"/>
     public byte[] Upload(byte[] manifest, EventTarget target) =>
@@ -400,6 +416,10 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
             return record.Kind != RpcNames.Done;
         }
     }
+
+    private static PublishToRequest Targeted(in EventRequest request, EventTarget target) => new(
+        request.Name, request.Payload, request.Coalesce, request.Lifetime, target.WireNodes, target.WireTags,
+        request.IsAwaited, request.IsChained);
 
     private static TRecord Read<TRecord>(RpcResponse response)
         where TRecord : struct, IRecord =>

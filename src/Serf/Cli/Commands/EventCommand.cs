@@ -3,9 +3,11 @@ using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Formatting;
+using Serf.Cli.Lines;
 using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Rollouts;
+using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Results;
@@ -28,6 +30,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<string> _retry = flags.AddText("retry");
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly Flag<bool> _dryRun = flags.AddBool("dry-run");
+    private readonly Flag<bool> _stdin = flags.AddBool("stdin");
     private readonly TargetFlags _target = new(flags);
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly RolloutFlags _rollout = new(flags);
@@ -60,8 +63,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         {{FileUpload.Help}}
           -follow                   Print the output of the handlers as it appears.
                                     Implies -wait. Default: false.
-          -format=text|json         Output format for -wait; json prints one object per
-                                    line. Default: text.
+          -format=text|json         Output format for -wait and -stdin; json prints one
+                                    object per line. Default: text.
           -node=NODE                Run handlers only on this node. May be repeated, or
                                     be a list with commas. Default: all nodes.
           -tag=KEY=EXPRESSION       Run handlers only on nodes with a matching tag.
@@ -73,6 +76,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
           -retry=ID                 Retry an earlier event on the nodes where it failed,
                                     and wait. Does not send a new event. Default: none.
         {{SignFlag.Help}}
+          -stdin                    Send one uncoalesced event for each line of stdin,
+                                    in order. Waits while the agent is full. Exits with
+                                    0 only if all are confirmed. Default: false.
           -wait=TIME                Wait up to this long for the handlers on all live
                                     nodes; -wait alone means 5m. Default: do not wait.
         {{ConnectionHelp}}
@@ -97,11 +103,14 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf event compress a.log
           $ serf event -- compress -v
+
+          Add a job for each file:
+            $ find . -name '*.log' | serf event -stdin compress
         """;
 
-    // As a payload, each of these would send the event to more nodes than was meant, or without its files.
+    // As a payload, each of these would send the event to more nodes than was meant, or without its files or lines.
     protected override string[] RefusedArguments =>
-        ["node", "tag", "batch", "failures", "after", "also", "file", "dry-run"];
+        ["node", "tag", "batch", "failures", "after", "also", "file", "dry-run", "stdin"];
 
     protected override int Run(CliContext context)
     {
@@ -123,6 +132,11 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         TimeSpan timeout = TimeoutOf(_wait);
         EventTarget target = _target.Read();
         bool isRollout = _rollout.IsWanted();
+        if (_stdin.Value)
+        {
+            CheckStdin(context, isRollout);
+        }
+
         if (isRetry && (isRollout || !target.IsEverybody || _files.IsSet))
         {
             throw Misuse("-retry cannot be used with -node, -tag, -file or -batch.");
@@ -204,6 +218,27 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                     ? $"{TooMany}\nTo select a node, write -node={ShellWord.Of(first)} before the event's name."
                     : TooMany);
         }
+    }
+
+    private void CheckStdin(CliContext context, bool isRollout)
+    {
+        string? conflict = _payload is not null ? "a payload"
+            : _coalesce is { IsSet: true, Value: true } ? "-coalesce=true"
+            : _wait.IsSet ? "-wait"
+            : _follow.Value ? "-follow"
+            : _expect.IsSet ? "-expect"
+            : _retry.IsSet ? "-retry"
+            : isRollout ? "-batch"
+            : _files.IsSet ? "-file"
+            : _dryRun.Value ? "-dry-run"
+            : _printsId.Value ? "-print-id"
+            : null;
+        if (conflict is not null)
+        {
+            throw Misuse("-stdin cannot be used with " + conflict + ".");
+        }
+
+        _ = InputFlags.IsTaken(context, Words.AsSpan(0, Words.Length - Flags.Arguments.Length), sendsAll: true);
     }
 
     // In "-file=a b deploy", or after "-file *.conf", the second file has become the event's name.
@@ -291,8 +326,26 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         return exitCode;
     }
 
+    private int SendLines(CliContext context, EventTarget target)
+    {
+        using RpcClient client = Connect(context, "Error sending event: ");
+        List<RpcMember> members = client.MembersOfCluster();
+        new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
+        LineSender sender = new(context, client, Request(target) with { Coalesce = false }, _sign)
+        {
+            Pacer = members.Exists(static member => member.Release.Length > 0) ? null : new(client),
+        };
+        using Interrupt interrupt = new(sender.Interrupt, onAnySignal: true);
+        return sender.Run().Print(context, _name, IsJson(_format));
+    }
+
     private int Send(CliContext context, EventTarget target)
     {
+        if (_stdin.Value)
+        {
+            return SendLines(context, target);
+        }
+
         string? hint = Send(context, Request(target), wantsId: context.IsTerminal || _printsId.Value);
         string merged = _coalesce.Value ? "true" : "false";
         context.Output.Write(_printsId.Value

@@ -21,6 +21,19 @@ internal sealed class InputFlags(FlagSet flags)
 
     public bool SendsAll => _all.Value;
 
+    /// <summary>Whether a key or a token is read from stdin. That must never travel to the nodes.</summary>
+    /// <param name="flagWords">All flags of the command line, and their values.</param>
+    /// <exception cref="CommandException">It is, and <paramref name="sendsAll"/> is set.</exception>
+    public static bool IsTaken(CliContext context, ReadOnlySpan<string> flagWords, bool sendsAll)
+    {
+        string?[] sources = [.. flagWords, context.Environment("SERF_SIGN"), context.Environment("SERF_RPC_AUTH_FILE")];
+        bool isTaken = Array.Exists(
+            sources, static word => Array.IndexOf(_namesOfInput, word?[(word.IndexOf('=') + 1)..]) >= 0);
+        return isTaken && sendsAll
+            ? throw new CommandException("Error: -stdin cannot be used while another flag reads stdin")
+            : isTaken;
+    }
+
     /// <exception cref="CommandException">The flags conflict.</exception>
     public void Check()
     {
@@ -34,15 +47,7 @@ internal sealed class InputFlags(FlagSet flags)
     /// <exception cref="CommandException">The input cannot be sent, or the user must decide.</exception>
     public CommandInput Open(CliContext context, ReadOnlySpan<string> flagWords)
     {
-        // A key or a token that is read from stdin must never travel to the nodes.
-        string?[] sources = [.. flagWords, context.Environment("SERF_SIGN"), context.Environment("SERF_RPC_AUTH_FILE")];
-        bool isTaken = Array.Exists(
-            sources, static word => Array.IndexOf(_namesOfInput, word?[(word.IndexOf('=') + 1)..]) >= 0);
-        if (isTaken && _all.Value)
-        {
-            throw new CommandException("Error: -stdin cannot be used while another flag reads stdin");
-        }
-
+        bool isTaken = IsTaken(context, flagWords, _all.Value);
         CommandInput input = new(context);
         if (_all.Value)
         {

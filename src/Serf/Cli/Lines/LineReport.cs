@@ -1,0 +1,66 @@
+using Serf.Agent.Json;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Lines;
+
+/// <summary>What has become of the lines (<c>docs/protocol/commands.md#events-from-stdin</c>).</summary>
+internal sealed class LineReport
+{
+    public long ConfirmedCount { get; set; }
+
+    public long TooLongCount { get; set; }
+
+    /// <summary>Why the command has ended early; null if it has not.</summary>
+    public string? Error { get; set; }
+
+    /// <summary>Every earlier line is confirmed or too long.</summary>
+    public long UnknownFrom { get; set; }
+
+    /// <summary>The agent has accepted neither this line nor a later one.</summary>
+    public long UnsentFrom { get; set; }
+
+    // The texts are concatenated, because each interpolation would add half a kilobyte to the program.
+    public static string Name(long line) => "line " + line;
+
+    public static string Range(long first, long last) => first == last ? Name(first) : "lines " + first + " to " + last;
+
+    public static void WriteError(CliContext context, string text) =>
+        context.Error.Write("Error: " + VisibleText.Of(text) + "\n");
+
+    /// <returns>The exit code.</returns>
+    public int Print(CliContext context, string name, bool isJson)
+    {
+        if (Error is not null)
+        {
+            WriteError(context, Error);
+            if (UnknownFrom < UnsentFrom)
+            {
+                WriteError(context, "the outcome of " + Range(UnknownFrom, UnsentFrom - 1) + " is unknown");
+            }
+
+            WriteError(context, "nothing was sent from " + Name(UnsentFrom) + " on");
+        }
+
+        string tooLong = TooLongCount > 0 ? ", " + TooLongCount + " too long\n" : "\n";
+        string counts = ConfirmedCount + " confirmed" + tooLong;
+        context.Output.Write(isJson ? Json(name) : "Event '" + name + "': " + counts);
+        return Error is null && TooLongCount == 0 ? 0 : 1;
+    }
+
+    private string Json(string name)
+    {
+        using JsonWriter json = new();
+        json.BeginObject().Text("event"u8, name).Number("confirmed"u8, ConfirmedCount);
+        json.Number("too_long"u8, TooLongCount);
+        if (Error is not null)
+        {
+            json.Text("error"u8, Error).Number("unsent_from"u8, UnsentFrom);
+            if (UnknownFrom < UnsentFrom)
+            {
+                json.Number("unknown_from"u8, UnknownFrom).Number("unknown_to"u8, UnsentFrom - 1);
+            }
+        }
+
+        return json.EndObject().ToString() + "\n";
+    }
+}

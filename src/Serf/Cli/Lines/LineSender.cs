@@ -1,0 +1,245 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Threading;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Signing;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Lines;
+
+/// <summary>
+/// Sends an event for each line of stdin, with many requests open. A line is sent again only if the agent has refused
+/// it. The requests are chained, so the agent has then refused all later ones too, and the order stays.
+/// </summary>
+/// <param name="template">The event, without its payload.</param>
+internal sealed class LineSender(CliContext context, RpcClient client, EventRequest template, SignFlag sign)
+{
+    // Enough for the agent to cover hundreds of events with one sync.
+    private const int OpenCountMax = 512;
+
+    // The agent logs each refusal, so the pause grows until a full window fits between two of them.
+    private const int PauseMillisecondsMin = 10;
+    private const int PauseMillisecondsMax = 320;
+
+    // How long the replies may take after a signal. They tell exactly where to resume.
+    private const int GraceMilliseconds = 2000;
+
+    private readonly LineReader _reader = new(context);
+    private readonly LineReport _report = new();
+
+    // The lines that are read and not confirmed, in order. Unless the agent is full, the open ones come first.
+    private readonly List<Line> _lines = [];
+    private int _openCount;
+
+    // Grows with each confirmation. An error that every line would get is then reported for one.
+    private int _window = 1;
+    private long _lastConfirmed;
+    private int _pause = PauseMillisecondsMin;
+    private long _confirmedCountAtPause;
+
+    // The first refusal since the last pause; null for none.
+    private string? _fullReason;
+    private bool _hasToldOfWait;
+    private bool _wasOvertaken;
+    private volatile bool _isInterrupted;
+
+    /// <summary>Null for an agent that refuses events when it is full.</summary>
+    public GossipPacer? Pacer { get; init; }
+
+    /// <summary>Stops sending, and closes the connection if the replies do not come. For another thread.</summary>
+    public void Interrupt()
+    {
+        _isInterrupted = true;
+        Thread.Sleep(GraceMilliseconds);
+        client.Interrupt();
+    }
+
+    public LineReport Run()
+    {
+        try
+        {
+            while (_openCount > 0 || !(IsStopped() || IsDone()))
+            {
+                Step();
+            }
+        }
+        catch (RpcClientException exception)
+        {
+            _report.Error ??= _isInterrupted ? "interrupted" : exception.Message;
+        }
+
+        _report.UnknownFrom = _lines.Count > 0 ? _lines[0].Number : _reader.Number + 1;
+        _report.UnsentFrom = Math.Max(_report.UnknownFrom, _lastConfirmed + 1);
+        foreach (Line line in _lines)
+        {
+            _report.UnsentFrom = Math.Max(_report.UnsentFrom, line.Sequence == 0 ? 0 : line.Number + 1);
+        }
+
+        return _report;
+    }
+
+    private bool IsStopped() => (_report.Error ??= _isInterrupted ? "interrupted" : null) is not null;
+
+    private bool IsDone() => _lines.Count == 0 && _reader.IsAtEnd;
+
+    private void Step()
+    {
+        bool isPaced = false;
+        while (_fullReason is null && _openCount < _window && !IsStopped() && HasUnsentLine())
+        {
+            isPaced = Pacer?.HasRoom(isIdle: _openCount == 0) == false;
+            if (isPaced)
+            {
+                break;
+            }
+
+            Enqueue(_lines[_openCount]);
+        }
+
+        if (_openCount > 0)
+        {
+            for (RpcResponse? reply = client.AwaitReply(); reply is not null; reply = client.TakeReceived())
+            {
+                Take(reply);
+            }
+        }
+        else if (_fullReason is not null)
+        {
+            Pause();
+        }
+        else if (isPaced)
+        {
+            Thread.Sleep(PauseMillisecondsMax);
+        }
+        else if (!IsStopped() && _reader.Wait(client.Descriptor, PauseMillisecondsMax))
+        {
+            throw new RpcClientException(RpcClient.ConnectionEnded);
+        }
+    }
+
+    private bool HasUnsentLine()
+    {
+        try
+        {
+            while (_lines.Count == _openCount && _reader.TryTake(out byte[]? payload))
+            {
+                if (payload is null)
+                {
+                    SkipTooLong(_reader.Number, "the limit of any agent is " + LineReader.LineSizeMax + " bytes");
+                }
+                else
+                {
+                    _lines.Add(new(_reader.Number, payload));
+                }
+            }
+        }
+        catch (IOException exception)
+        {
+            _report.Error = "cannot read stdin: " + exception.Message;
+        }
+
+        return _lines.Count > _openCount;
+    }
+
+    private void Enqueue(Line line)
+    {
+        try
+        {
+            line.Sequence =
+                client.Enqueue(sign.Sign(template with { Payload = line.Payload, IsChained = _openCount > 0 }));
+            _openCount++;
+            Pacer?.CountEvent();
+        }
+        catch (Exception exception) when (exception is SerfException or CommandException)
+        {
+            // An ssh-agent may fail at any line.
+            _report.Error = exception.Message;
+        }
+    }
+
+    private void Take(RpcResponse reply)
+    {
+        int index = 0;
+        while (_lines[index].Sequence != reply.Sequence)
+        {
+            index++;
+        }
+
+        Line line = _lines[index];
+        line.Sequence = 0;
+        _openCount--;
+        switch (RpcErrors.KindOf(reply.Error))
+        {
+            case RpcErrorKind.None:
+                Confirm(line, index);
+                _lines.RemoveAt(index);
+                break;
+            case RpcErrorKind.TooLarge:
+                SkipTooLong(line.Number, reply.Error);
+                _lines.RemoveAt(index);
+                break;
+            case RpcErrorKind.Overload:
+                _fullReason ??= reply.Error;
+                break;
+            default:
+                _report.Error ??= LineReport.Name(line.Number) + " was refused: " + reply.Error;
+                break;
+        }
+    }
+
+    private void Confirm(Line line, int index)
+    {
+        // An earlier release ignores the chain. With it, only a single open request is sure to keep the order.
+        for (int earlier = 0; earlier < index && _fullReason is not null && !_wasOvertaken; earlier++)
+        {
+            _wasOvertaken = _lines[earlier].Sequence == 0;
+            if (_wasOvertaken)
+            {
+                context.Error.Write(
+                    "Warning: " + LineReport.Range(_lines[earlier].Number, _lines[^1].Number)
+                    + " may be out of order: the agent is full, and of an earlier release. Now sending one by one\n");
+            }
+        }
+
+        _report.ConfirmedCount++;
+        _lastConfirmed = Math.Max(_lastConfirmed, line.Number);
+        _window = _wasOvertaken ? 1 : Math.Min(_window + 1, OpenCountMax);
+    }
+
+    private void SkipTooLong(long number, string reason)
+    {
+        _report.TooLongCount++;
+        LineReport.WriteError(context, LineReport.Name(number) + " is too long: " + reason);
+    }
+
+    private void Pause()
+    {
+        _pause = _report.ConfirmedCount - _confirmedCountAtPause >= OpenCountMax
+            ? PauseMillisecondsMin
+            : Math.Min(2 * _pause, PauseMillisecondsMax);
+        if (_pause == PauseMillisecondsMax && !_hasToldOfWait)
+        {
+            _hasToldOfWait = true;
+            Hint.Write(context, LineReport.Name(_lines[0].Number) + " waits: " + VisibleText.Of(_fullReason!));
+        }
+
+        Thread.Sleep(_pause);
+        _confirmedCountAtPause = _report.ConfirmedCount;
+        _fullReason = null;
+        _window = 1;
+    }
+
+    private sealed class Line(long number, byte[] payload)
+    {
+        public long Number => number;
+
+        public byte[] Payload => payload;
+
+        /// <summary>The number of its open request; 0 for none.</summary>
+        public ulong Sequence { get; set; }
+    }
+}
