@@ -8,8 +8,7 @@ namespace Serf.Compare.Measures;
 
 /// <summary>
 /// The time from the call that sends an event to its record in each node's RPC stream. The next event follows when all
-/// nodes have the last one, after a random pause, so that it hits the timers of the agents at random. A NATS server with
-/// as many subscribers shows what a central broker needs.
+/// nodes have the last one, after a random pause, so that it hits the timers of the agents at random.
 /// </summary>
 internal sealed class EventLatency : Measure
 {
@@ -23,9 +22,6 @@ internal sealed class EventLatency : Measure
     private readonly Figure _most;
     private readonly Figure _last;
     private readonly Figure _spread;
-    private readonly Figure _natsHalf;
-    private readonly Figure _natsLast;
-    private readonly Figure _natsRatio;
 
     public EventLatency(int nodeCount, bool isProduction = false)
     {
@@ -36,15 +32,12 @@ internal sealed class EventLatency : Measure
         _most = Figure.AtMost($"event to each of {nodes}: p90", "ms", 0.05);
         _last = Figure.AtMost($"event to each of {nodes}: maximum", "ms", 0.1);
         _spread = new($"event to each of {nodes}: maximum / p50", "", new Goal(GoalKind.AtMost, 3));
-        _natsHalf = new($"NATS server to {nodeCount} subscribers: p50", "ms");
-        _natsLast = new($"NATS server to {nodeCount} subscribers: maximum", "ms");
-        _natsRatio = new($"p50 of {nodes} / p50 of NATS", "", new Goal(GoalKind.AtMost, 1.5));
     }
 
     public override string Name => _isProduction ? "production-latency" : $"latency{_nodeCount}";
 
     public override IReadOnlyList<Figure> Figures =>
-        _isProduction ? [_half, _most, _last] : [_half, _most, _last, _spread, _natsHalf, _natsLast, _natsRatio];
+        _isProduction ? [_half, _most, _last] : [_half, _most, _last, _spread];
 
     public override void Run(Binary binary, Round round)
     {
@@ -65,36 +58,13 @@ internal sealed class EventLatency : Measure
         round.Add(_half, latencies.Median);
         round.Add(_most, latencies.Quantile(0.9));
         round.Add(_last, latencies.Most);
-        if (_isProduction)
+        if (!_isProduction)
         {
-            return;
-        }
-
-        round.Add(_spread, latencies.Most / latencies.Median);
-        if (binary != round.Peer)
-        {
-            MeasureNats(latencies.Median, round);
+            round.Add(_spread, latencies.Most / latencies.Median);
         }
     }
 
-    private void MeasureNats(double median, Round round)
-    {
-        using NatsServer? server = NatsServer.TryStart();
-        if (server is null)
-        {
-            round.Remark(NatsServer.Missing);
-            return;
-        }
-
-        using NatsLoad load = new(server, _nodeCount);
-        load.Linger(TimeSpan.FromSeconds(1));
-        Samples latencies = LatenciesOf(load, round);
-        round.Add(_natsHalf, latencies.Median);
-        round.Add(_natsLast, latencies.Most);
-        round.Add(_natsRatio, median / latencies.Median);
-    }
-
-    private Samples LatenciesOf(CountedLoad load, Round round)
+    private Samples LatenciesOf(EventLoad load, Round round)
     {
         Random random = new(round.Number);
         load.Begin(EventCount);

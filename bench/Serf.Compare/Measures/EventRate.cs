@@ -9,7 +9,7 @@ namespace Serf.Compare.Measures;
 /// <summary>
 /// The highest rate at which each of five nodes gets every event exactly once. The search doubles the rate until an
 /// event is lost, and then halves the interval. An event that the agent refuses is sent again, so only accepted events
-/// count. A NATS server delivers as many messages as it can to five subscribers.
+/// count.
 /// </summary>
 internal sealed class EventRate(bool isProduction = false) : Measure
 {
@@ -27,11 +27,6 @@ internal sealed class EventRate(bool isProduction = false) : Measure
     /// <summary>An event that arrives this long after the last one was accepted counts as lost.</summary>
     private static readonly TimeSpan _latencyMax = TimeSpan.FromSeconds(1);
 
-
-    private static readonly Figure _nats = new("messages of a NATS server to all of 5 subscribers", "1/s");
-
-    private static readonly Figure _ratio = new("events a second / those of NATS", "", new Goal(GoalKind.AtLeast, 0.2));
-
     private readonly Figure _rate = Figure.AtLeast(
         $"events delivered to all of 5 nodes{(isProduction ? ProductionSetup.Words : "")}, none lost", "1/s", 100);
 
@@ -39,39 +34,13 @@ internal sealed class EventRate(bool isProduction = false) : Measure
 
     public override string Name => isProduction ? "production-rate" : "rate";
 
-    public override IReadOnlyList<Figure> Figures => isProduction ? [_rate] : [_rate, _nats, _ratio];
+    public override IReadOnlyList<Figure> Figures => [_rate];
 
     public override void Run(Binary binary, Round round)
     {
-        if (isProduction && !binary.IsNative)
+        if (!isProduction || binary.IsNative)
         {
-            return;
-        }
-
-        Search(binary, round);
-        if (binary != round.Peer && !isProduction)
-        {
-            MeasureNats(_found[binary], round);
-        }
-    }
-
-    private static void MeasureNats(double rate, Round round)
-    {
-        using NatsServer? server = NatsServer.TryStart();
-        if (server is null)
-        {
-            round.Remark(NatsServer.Missing);
-            return;
-        }
-
-        using NatsLoad load = new(server, NodeCount);
-        load.Linger(TimeSpan.FromSeconds(1));
-        load.Begin(EventCountMax);
-        TimeSpan taken = load.Publish(TimeSpan.FromSeconds(60));
-        if (load.Tally.ArrivedCount == EventCountMax * NodeCount)
-        {
-            round.Add(_nats, EventCountMax / taken.TotalSeconds);
-            round.Add(_ratio, rate / (EventCountMax / taken.TotalSeconds));
+            Search(binary, round);
         }
     }
 

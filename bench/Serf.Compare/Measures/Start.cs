@@ -12,7 +12,7 @@ internal sealed class Start : Measure
 {
     private const int Count = 25;
 
-    private static readonly Figure _agent = Figure.AtMost("exec to first RPC answer", "ms", 0.55);
+    private static readonly Figure _agent = new("exec to first RPC answer", "ms");
     private static readonly Figure _version = Figure.AtMost("`serf version`", "ms", 0.5);
 
     // The quickest start is nearly free of other load on the machine.

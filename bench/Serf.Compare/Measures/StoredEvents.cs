@@ -10,8 +10,8 @@ using Serf.Compare.Rpc;
 namespace Serf.Compare.Measures;
 
 /// <summary>
-/// The event store, which HashiCorp Serf lacks: confirmed events a second beside a NATS server with JetStream,
-/// events that a worker handles, and a node that has missed a million events.
+/// The event store, which HashiCorp Serf lacks: confirmed events a second, events that a worker handles,
+/// and a node that has missed a million events.
 /// </summary>
 internal sealed class StoredEvents : Measure
 {
@@ -22,7 +22,6 @@ internal sealed class StoredEvents : Measure
     private static readonly TimeSpan _limit = TimeSpan.FromMinutes(3);
     private static readonly Figure _published = new("events sent and confirmed as stored, one agent", "1/s");
     private static readonly Figure _publishedCost = new("the same: processor time of the agent for each", "µs");
-    private static readonly Figure _nats = new("messages confirmed by NATS JetStream, one server", "1/s");
     private static readonly Figure _handledCost = new("the same: processor time of the agent for each event", "µs");
     private static readonly Figure _fetchedCost = new("the same: processor time of both agents", "s");
 
@@ -38,7 +37,7 @@ internal sealed class StoredEvents : Measure
     public override string Name => "store";
 
     public override IReadOnlyList<Figure> Figures =>
-        [_published, _publishedCost, _nats, _handled, _handledCost, _fetched, _fetchedCost, _memory];
+        [_published, _publishedCost, _handled, _handledCost, _fetched, _fetchedCost, _memory];
 
     public override void Run(Binary binary, Round round)
     {
@@ -51,11 +50,6 @@ internal sealed class StoredEvents : Measure
         try
         {
             MeasureHandled(binary, directory.CreateSubdirectory("worker"), round);
-            if (binary != round.Peer)
-            {
-                MeasureNats(directory.CreateSubdirectory("nats"), round);
-            }
-
             MeasureMissed(binary, directory.CreateSubdirectory("missed"), round);
         }
         finally
@@ -80,21 +74,6 @@ internal sealed class StoredEvents : Measure
         Await("the worker is done", () => client.WaitingEvents() == 0);
         round.Add(_handled, HandledCount / Stopwatch.GetElapsedTime(start).TotalSeconds);
         round.Add(_handledCost, node.Process.ProcessorTime.TotalMicroseconds / HandledCount);
-    }
-
-    private static void MeasureNats(DirectoryInfo directory, Round round)
-    {
-        using NatsServer? server = NatsServer.TryStart("-js", "-sd", directory.FullName);
-        if (server is null)
-        {
-            round.Remark(NatsServer.Missing);
-            return;
-        }
-
-        using JetStreamClient client = new(server.Open());
-        long start = Stopwatch.GetTimestamp();
-        client.Publish(PublishedCount);
-        round.Add(_nats, PublishedCount / Stopwatch.GetElapsedTime(start).TotalSeconds);
     }
 
     private static void MeasureMissed(Binary binary, DirectoryInfo directory, Round round)

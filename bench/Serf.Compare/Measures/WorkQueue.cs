@@ -10,7 +10,7 @@ namespace Serf.Compare.Measures;
 
 /// <summary>
 /// Jobs for <c>one:</c> workers, which HashiCorp Serf lacks, from an agent without a handler: how soon and how many
-/// start, beside NATS, and how many packets a job takes in a large cluster.
+/// start, and how many packets a job takes in a large cluster.
 /// </summary>
 internal sealed class WorkQueue : Measure
 {
@@ -25,19 +25,16 @@ internal sealed class WorkQueue : Measure
     // Longer than a sender waits for a node that has taken a job: a second start would come in this time.
     private static readonly TimeSpan _aftermath = TimeSpan.FromSeconds(5);
 
-    private static readonly Speed _agents =
-        new("5 nodes", new Goal(GoalKind.AtLeast, 5000), new Goal(GoalKind.AtMost, 5));
-
-    private static readonly Speed _group = new("NATS queue group of 5", Goal.None, Goal.None);
-    private static readonly Speed _stream = new("JetStream work queue with 5", Goal.None, Goal.None);
-    private static readonly Figure _ratio = new("jobs a second / those of JetStream", "", new Goal(GoalKind.AtLeast, 0.5));
+    private static readonly Figure _rate = new("5 nodes: jobs, each done once", "1/s", new Goal(GoalKind.AtLeast, 5000));
+    private static readonly Figure _cost = new("5 nodes: processor time for each, without the workers", "µs");
+    private static readonly Figure _half = new("5 nodes: from sending to the start, p50", "ms", new Goal(GoalKind.AtMost, 5));
+    private static readonly Figure _most = new("5 nodes: from sending to the start, p90", "ms");
     private static readonly Packets _first = new("the first job", Goal.None);
     private static readonly Packets _steady = new("each later job", new Goal(GoalKind.AtMost, 30));
 
     public override string Name => "queue";
 
-    public override IReadOnlyList<Figure> Figures =>
-        [.. _agents.Figures, .. _group.Figures, .. _stream.Figures, _ratio, .. _first.Figures, .. _steady.Figures];
+    public override IReadOnlyList<Figure> Figures => [_rate, _cost, _half, _most, .. _first.Figures, .. _steady.Figures];
 
     public override void Run(Binary binary, Round round)
     {
@@ -51,18 +48,10 @@ internal sealed class WorkQueue : Measure
         {
             string pipe = Path.Combine(directory.FullName, "starts");
             _ = Command.Run(_limit, "mkfifo", pipe);
-            double rate;
             using (AgentCluster cluster = Start(binary, WorkerCount, directory, pipe))
             {
                 using AgentItems load = new(cluster.Nodes[0], pipe);
-                rate = MeasureSpeed(load, () => cluster.ProcessorMicroseconds, _agents, round);
-            }
-
-            string[] stored = ["-js", "-sd", Path.Combine(directory.FullName, "nats")];
-            if (binary != round.Peer && MeasureNats(_stream, stored, pipe, round) is { } natsRate)
-            {
-                round.Add(_ratio, rate / natsRate);
-                _ = MeasureNats(_group, [], pipe, round);
+                MeasureSpeed(load, cluster, round);
             }
 
             MeasurePackets(binary, directory, pipe, round);
@@ -88,24 +77,7 @@ internal sealed class WorkQueue : Measure
             number => [$"-event-store={Path.Combine(place, $"{number}")}", .. number == 0 ? [] : worker]).Settled();
     }
 
-    /// <returns>Jobs a second; null if NATS is not installed.</returns>
-    private static double? MeasureNats(Speed figures, string[] flags, string pipe, Round round)
-    {
-        using NatsServer? server = NatsServer.TryStart(flags);
-        if (server is null)
-        {
-            round.Remark(NatsServer.Missing);
-            return null;
-        }
-
-        using NatsItems load = new(server, isStored: figures == _stream, WorkerCount, pipe);
-        load.Linger(TimeSpan.FromSeconds(2));
-        return MeasureSpeed(load, () => server.ProcessorTime.TotalMicroseconds, figures, round);
-    }
-
-    /// <param name="spent">Microseconds of processor time so far, of all agents or of the server.</param>
-    /// <returns>Jobs a second.</returns>
-    private static double MeasureSpeed(ItemLoad load, Func<double> spent, Speed figures, Round round)
+    private static void MeasureSpeed(ItemLoad load, AgentCluster cluster, Round round)
     {
         Random random = new(round.Number);
         Samples delays = new();
@@ -117,17 +89,16 @@ internal sealed class WorkQueue : Measure
         }
 
         load.RequireOnce();
-        round.Add(figures.Half, delays.Median);
-        round.Add(figures.Most, delays.Quantile(0.9));
+        round.Add(_half, delays.Median);
+        round.Add(_most, delays.Quantile(0.9));
 
         load.Begin(BulkCount);
-        double before = spent();
+        double before = cluster.ProcessorMicroseconds;
         TimeSpan taken = load.SendAll(_limit);
         load.Linger(_aftermath);
         load.RequireOnce();
-        round.Add(figures.Rate, BulkCount / taken.TotalSeconds);
-        round.Add(figures.Cost, (spent() - before) / BulkCount);
-        return BulkCount / taken.TotalSeconds;
+        round.Add(_rate, BulkCount / taken.TotalSeconds);
+        round.Add(_cost, (cluster.ProcessorMicroseconds - before) / BulkCount);
     }
 
     private static void MeasurePackets(Binary binary, DirectoryInfo directory, string pipe, Round round)
@@ -169,19 +140,6 @@ internal sealed class WorkQueue : Measure
         }
 
         load.Linger(pause);
-    }
-
-    private sealed class Speed(string queue, Goal rate, Goal half)
-    {
-        public Figure Rate { get; } = new($"{queue}: jobs, each done once", "1/s", rate);
-
-        public Figure Cost { get; } = new($"{queue}: processor time for each, without the workers", "µs");
-
-        public Figure Half { get; } = new($"{queue}: from sending to the start, p50", "ms", half);
-
-        public Figure Most { get; } = new($"{queue}: from sending to the start, p90", "ms");
-
-        public Figure[] Figures => [Rate, Cost, Half, Most];
     }
 
     private sealed class Packets(string job, Goal leases)
