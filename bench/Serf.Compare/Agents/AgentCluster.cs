@@ -34,17 +34,19 @@ internal sealed class AgentCluster : IDisposable
     /// <param name="groupSize">The number that starts at once. The next follow when these answer.</param>
     /// <param name="flags">More flags for the agent of each number.</param>
     /// <param name="isPaced">The next group also waits until the last one has joined, and the cores are free.</param>
+    /// <param name="homes">The directory of each node; null if flags set the agents up.</param>
     public AgentCluster(
         IReadOnlyList<Binary> binaries, int limitSeconds, string join, int groupSize, Func<int, string[]> flags,
-        bool isPaced = false)
+        bool isPaced = false, IReadOnlyList<NodeHome>? homes = null)
     {
         try
         {
-            _nodes.Add(new Node(binaries[0], 0, flags(0)));
+            _nodes.Add(new Node(binaries[0], 0, homes?[0], flags(0)));
             _clients.Add(_nodes[0].Open());
             for (int number = 1; number < binaries.Count; number++)
             {
-                _nodes.Add(new Node(binaries[number], number, [$"{join}={_nodes[0].Gossip}", .. flags(number)]));
+                _nodes.Add(new Node(
+                    binaries[number], number, homes?[number], [$"{join}={_nodes[0].Gossip}", .. flags(number)]));
                 if (number % groupSize == 0 || number == binaries.Count - 1)
                 {
                     _clients.AddRange(_nodes.Skip(_clients.Count).ToList().Select(node => node.Open(limitSeconds)));

@@ -19,21 +19,29 @@ internal sealed class Node : IDisposable
     private static readonly DirectoryInfo _outputFolder = Directory.CreateTempSubdirectory("serf-compare-");
 
     private readonly byte[] _ip;
+    private readonly NodeHome? _home;
 
     /// <param name="binary">The program.</param>
     /// <param name="number">The number from 0 on, which gives the name and the address.</param>
     /// <param name="flags">More flags, after name, addresses and log level.</param>
     public Node(Binary binary, int number, params IEnumerable<string> flags)
+        : this(binary, number, home: null, flags)
+    {
+    }
+
+    /// <param name="home">Replaces name, addresses and log level; null for none.</param>
+    public Node(Binary binary, int number, NodeHome? home, IEnumerable<string> flags)
     {
         Binary = binary;
         Number = number;
-        _ip = [127, 20, (byte)(number / 250), (byte)((number % 250) + 1)];
-        Address = new IPAddress(_ip).ToString();
+        _home = home;
+        _ip = IpOf(number).GetAddressBytes();
+        Address = (home?.Address ?? IpOf(number)).ToString();
         OutputPath = Path.Combine(_outputFolder.FullName, $"{Name}.log");
-        string[] words =
-        [
-            binary.Path, "agent", $"-node={Name}", $"-bind={Gossip}", $"-rpc-addr={Rpc}", "-log-level=err", .. flags,
-        ];
+        string[] settings = home is null
+            ? [$"-node={Name}", $"-bind={Gossip}", $"-rpc-addr={Rpc}", "-log-level=err"]
+            : [$"-config-dir={home.Directory}"];
+        string[] words = [binary.Path, "agent", .. settings, .. flags];
         StartedAt = Stopwatch.GetTimestamp();
         Process = ChildProcess.Start(words, OutputPath);
     }
@@ -51,7 +59,7 @@ internal sealed class Node : IDisposable
 
     public string Gossip => $"{Address}:{GossipPort}";
 
-    public string Rpc => $"{Address}:{RpcPort}";
+    public string Rpc => _home is null ? $"{Address}:{RpcPort}" : $"unix://{_home.SocketPath}";
 
     /// <summary>The file with the output of the agent.</summary>
     public string OutputPath { get; }
@@ -60,6 +68,8 @@ internal sealed class Node : IDisposable
 
     public ChildProcess Process { get; }
 
+    public static IPAddress IpOf(int number) => new([127, 20, (byte)(number / 250), (byte)((number % 250) + 1)]);
+
     /// <summary>Connects to the RPC port as soon as the agent listens.</summary>
     /// <param name="pauseMicroseconds">The pause between two attempts.</param>
     /// <param name="limitSeconds">How long the agent may take for its start.</param>
@@ -67,7 +77,7 @@ internal sealed class Node : IDisposable
     {
         while (true)
         {
-            if (LoopbackSocket.TryConnect(_ip, RpcPort) is { } socket)
+            if ((_home is null ? LoopbackSocket.TryConnect(_ip, RpcPort) : _home.TryConnect()) is { } socket)
             {
                 return socket;
             }

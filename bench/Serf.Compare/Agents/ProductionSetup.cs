@@ -1,6 +1,7 @@
 using System;
 using System.IO;
 using System.Linq;
+using System.Net;
 using System.Security.Cryptography;
 
 namespace Serf.Compare.Agents;
@@ -29,6 +30,25 @@ internal sealed class ProductionSetup : IDisposable
             groupSize: count > 100 ? 20 : 10,
             number => [$"-encrypt={key}", $"-event-store={PathOf($"{number}")}", .. flags?.Invoke(number) ?? []],
             isPaced: count > 100);
+    }
+
+    /// <summary>
+    /// Starts agents from the files that <c>serf init</c> writes. Unlike those of <see cref="Start"/>, they also have a
+    /// snapshot, the default log level, and RPC on a Unix socket.
+    /// </summary>
+    /// <param name="flags">More flags for the agent of each number.</param>
+    /// <param name="addresses">Those of the agent of each number; by default on loopback.</param>
+    public AgentCluster Init(
+        Binary binary, int count, Func<int, string[]>? flags = null,
+        Func<int, (IPAddress Bound, IPAddress Advertised)>? addresses = null)
+    {
+        addresses ??= static number => (Node.IpOf(number), Node.IpOf(number));
+        NodeHome[] homes = [.. Enumerable.Range(0, count)
+            .Select(number => new NodeHome(binary, PathOf($"{number}"), number, addresses(number)))];
+        Array.ForEach(homes[1..], home => home.TakeKeyOf(homes[0]));
+        return new AgentCluster(
+            [.. Enumerable.Repeat(binary, count)], limitSeconds: 60, "-join", groupSize: 10,
+            flags ?? (static _ => []), homes: homes);
     }
 
     public void Dispose() => _directory.Delete(recursive: true);

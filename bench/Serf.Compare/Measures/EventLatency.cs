@@ -48,7 +48,7 @@ internal sealed class EventLatency : Measure
 
         Samples latencies;
         using (ProductionSetup? setup = _isProduction ? new() : null)
-        using (AgentCluster cluster = setup?.Start(binary, _nodeCount) ?? AgentCluster.Of(binary, _nodeCount))
+        using (AgentCluster cluster = setup?.Init(binary, _nodeCount) ?? AgentCluster.Of(binary, _nodeCount))
         {
             using EventLoad load = new(cluster.Settled().Nodes);
             latencies = LatenciesOf(load, round);

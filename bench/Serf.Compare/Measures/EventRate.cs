@@ -47,7 +47,7 @@ internal sealed class EventRate(bool isProduction = false) : Measure
     private void Search(Binary binary, Round round)
     {
         using ProductionSetup? setup = isProduction ? new() : null;
-        using AgentCluster cluster = setup?.Start(binary, NodeCount) ?? AgentCluster.Of(binary, NodeCount);
+        using AgentCluster cluster = setup?.Init(binary, NodeCount) ?? AgentCluster.Of(binary, NodeCount);
 
         // A member gets the full rate only when it has answered a ping.
         using EventLoad load = new(cluster.Settled(NodeCount).Nodes);
