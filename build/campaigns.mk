@@ -125,11 +125,11 @@ bench: prerequisites-test ## run the microbenchmarks in a few minutes: FILTER='*
 	dotnet build bench/Serf.Bench -c Release $(QUIET)
 	dotnet artifacts/bin/Serf.Bench/release/Serf.Bench.dll --artifacts artifacts/bench --filter '$(FILTER)'
 
-compare: prerequisites-test prerequisites-partition out/serf ## compare with another program: PEER=/usr/bin/serf ROUNDS=3 FILTER='latency*,rate'
+compare: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## compare with another program: PEER=/usr/bin/serf ROUNDS=3 FILTER='latency*,broker'
 	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
-	  -binary=out/serf -peer='$(PEER)' -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
+	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
 
 crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cluster of real agents: NODES=1000, compared with PEERS=100 of PEER=/usr/bin/serf
 	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
