@@ -23,15 +23,16 @@ internal static class Conditions
             + $"load average {loadBefore} before and {Load} at the end.";
     }
 
-    public static string Describe(Binary first, Binary second, int rounds, string loadBefore)
+    public static string Describe(Binary first, Binary? second, int rounds, string loadBefore)
     {
         IEnumerable<string> lines =
         [
             Machine(loadBefore),
-            $"{first.Label}: {first.Version}. {second.Label}: {second.Version}.",
-            $"Rounds: {rounds}, the programs in turn. Median over the rounds, in brackets the least and the most. Ratio: "
-                + $"{first.Label} to {second.Label}.",
-            "Agents run with default options (profile lan) and `-log-level=err`, on loopback "
+            $"{first.Label}: {first.Version}.{(second is null ? "" : $" {second.Label}: {second.Version}.")}",
+            $"Rounds: {rounds}, the programs in turn. Median over the rounds, in brackets the least and the most."
+                + (second is null ? "" : $" Ratio: {first.Label} to {second.Label}."),
+            "In `broker-*` and `production-*`, agents run as `serf init` sets them up; elsewhere with default options "
+                + "(profile lan) and `-log-level=err`. They are on loopback "
                 + (IsIsolated ? "of a network namespace of their own." : "of the machine.")
                 + (MemoryCopies.ArePossible ? " The programs are copied into memory first." : ""),
         ];

@@ -5,6 +5,7 @@ using System.Linq;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Serf.Compare.Agents;
+using Serf.Compare.Broker;
 using Serf.Compare.Measures;
 using Serf.Compare.Posix;
 using Serf.Compare.Report;
@@ -25,6 +26,7 @@ internal static class Program
         new MixedCluster(), new FileSize(), new StoredEvents(), new WorkQueue(), new QueueScaling(),
         new EventLatency(30, isProduction: true), new EventRate(isProduction: true), new LibraryRate(),
         new FileSpread(7, megabits: 40), new FileSpread(30, megabits: 40), new SmallFile(), new LargeFile(),
+        new AwaitedEvent(), new ThirtyNodes(), new FiveNodes(), new DistantWorkers(), new ShellEvents(),
     ];
 
     private static int Main(string[] words)
@@ -66,7 +68,8 @@ internal static class Program
     {
         Binary first = new("ours", options.Binary);
         Binary second = new("original", options.Peer);
-        Table table = new(first.Label, second.Label) { ComparesBuilds = second.IsNative };
+        bool hasSecond = second.IsNative || measures.Any(measure => !measure.NeedsNative);
+        Table table = new(first.Label, hasSecond ? second.Label : null) { ComparesBuilds = second.IsNative };
         List<string> failures = [];
         string load = Conditions.Load;
         string report = "";
@@ -83,7 +86,7 @@ internal static class Program
             }
 
             // Saving after each measurement keeps the results of an interrupted run.
-            report = $"{Conditions.Describe(first, second, options.Rounds, load)}\n{table.ToMarkdown()}";
+            report = $"{Conditions.Describe(first, hasSecond ? second : null, options.Rounds, load)}\n{table.ToMarkdown()}";
             Save(options, report);
         }
 
@@ -127,6 +130,11 @@ internal static class Program
 
     private static bool Run(Measure measure, Binary binary, Round round)
     {
+        if (measure.NeedsNative && !binary.IsNative)
+        {
+            return true;
+        }
+
         Console.Error.WriteLine($"{measure.Name}, {binary.Label}, round {round.Number}");
         try
         {

@@ -16,7 +16,8 @@ internal sealed class Binary
 
         Path = MemoryCopies.Of(System.IO.Path.GetFullPath(path), label);
         CommandResult version = Command.Run(TimeSpan.FromSeconds(10), Path, "version");
-        Version = version.Output.Split('\n')[0].Trim();
+        string[] lines = version.Output.Split('\n');
+        Version = (Array.Find(lines, line => line.StartsWith("Serf.Native", StringComparison.Ordinal)) ?? lines[0]).Trim();
         IsNative = version.Output.Contains("Serf.Native", StringComparison.Ordinal);
     }
 
@@ -30,6 +31,10 @@ internal sealed class Binary
     /// <summary>It is a build of this program, and not HashiCorp Serf.</summary>
     public bool IsNative { get; }
 
-    public bool SendsFiles =>
-        Command.Run(TimeSpan.FromSeconds(10), Path, "event", "-h").Output.Contains("-file=", StringComparison.Ordinal);
+    public bool SendsFiles => HasEventFlag("-file=");
+
+    public bool SendsLines => HasEventFlag("-stdin");
+
+    private bool HasEventFlag(string flag) =>
+        Command.Run(TimeSpan.FromSeconds(10), Path, "event", "-h").Output.Contains(flag, StringComparison.Ordinal);
 }

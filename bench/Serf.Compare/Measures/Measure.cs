@@ -12,5 +12,8 @@ internal abstract class Measure
 
     public abstract IReadOnlyList<Figure> Figures { get; }
 
+    /// <summary>HashiCorp Serf lacks what is measured, so it has no rounds.</summary>
+    public virtual bool NeedsNative => false;
+
     public abstract void Run(Binary binary, Round round);
 }

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.IO;
 using System.Linq;
 using Serf.Compare.Agents;
 using Serf.Compare.Queue;
@@ -30,11 +29,8 @@ internal sealed class QueueScaling : Measure
         {
             using ProductionSetup setup = new();
             string pipe = setup.PathOf("starts");
-            _ = Command.Run(_limit, "mkfifo", pipe);
-            File.WriteAllText(setup.PathOf("worker.pl"), AgentItems.Worker);
-            string worker = $"-event-worker=one:cmp=perl {setup.PathOf("worker.pl")} {pipe} {JobMilliseconds}";
             using AgentCluster cluster =
-                setup.Start(binary, size.WorkerCount + 1, number => number == 0 ? [] : [worker]).Settled();
+                setup.Start(binary, size.WorkerCount + 1, AgentItems.Install(pipe, JobMilliseconds)).Settled();
             using AgentItems load = new(cluster.Nodes[0], pipe);
             int count = size.WorkerCount * JobsPerWorker;
             load.Begin(count);

@@ -68,7 +68,7 @@ internal sealed class WorkQueue : Measure
         string place = directory.CreateSubdirectory($"{workerCount}").FullName;
         string script = Path.Combine(place, "worker.pl");
         File.WriteAllText(script, AgentItems.Worker);
-        string[] worker = [$"-event-worker=one:cmp=perl {script} {pipe}"];
+        string[] worker = [$"-event-worker=one:{AgentItems.Queue}=perl {script} {pipe}"];
         return new AgentCluster(
             [.. Enumerable.Repeat(binary, workerCount + 1)],
             limitSeconds: 120,

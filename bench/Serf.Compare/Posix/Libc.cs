@@ -62,6 +62,12 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "read")]
     public static partial nint Read(int descriptor, byte* buffer, nuint size);
 
+    [LibraryImport("libc", EntryPoint = "write")]
+    public static partial nint Write(int descriptor, byte* buffer, nuint size);
+
+    [LibraryImport("libc", EntryPoint = "ioctl")]
+    public static partial int Control(int descriptor, nuint request, byte* argument);
+
     [LibraryImport("libc", EntryPoint = "close")]
     public static partial int Close(int descriptor);
 

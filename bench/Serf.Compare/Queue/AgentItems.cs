@@ -1,11 +1,17 @@
+using System;
+using System.IO;
 using Serf.Compare.Agents;
 using Serf.Compare.Rpc;
 
 namespace Serf.Compare.Queue;
 
 /// <summary>Items that are sent to an agent, for the <c>one:</c> workers of its cluster.</summary>
-internal sealed class AgentItems(Node sender, string pipePath) : ItemLoad(pipePath)
+/// <param name="scrambles">See <see cref="EventSender.Scrambles"/>.</param>
+internal sealed class AgentItems(Node sender, string pipePath, bool scrambles = false) : ItemLoad(pipePath)
 {
+    /// <summary>The name of the queue. Events of other loads are no jobs.</summary>
+    public const string Queue = "job";
+
     /// <summary>The worker, in Perl. Its arguments are the named pipe, and the milliseconds of a job.</summary>
     public const string Worker = """
         open(my $pipe, '>', $ARGV[0]) or die "$ARGV[0]: $!";
@@ -17,11 +23,28 @@ internal sealed class AgentItems(Node sender, string pipePath) : ItemLoad(pipePa
         }
         """;
 
-    private readonly EventSender _sender = new(sender.Open());
+    private readonly EventSender _sender = new(sender.Open()) { Name = Queue, Scrambles = scrambles };
+
+    public override bool IsConfirmed => _sender.OpenCount == 0;
 
     protected override int Descriptor => _sender.Descriptor;
 
     protected override bool CanSend => _sender.CanSend;
+
+    /// <summary>Creates the named pipe, and the worker's script beside it.</summary>
+    /// <returns>The flags for the agent of each number: all but the first have a worker.</returns>
+    public static Func<int, string[]> Install(string pipePath, int jobMilliseconds = 0)
+    {
+        _ = Command.Run(TimeSpan.FromSeconds(10), "mkfifo", pipePath);
+        File.WriteAllText($"{pipePath}.pl", Worker);
+        return number => number == 0 ? [] : [$"-event-worker=one:{Queue}=perl {pipePath}.pl {pipePath} {jobMilliseconds}"];
+    }
+
+    public override int CountOpenJobs()
+    {
+        using RpcClient client = sender.Open();
+        return client.OpenJobs();
+    }
 
     public override void Dispose()
     {

@@ -15,7 +15,7 @@ namespace Serf.Compare.Queue;
 /// <param name="pipePath">The named pipe.</param>
 internal abstract unsafe class ItemLoad(string pipePath) : CountedLoad(1)
 {
-    protected const int TextSize = Parcel.Size / 3 * 4;
+    private const int TextSize = Parcel.Size / 3 * 4;
 
     private readonly SafeFileHandle _pipe =
         File.OpenHandle(pipePath, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
@@ -38,39 +38,6 @@ internal abstract unsafe class ItemLoad(string pipePath) : CountedLoad(1)
         Flush();
     }
 
-    /// <summary>Sends all items as fast as they are accepted.</summary>
-    /// <returns>The time until the last one has started, or the limit has passed.</returns>
-    public TimeSpan SendAll(TimeSpan limit)
-    {
-        long start = Stopwatch.GetTimestamp();
-        for (int next = 0; Tally.ArrivedCount < Tally.EventCount && Stopwatch.GetElapsedTime(start) < limit;)
-        {
-            for (; next < Tally.EventCount && CanSend; next++)
-            {
-                Tally.Sent(next, Stopwatch.GetTimestamp());
-                Add(next);
-            }
-
-            Flush();
-
-            // Once a millisecond. Otherwise this program would wake up for each item.
-            _ = Libc.Poll(null, 0, 1);
-            Wait(0);
-        }
-
-        return Stopwatch.GetElapsedTime(start);
-    }
-
-    /// <exception cref="InvalidOperationException">A job has not started, or has started twice.</exception>
-    public void RequireOnce()
-    {
-        if (Tally.ArrivedCount < Tally.EventCount || Tally.RepeatedCount > 0)
-        {
-            throw new InvalidOperationException(
-                $"{Tally.ArrivedCount} of {Tally.EventCount} jobs have started, {Tally.RepeatedCount} of them again.");
-        }
-    }
-
     public override void Dispose() => _pipe.Dispose();
 
     protected abstract void Add(int number);
@@ -78,6 +45,17 @@ internal abstract unsafe class ItemLoad(string pipePath) : CountedLoad(1)
     protected abstract void Flush();
 
     protected abstract void ReadReplies();
+
+    protected override void Refill(ref int next)
+    {
+        for (; next < Tally.EventCount && CanSend; next++)
+        {
+            Tally.Sent(next, Stopwatch.GetTimestamp());
+            Add(next);
+        }
+
+        Flush();
+    }
 
     protected override void Wait(int milliseconds)
     {
@@ -109,10 +87,7 @@ internal abstract unsafe class ItemLoad(string pipePath) : CountedLoad(1)
         {
             Span<byte> line = _input.AsSpan(start, TextSize);
             _ = Base64.DecodeFromUtf8InPlace(line, out int parcelSize);
-            if (Parcel.NumberIn(line[..parcelSize], ItemMark) is >= 0 and int number)
-            {
-                Tally.Arrived(0, number, now);
-            }
+            Tally.Arrived(0, Parcel.NumberIn(line[..parcelSize], ItemMark), now);
         }
     }
 }

@@ -14,6 +14,9 @@ internal sealed record Figure(string Name, string Unit, Goal Goal)
     /// <summary>It describes the test or another program, so a change is no regression.</summary>
     public bool IsContext { get; init; }
 
+    /// <summary>Lines of a higher rank come later. Those of one rank keep their order.</summary>
+    public int Rank { get; init; }
+
     public bool IsMoreBetter => Goal.Kind is GoalKind.AtLeast or GoalKind.RatioAtLeast || Unit == "1/s";
 
     public static Figure AtMost(string name, string unit, double ratio) =>

@@ -48,7 +48,7 @@ internal readonly record struct Goal(GoalKind Kind, double Limit)
         GoalKind.RatioAtMost => $"≤ {Number} ×",
         GoalKind.RatioAtLeast => $"≥ {Number} ×",
         GoalKind.AtMost => $"≤ {Number} {unit}".TrimEnd(),
-        GoalKind.AtLeast => $"≥ {Number} {unit}",
+        GoalKind.AtLeast => $"≥ {Number} {unit}".TrimEnd(),
         _ => "",
     };
 

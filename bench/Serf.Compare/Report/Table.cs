@@ -57,7 +57,8 @@ internal sealed class Table
 
     public string ToMarkdown()
     {
-        List<string[]> rows = [["measure", _second ?? "", _first, "ratio", "goal", ""], .. _figures.Select(CellsOf)];
+        IEnumerable<Figure> figures = _figures.OrderBy(figure => figure.Rank);
+        List<string[]> rows = [["measure", _second ?? "", _first, "ratio", "goal", ""], .. figures.Select(CellsOf)];
         rows = _second is null ? rows.ConvertAll<string[]>(row => [row[0], row[2], row[4], row[5]]) : rows;
         int[] widths = [.. Enumerable.Range(0, rows[0].Length).Select(column => rows.Max(row => row[column].Length))];
         StringBuilder text = new();

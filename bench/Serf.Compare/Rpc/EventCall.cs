@@ -1,10 +1,11 @@
 using System;
 using System.Buffers.Binary;
+using System.Text;
 using Serf.Wire.Codec;
 
 namespace Serf.Compare.Rpc;
 
-/// <summary>The request that sends a numbered event, and its reply. Only the numbers in the request change.</summary>
+/// <summary>The request that sends a numbered event, and its reply.</summary>
 internal static class EventCall
 {
     private const int FieldCountMax = 8;
@@ -21,6 +22,7 @@ internal static class EventCall
     ];
 
     private static readonly int _sequenceOffset = _request.AsSpan().IndexOf("Seq"u8) + 4;
+    private static readonly int _nameOffset = _request.AsSpan().IndexOf("cmp"u8);
 
     public static int Size => _request.Length;
 
@@ -30,6 +32,10 @@ internal static class EventCall
         BinaryPrimitives.WriteInt32BigEndian(destination[_sequenceOffset..], SequenceFirst + number);
         Parcel.Write(destination[(Size - Parcel.Size)..Size], mark, (uint)number);
     }
+
+    /// <summary>Gives a written request another name of the same length.</summary>
+    public static void Rename(Span<byte> request, string name) =>
+        Encoding.ASCII.GetBytes(name, request.Slice(_nameOffset, 3));
 
     /// <summary>Reads the first reply.</summary>
     /// <param name="size">The size of the reply.</param>

@@ -18,10 +18,15 @@ internal sealed unsafe class EventLoad : CountedLoad
 
     /// <param name="nodes">The nodes to listen to. The first one gets the events.</param>
     public EventLoad(IReadOnlyList<Node> nodes)
-        : base(nodes.Count)
+        : this(nodes[0], nodes, "user", scrambles: false)
     {
-        _streams = [.. nodes.Select((node, index) => new EventStream(node.Open(), index))];
-        _sender = new EventSender(nodes[0].Open());
+    }
+
+    private EventLoad(Node sender, IReadOnlyList<Node> receivers, string filter, bool scrambles)
+        : base(receivers.Count)
+    {
+        _streams = [.. receivers.Select((node, index) => new EventStream(node.Open(), index, filter))];
+        _sender = new EventSender(sender.Open()) { Scrambles = scrambles };
         _entries = new PollEntry[_streams.Length + 1];
         for (int index = 0; index < _streams.Length; index++)
         {
@@ -34,6 +39,12 @@ internal sealed unsafe class EventLoad : CountedLoad
     public int RefusalCount => _sender.RefusalCount;
 
     public string Refusal => _sender.Refusal;
+
+    public override bool IsConfirmed => _sender.OpenCount == 0;
+
+    /// <summary>Sends random payloads from the first node, and listens to the others. Jobs there are ignored.</summary>
+    public static EventLoad ToOthers(IReadOnlyList<Node> nodes) =>
+        new(nodes[0], [.. nodes.Skip(1)], "user:cmp", scrambles: true);
 
     public override void Begin(int eventCount)
     {
@@ -82,6 +93,17 @@ internal sealed unsafe class EventLoad : CountedLoad
         {
             stream.Dispose();
         }
+    }
+
+    protected override void Refill(ref int next)
+    {
+        _sender.AddRefused(Mark);
+        while (next < Tally.EventCount && _sender.CanSend)
+        {
+            Add(next++);
+        }
+
+        _sender.Flush();
     }
 
     protected override void Wait(int milliseconds)

@@ -13,7 +13,7 @@ internal sealed unsafe class EventSender : IDisposable
     /// <summary>
     /// The largest number of requests without a reply. It keeps the agent busy and fits the socket buffers.
     /// </summary>
-    private const int WindowCount = 512;
+    public const int WindowCount = 512;
 
     private const int WindowCountLeast = 8;
 
@@ -34,6 +34,12 @@ internal sealed unsafe class EventSender : IDisposable
     public EventSender(RpcClient client) => _client = client;
 
     public int Descriptor => _client.Descriptor;
+
+    /// <summary>Payloads are filled with random bytes instead of zeros.</summary>
+    public bool Scrambles { get; init; }
+
+    /// <summary>The name of the events, of three ASCII letters.</summary>
+    public string Name { get; init; } = "cmp";
 
     /// <summary>The number of accepted events.</summary>
     public int AcceptedCount { get; private set; }
@@ -131,7 +137,12 @@ internal sealed unsafe class EventSender : IDisposable
     private void Put(uint mark, int number)
     {
         EventCall.Write(_output.AsSpan(_outputSize), mark, number);
+        EventCall.Rename(_output.AsSpan(_outputSize), Name);
         _outputSize += EventCall.Size;
+        if (Scrambles)
+        {
+            Parcel.Scramble(_output.AsSpan(_outputSize - Parcel.Size, Parcel.Size));
+        }
     }
 
     private void Settle(int number, ReadOnlySpan<byte> error)

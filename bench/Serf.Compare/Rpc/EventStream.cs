@@ -19,11 +19,12 @@ internal sealed unsafe class EventStream : IDisposable
 
     /// <param name="client">The connection, which the stream closes.</param>
     /// <param name="node">The number of the agent in the tally.</param>
-    public EventStream(RpcClient client, int node)
+    /// <param name="filter">As for the RPC command <c>stream</c>.</param>
+    public EventStream(RpcClient client, int node, string filter)
     {
         _client = client;
         _node = node;
-        _client.OpenStream("user");
+        _client.OpenStream(filter);
     }
 
     public int Descriptor => _client.Descriptor;
@@ -48,10 +49,7 @@ internal sealed unsafe class EventStream : IDisposable
         while (EventRecord.TryTake(_buffer.AsSpan(start, _filled - start), mark, out int size, out int number))
         {
             start += size;
-            if (number >= 0 && number < tally.EventCount)
-            {
-                tally.Arrived(_node, number, now);
-            }
+            tally.Arrived(_node, number, now);
         }
 
         _buffer.AsSpan(start, _filled - start).CopyTo(_buffer);

@@ -37,6 +37,8 @@ internal sealed class NatsConnection : IDisposable
         }
     }
 
+    public bool HasInputWithin(TimeSpan time) => _socket.Poll(time, SelectMode.SelectRead);
+
     /// <summary>Waits for input, and takes the messages in it.</summary>
     public void Read(MessageTaker take)
     {

@@ -1,5 +1,7 @@
 using System;
 using System.Buffers.Binary;
+using System.Globalization;
+using System.Security.Cryptography;
 
 namespace Serf.Compare.Rpc;
 
@@ -11,6 +13,8 @@ internal static class Parcel
     public const int Size = 60;
     public const int NumberOffset = 4;
 
+    private const int HeadSize = NumberOffset + sizeof(int);
+
     public static void Write(Span<byte> payload, uint mark, uint number)
     {
         payload.Clear();
@@ -18,9 +22,19 @@ internal static class Parcel
         BinaryPrimitives.WriteUInt32BigEndian(payload[NumberOffset..], number);
     }
 
+    /// <summary>Replaces the zeros by random bytes, which compression cannot shorten.</summary>
+    public static void Scramble(Span<byte> payload) => Random.Shared.NextBytes(payload[HeadSize..]);
+
+    /// <summary>The form for a shell: mark, number and random filling in hexadecimal digits.</summary>
+    public static string Text(uint mark, int number) =>
+        $"{mark:X8}{number:X8}{RandomNumberGenerator.GetHexString(Size - (2 * HeadSize))}";
+
     /// <returns>The number; -1 for an event of another run.</returns>
     public static int NumberIn(ReadOnlySpan<byte> payload, uint mark) =>
-        payload.Length == Size && BinaryPrimitives.ReadUInt32BigEndian(payload) == mark
-            ? BinaryPrimitives.ReadInt32BigEndian(payload[NumberOffset..])
+        payload.Length != Size ? -1
+            : BinaryPrimitives.ReadUInt32BigEndian(payload) == mark
+                ? BinaryPrimitives.ReadInt32BigEndian(payload[NumberOffset..])
+            : ulong.TryParse(payload[..(2 * HeadSize)], NumberStyles.AllowHexSpecifier, null, out ulong head)
+                && head >> 32 == mark ? (int)(head & int.MaxValue)
             : -1;
 }

@@ -43,6 +43,13 @@ internal sealed class RpcClient : IDisposable
             : throw new InvalidOperationException("The answer to handlers cannot be read.");
     }
 
+    /// <summary>The jobs of all queues that wait, run or have failed.</summary>
+    public int OpenJobs() =>
+        WireCodec.Read(Finish(_calls.Send(RpcCommands.Queues)).Body, out QueueList list) == ReadStatus.Ok
+            ? list.Summaries.Where(queue => queue.IsQueue)
+                .Sum(queue => queue.WaitingCount + queue.RunningCount + queue.FailedCount)
+            : throw new InvalidOperationException("The answer to queues cannot be read.");
+
     /// <summary>The missed events that the agent has got from others, once it has them all; 0 before.</summary>
     public int FetchedEvents()
     {

@@ -29,12 +29,22 @@ internal sealed class Tally
     /// <summary>The number of arrivals after the first one.</summary>
     public int RepeatedCount { get; private set; }
 
+    /// <summary>The number of arrivals that belong to an earlier count.</summary>
+    public int StrayCount { get; private set; }
+
     public long LastArrivalAt { get; private set; }
 
     public void Sent(int number, long at) => _sentAt[number] = at;
 
+    /// <param name="number">Negative for an event of an earlier count.</param>
     public void Arrived(int node, int number, long at)
     {
+        if (number < 0 || number >= EventCount)
+        {
+            StrayCount++;
+            return;
+        }
+
         int index = (node * EventCount) + number;
         if (_counts[index] == 0)
         {

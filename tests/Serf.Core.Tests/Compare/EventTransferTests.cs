@@ -72,6 +72,32 @@ public sealed class EventTransferTests
     }
 
     [Fact]
+    public void Scrambled_parcels_and_those_for_a_shell_keep_their_number()
+    {
+        byte[] scrambled = new byte[Parcel.Size];
+        Parcel.Write(scrambled, Mark, 9);
+        Parcel.Scramble(scrambled);
+        byte[] text = Encoding.ASCII.GetBytes(Parcel.Text(Mark, 19_999));
+
+        Assert.Equal((9, 19_999), (Parcel.NumberIn(scrambled, Mark), Parcel.NumberIn(text, Mark)));
+        Assert.Equal(-1, Parcel.NumberIn(text, Mark + 1));
+    }
+
+    [Theory]
+    [InlineData(new[] { 0, 1 }, true)]
+    [InlineData(new[] { 0 }, false)]
+    [InlineData(new[] { 0, 1, 1 }, false)]
+    [InlineData(new[] { 0, 1, -1 }, false)]
+    public void A_load_fails_if_a_message_is_lost_or_repeated_even_from_an_earlier_count(int[] arrivals, bool isOnce)
+    {
+        using SilentLoad load = new();
+        load.Begin(2);
+        Array.ForEach(arrivals, number => load.Tally.Arrived(0, number, at: 10));
+
+        Assert.Equal(isOnce, Record.Exception(load.RequireOnce) is null);
+    }
+
+    [Fact]
     public void Arrivals_are_counted_once_and_again()
     {
         Tally tally = new(nodeCount: 2, eventCount: 3);
@@ -85,5 +111,26 @@ public sealed class EventTransferTests
         Assert.Equal(1, tally.CountEverywhere(3));
         Assert.True(tally.HasArrived(1, 2));
         Assert.False(tally.HasArrived(1, 0));
+    }
+
+    private sealed class SilentLoad() : CountedLoad(1)
+    {
+        public override bool IsConfirmed => true;
+
+        public override void Send(int number)
+        {
+        }
+
+        public override void Dispose()
+        {
+        }
+
+        protected override void Refill(ref int next)
+        {
+        }
+
+        protected override void Wait(int milliseconds)
+        {
+        }
     }
 }

@@ -71,6 +71,16 @@ public sealed class TableTests
     }
 
     [Fact]
+    public void Lines_are_ordered_by_rank_and_then_as_they_came()
+    {
+        _table.Introduce(new Figure("detail", "") { Rank = 2 });
+        _table.Introduce(new Figure("goal", "") { Rank = 1 });
+        _table.Introduce(new Figure("another detail", "") { Rank = 2 });
+
+        Assert.Equal(("goal", "detail", "another detail"), (Row(1)[0], Row(2)[0], Row(3)[0]));
+    }
+
+    [Fact]
     public void Remarks_stand_below()
     {
         _table.Remark("3 events lost");

@@ -1,0 +1,70 @@
+using System;
+using Serf.Compare.Links;
+using Serf.Compare.Report;
+using Serf.Compare.Rpc;
+
+namespace Serf.Compare.Broker;
+
+/// <summary>The ways to send, the same for agents and for JetStream. Each fails unless everything arrives once.</summary>
+internal static class Loads
+{
+    public const int SteadyCount = 300;
+
+    private const int SteadyPerSecond = 100;
+
+    private static readonly TimeSpan _limit = TimeSpan.FromMinutes(1);
+
+    /// <summary>The time for what follows the last arrival: acknowledgements, repetitions, and second arrivals.</summary>
+    private static readonly TimeSpan _aftermath = TimeSpan.FromSeconds(0.8);
+
+    /// <summary>Loads the pages of the programs, and lets the members get to know each other.</summary>
+    public static void WarmUp(CountedLoad load)
+    {
+        load.Begin(100);
+        load.SendEvenly(perSecond: 500, _limit);
+        load.RequireOnce();
+    }
+
+    public static void One(CountedLoad load) => Evenly(load, 1);
+
+    public static void Steady(CountedLoad load) => Evenly(load, SteadyCount);
+
+    /// <returns>Messages a second, until the last one is acknowledged and has arrived everywhere.</returns>
+    public static double Burst(CountedLoad load, int count)
+    {
+        load.Begin(count);
+        TimeSpan taken = load.SendAll(_limit);
+        load.RequireOnce();
+        LimitedNetwork.Await("the sender knows that all jobs are done", () => load.CountOpenJobs() == 0);
+        Finish(load);
+        return count / taken.TotalSeconds;
+    }
+
+    /// <summary>Milliseconds from sending to the arrival, over all messages and receivers.</summary>
+    public static double MedianDelayOf(Tally tally)
+    {
+        Samples delays = new();
+        for (int node = 0; node < tally.NodeCount; node++)
+        {
+            for (int number = 0; number < tally.EventCount; number++)
+            {
+                delays.Add(tally.LatencyOf(node, number).TotalMilliseconds);
+            }
+        }
+
+        return delays.Median;
+    }
+
+    public static void Finish(CountedLoad load)
+    {
+        load.Linger(_aftermath);
+        load.RequireOnce();
+    }
+
+    private static void Evenly(CountedLoad load, int count)
+    {
+        load.Begin(count);
+        load.SendEvenly(SteadyPerSecond, _limit);
+        Finish(load);
+    }
+}
