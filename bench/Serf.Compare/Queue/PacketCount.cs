@@ -10,7 +10,7 @@ using Serf.Wire.Messages;
 namespace Serf.Compare.Queue;
 
 /// <summary>Packets by the messages in them.</summary>
-/// <param name="Events">User events.</param>
+/// <param name="Events">User events, and the batches and acks of their tree.</param>
 /// <param name="Leases">Lease requests, their responses, and notifications.</param>
 /// <param name="Completions">Completions and their acks.</param>
 internal readonly record struct PacketKinds(int Events, int Leases, int Completions);
@@ -57,7 +57,11 @@ internal sealed class PacketCount : IPacketSink, IDisposable
 
     public void Accept(MessageType type, ReadOnlySpan<byte> body)
     {
-        if (type == MessageType.User && !body.IsEmpty)
+        if (type is MessageType.TreeBatch or MessageType.TreeAck)
+        {
+            _inPacket = _inPacket with { Events = 1 };
+        }
+        else if (type == MessageType.User && !body.IsEmpty)
         {
             _inPacket = (SerfMessageType)body[0] switch
             {
