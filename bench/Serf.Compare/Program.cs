@@ -24,7 +24,8 @@ internal static class Program
         new IdleAgent(), new FortyAgents(), new Start(), new Formation(), new Query(), new Deaths(), new Pauses(),
         new FalseAlarms(), new Leave(), new DatagramCost(), new Flood(), new ManyMembers(),
         new MixedCluster(), new FileSize(), new StoredEvents(), new WorkQueue(), new QueueScaling(),
-        new EventLatency(30, isProduction: true), new EventRate(isProduction: true), new LibraryRate(),
+        new EventLatency(30, isProduction: true), new EventRate(isProduction: true), new ProductionAgents(),
+        new LibraryRate(),
         new FileSpread(7, megabits: 40), new FileSpread(30, megabits: 40), new SmallFile(), new LargeFile(),
         new AwaitedEvent(), new ThirtyNodes(), new FiveNodes(), new DistantWorkers(), new ShellEvents(),
     ];

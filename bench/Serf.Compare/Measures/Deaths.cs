@@ -58,7 +58,8 @@ internal sealed class Deaths : Measure
         }
     }
 
-    private static double Kill(AgentCluster cluster, int first)
+    /// <returns>The seconds until the first nodes have seen all others fail.</returns>
+    public static double Kill(AgentCluster cluster, int first)
     {
         long start = Stopwatch.GetTimestamp();
         foreach (Node node in cluster.Nodes.Skip(first))

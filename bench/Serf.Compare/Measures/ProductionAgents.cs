@@ -1,0 +1,41 @@
+using System;
+using System.Collections.Generic;
+using System.Threading;
+using Serf.Compare.Agents;
+using Serf.Compare.Report;
+
+namespace Serf.Compare.Measures;
+
+/// <summary>The figures of <see cref="IdleAgent"/> and <see cref="Deaths"/> that the README gives for the usual setup.</summary>
+internal sealed class ProductionAgents : Measure
+{
+    private const int NodeCount = 10;
+
+    private static readonly Figure _resident =
+        new($"resident memory: idle agent{ProductionSetup.Words}", "MiB", new Goal(GoalKind.AtMost, 5));
+
+    private static readonly Figure _killed =
+        new($"killed agent seen failed by all of 10{ProductionSetup.Words}", "s", new Goal(GoalKind.AtMost, 2));
+
+    public override string Name => "production-agents";
+
+    public override bool NeedsNative => true;
+
+    public override IReadOnlyList<Figure> Figures => [_resident, _killed];
+
+    public override void Run(Binary binary, Round round)
+    {
+        using (ProductionSetup setup = new())
+        using (AgentCluster alone = setup.Init(binary, count: 1))
+        {
+            Thread.Sleep(TimeSpan.FromSeconds(5));
+            round.Add(_resident, Memory.Of(alone.Nodes[0].Process.Id).Resident / Memory.Mebibyte);
+        }
+
+        using (ProductionSetup setup = new())
+        using (AgentCluster cluster = setup.Init(binary, NodeCount).Settled())
+        {
+            round.Add(_killed, Deaths.Kill(cluster, NodeCount - 1));
+        }
+    }
+}
