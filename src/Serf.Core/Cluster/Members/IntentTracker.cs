@@ -310,15 +310,17 @@ internal sealed class IntentTracker(
             return false;
         }
 
-        // State exchanges raise the time of a leave, perhaps beyond that of the removal.
+        // State exchanges raise the time of a leave, perhaps beyond that of the removal. While the member is still
+        // leaving, they pass the removal's own time on as that of a join.
         if (members.Find(name.Span) is { } record)
         {
-            return time > record.StatusTime || (record.HasStopped
+            bool isSameTime = time == record.StatusTime && record.Status == MemberStatus.Failed;
+            return time > record.StatusTime || isSameTime || (record.HasStopped
                 ? record.StatusTime < time + DerivedLeaveDistance && record.Status == MemberStatus.Left
                 : record.Status == MemberStatus.Left && record.ReturnsSince == Instant.Never);
         }
 
-        ulong distance = absent.DescriptionOf(name) is { HasStopped: true } ? DerivedLeaveDistance : 0UL;
+        ulong distance = absent.DescriptionOf(name) is { HasStopped: true } ? DerivedLeaveDistance : 1UL;
         bool hasJoined = absent.Intents.TryGet(name, IntentKind.Join, out ulong last) && last >= time + distance;
         return !hasJoined && !(absent.Lost.Find(name.Span)?.StatusTime >= time + distance);
     }

@@ -98,6 +98,24 @@ public sealed class RemovalsTests
     }
 
     [Fact]
+    public void A_removal_holds_where_its_own_time_has_come_first_as_a_status_time()
+    {
+        FormAndLoseOld();
+        SimHost first = _world.Hosts[0]!;
+        Merge(new() { LamportTime = 51, Statuses = [new(_old, 50)] });
+        Merge(new() { LamportTime = 51, Removed = [2, (byte)'n', (byte)'3', 50, 0, 1] });
+
+        Assert.Equal(MemberStatus.None, StatusOfOld(first));
+
+        void Merge(SerfPushPull state)
+        {
+            byte[] bytes = new byte[WireCodec.SizeOf(state)];
+            _ = WireCodec.Write(state, bytes);
+            first.Enter(() => ((ISwimObserver)first.Serf).MergeRemoteState(bytes, join: false, StreamId.None, _world.Now));
+        }
+    }
+
+    [Fact]
     public void A_removed_machine_that_returns_counts_again_also_after_a_peer_has_repeated_its_removal()
     {
         FormAndLoseOld();
