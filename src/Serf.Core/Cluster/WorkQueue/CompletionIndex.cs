@@ -122,6 +122,15 @@ internal sealed class CompletionIndex(long countMax)
         return true;
     }
 
+    /// <summary>Visits the completions that are remembered in full.</summary>
+    public void VisitRecent(Action<JobCompletion> visit)
+    {
+        foreach (EventId id in _completionOrder)
+        {
+            Array.ForEach(CompletionsOf(id), visit);
+        }
+    }
+
     private static ulong Mix(ulong key) => new EventId(1, key).Mixed;
 
     private void Trim()

@@ -87,12 +87,7 @@ internal sealed class JobJournal(
         End(start);
     }
 
-    public void Write(JobCompletion completion)
-    {
-        int start = StoreRecord.Begin((byte)JobRecordKind.Completion, _records);
-        completion.Write(_records);
-        End(start);
-    }
+    public void Write(JobCompletion completion) => End(Begin(completion, _records));
 
     public void Write(ulong block, ulong[] keys)
     {
@@ -173,6 +168,13 @@ internal sealed class JobJournal(
     {
         queue.Write(output);
         queue.IsUnsaved = false;
+    }
+
+    private static int Begin(JobCompletion completion, ByteBuffer output)
+    {
+        int start = StoreRecord.Begin((byte)JobRecordKind.Completion, output);
+        completion.Write(output);
+        return start;
     }
 
     private bool IsOmitted(JobQueue queue) => _omitsUnhandled && !queue.IsDeclared;
@@ -275,6 +277,13 @@ internal sealed class JobJournal(
             jobs.AddRange(new List<Job>([.. queue.Open, .. queue.Failed]).ConvertAll(JobRecord.Of));
         }
 
+        table.Completions.VisitRecent(completion =>
+        {
+            if (table.AwaitsJob(completion))
+            {
+                StoreRecord.End(Begin(completion, output), output);
+            }
+        });
         List<(ulong Block, ulong[] Keys)> tombstones = new List<ulong>(table.Completions.Blocks)
             .ConvertAll(block => (block, table.Completions.KeysOf(block)));
         _records.Clear();

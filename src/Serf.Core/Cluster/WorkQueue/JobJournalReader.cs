@@ -137,9 +137,9 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
                 ulong[] keys = JobRecord.ReadTombstones(record.Body, out ulong block);
                 table.End(block, keys);
                 break;
-            case JobRecordKind.Completion when JobCompletion.Read(ref parts) is { IsFinal: true } completion:
+            case JobRecordKind.Completion when JobCompletion.Read(ref parts) is { } completion && !parts.IsDamaged:
                 table.Completions.Remember(completion);
-                table.End(completion);
+                _ = completion.IsFinal ? table.End(completion) : null;
                 break;
             case JobRecordKind.Retime:
                 table.Retime(JobCompletion.ReadId(ref parts), parts.Number(Limits.LamportTimeMax - 1));

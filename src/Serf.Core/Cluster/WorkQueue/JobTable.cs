@@ -165,6 +165,10 @@ internal sealed partial class JobTable(long room)
         return job;
     }
 
+    /// <summary>A failure has come before its job. No state has it, and the job must not run when it comes.</summary>
+    public bool AwaitsJob(JobCompletion completion) => completion.Outcome == JobOutcome.Failed
+        && !Completions.Contains(completion.Id) && Find(completion.Id) is null;
+
     /// <summary>Records tombstones of one block.</summary>
     /// <returns>The jobs that were open.</returns>
     public List<Job> End(ulong block, ulong[] keys)

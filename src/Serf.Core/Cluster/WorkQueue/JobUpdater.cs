@@ -190,6 +190,11 @@ internal sealed class JobUpdater(
             return false;
         }
 
+        if (table.AwaitsJob(completion))
+        {
+            table.Journal?.Write(completion);
+        }
+
         WriteToStore(completion, isAgain);
         node.Effects.JobEnded(HistoryEntry.Of(completion, isAgain));
         return true;
