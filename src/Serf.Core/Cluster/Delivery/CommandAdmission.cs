@@ -62,7 +62,10 @@ internal static class CommandAdmission
         // The agent before this one may have refused it, and have had no room on the disk to record that.
         bool isNewAgent = wallTime - gate.Used.OpenedAt < signature.ExpiresAt - signature.SignedAt;
         bool isOlder = command.Origin.SentAt != 0 && command.Origin.SentAt < gate.Used.OpenedAt;
-        if (error is null && isNewAgent && (command.LamportTime < contactedAt || isOlder))
+        bool isEarlier = command.LamportTime < contactedAt;
+
+        // For an older agent one sign is too weak, because the sender's clock may be behind for good.
+        if (error is null && (isNewAgent ? isEarlier || isOlder : isEarlier && isOlder))
         {
             error = FailureText.PerhapsSignedBeforeStart + ", because it was sent before the agent joined";
         }

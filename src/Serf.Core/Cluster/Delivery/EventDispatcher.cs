@@ -14,6 +14,7 @@ internal sealed class EventDispatcher : NodePart
 {
     private readonly LamportClock _memberClock;
     private readonly UserEventState _eventState;
+    private readonly UnrecordedRefusals _refusals;
     private readonly MemberCoalescer? _members;
     private readonly UserCoalescer? _users;
 
@@ -22,6 +23,7 @@ internal sealed class EventDispatcher : NodePart
         : base(node)
     {
         (CutOff, _memberClock, _eventState) = (new CutOffDetector(node, members), memberClock, eventState);
+        _refusals = new UnrecordedRefusals(node);
         SerfOptions options = node.Options;
         if (options.CoalescePeriod > TimeSpan.Zero && options.QuiescentPeriod > TimeSpan.Zero)
         {
@@ -37,7 +39,7 @@ internal sealed class EventDispatcher : NodePart
     public override Instant Deadline => Instant.Min(
         Instant.Min(
             Node.Snapshot?.NextDeadlineAt(_memberClock.Time) ?? Instant.Never,
-            _users?.Awaited.Deadline ?? Instant.Never),
+            Instant.Min(_users?.Awaited.Deadline ?? Instant.Never, _refusals.Deadline)),
         Instant.Min(_members?.Deadline ?? Instant.Never, _users?.Deadline ?? Instant.Never));
 
     public CutOffDetector CutOff { get; }
@@ -131,7 +133,7 @@ internal sealed class EventDispatcher : NodePart
         if (userEvent is { Command: not null, Admission: null })
         {
             Decide(userEvent, CommandAdmission.WithoutRoom(error));
-            Node.Effects.Refused(userEvent);
+            _refusals.Add(userEvent, Node.Swim.Now);
         }
     }
 
@@ -165,6 +167,11 @@ internal sealed class EventDispatcher : NodePart
         {
             _members?.ReleaseJoins();
             _users.Flush();
+        }
+
+        if (_refusals.Deadline <= now)
+        {
+            _refusals.Advance(now);
         }
 
         _members?.Advance(now);

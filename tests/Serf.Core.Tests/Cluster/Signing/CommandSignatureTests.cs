@@ -77,7 +77,7 @@ public sealed class CommandSignatureTests : ISignatureFile
     [Fact]
     public void A_new_agent_refuses_what_is_older_by_the_senders_clock()
     {
-        string? Rejection(long sentAt)
+        string? Rejection(long sentAt, long openedAt = SignedAt - 500, ulong contactedAt = 0)
         {
             _file = [];
             UserEvent signed = Event();
@@ -85,11 +85,13 @@ public sealed class CommandSignatureTests : ISignatureFile
             {
                 Origin = signed.Origin with { SentAt = sentAt },
             };
-            return CommandAdmission.UseSignature(Open(SignedAt - 500), sent, SignedAt).Rejection;
+            return CommandAdmission.UseSignature(Open(openedAt), sent, SignedAt, contactedAt).Rejection;
         }
 
         Assert.EndsWith("before the agent joined", Rejection(SignedAt - 600), StringComparison.Ordinal);
         Assert.Null(Rejection(SignedAt - 400));
+        Assert.Null(Rejection(Start - 1, Start));
+        Assert.NotNull(Rejection(Start - 1, Start, Event().LamportTime + 1));
     }
 
     [Fact]
