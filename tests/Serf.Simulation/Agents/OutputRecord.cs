@@ -37,6 +37,15 @@ internal sealed class OutputRecord
     /// </summary>
     public List<(int From, int To)> Erased { get; } = [];
 
+    /// <summary>The agent ends. A run that has begun in the last second can be without a trace too.</summary>
+    public void NoteEnd(bool isPowerLost)
+    {
+        if (isPowerLost && _lastEnd < Printed.Count)
+        {
+            Erased.Add((_lastEnd, Printed.Count));
+        }
+    }
+
     public void NoteResult(HandlerResult result)
     {
         if (!_attemptStarts.TryAdd((result.Command, result.Attempt), _lastEnd) && Starts.Contains(_lastEnd))

@@ -33,6 +33,7 @@ internal sealed class SimOutputs(Machine machine) : IOutputStore
             if (!record.IsOfCommand)
             {
                 record.Size = null;
+                record.NoteEnd(isPowerLost);
             }
             else if (isPowerLost && !record.HasResult && Random.Below(2) == 0)
             {
