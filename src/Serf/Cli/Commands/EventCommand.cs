@@ -116,12 +116,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     {
         bool isRetry = _retry.IsSet;
         ReadArguments();
-        if (_payload is ['-', '-', _, ..] or ['-', >= 'a' and <= 'z', _, ..] && Flags.Misplaced is null
-            && !Flags.HasSeparator && !Flags.Arguments.Contains("--"))
-        {
-            Hint.Write(context, "the word after the event's name is sent as its payload; put flags before the name");
-        }
-
+        WarnOfFlagAsPayload(context);
         bool isJson = IsJson(_format);
         if (_expires.Value < TimeSpan.Zero)
         {
@@ -184,6 +179,15 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         upload?.Send(client, target);
         return waits ? SendAndWait(context, target, upload, expectation, timeout, isJson) : Send(context, target);
+    }
+
+    private void WarnOfFlagAsPayload(CliContext context)
+    {
+        if (_payload is ['-', '-', _, ..] or ['-', >= 'a' and <= 'z', _, ..] && Flags.Misplaced is null
+            && !Flags.HasSeparator && !Flags.Arguments.Contains("--"))
+        {
+            Hint.Write(context, "the word after the event's name is sent as its payload; put flags before the name");
+        }
     }
 
     private void ReadArguments()
