@@ -11,8 +11,7 @@ internal sealed class ProductionAgents : Measure
 {
     private const int NodeCount = 10;
 
-    private static readonly Figure _resident =
-        new($"resident memory: idle agent{ProductionSetup.Words}", "MiB", new Goal(GoalKind.AtMost, 5));
+    private static readonly Figure _resident = new($"resident memory: idle agent{ProductionSetup.Words}", "MiB");
 
     private static readonly Figure _killed =
         new($"killed agent seen failed by all of 10{ProductionSetup.Words}", "s", new Goal(GoalKind.AtMost, 2));

@@ -149,7 +149,7 @@ internal sealed class WorkQueue : Measure
 
         public Figure Completions { get; } = new($"{CrowdCount} nodes, {job}: completions, acks", "packets");
 
-        public Figure Events { get; } = new($"{CrowdCount} nodes, {job}: its event", "packets");
+        public Figure Events { get; } = new($"{CrowdCount} nodes, {job}: its event, and the tree", "packets");
 
         public Figure[] Figures => [Leases, Completions, Events];
     }
