@@ -137,13 +137,15 @@ internal sealed class OnceWorkload : Workload
         }
     }
 
-    // Only beside release 1.12 may an operator remove the voters of a key without a reset.
+    // Only beside release 1.12 may an operator remove the voters of a key without a reset, or all that hand it over.
     private Func<bool>? RemovalOfVotesFor(string key)
     {
         List<SimAgent> holders = Voters.FindAll(one => one.Votes!.Find(ByteString.FromText(key)).Accepted != default);
         return holders.Exists(static one => one.Machine.IsBefore118)
-            ? () => holders.TrueForAll(static one => one.Machine is { IsRetired: true, IsDismissed: true })
+            ? () => holders.Exists(IsRemoved) && holders.TrueForAll(static one => IsRemoved(one) || one.Machine.IsBefore118)
             : null;
+
+        static bool IsRemoved(SimAgent agent) => agent.Machine is { IsRetired: true, IsDismissed: true };
     }
 
     private void Check(SimAgent agent, string key, OnceOutcome outcome)

@@ -46,6 +46,14 @@ internal sealed class LegacyVoters(
                     $"serf: Once: {member.Name} has left with release {member.Release}, which does not hand "
                     + "over its votes. Upgrade it in place to keep them");
             }
+            else if (hasLeft && store is { Set: null, HasEarlierVoters: true } && store.Voters.Contains(member.Name)
+                && Node.Options.Release.IsAtLeast119)
+            {
+                Node.Log.Write(
+                    LogLevel.Info,
+                    $"serf: Once: {member.Name} has left beside a voter with release 1.12. A key that only those "
+                    + "two have can run again while that voter is down. Upgrade it in place");
+            }
 
             store.IsInherited |= store.Set is null && isEarlier;
             store.SetVoter(member.Name, member.SharesWork && !hasLeft, isEarlier);
