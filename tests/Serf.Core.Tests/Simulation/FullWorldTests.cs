@@ -16,9 +16,11 @@ public sealed class FullWorldTests
         SortedDictionary<string, int> sights = [];
         ExcuseTally excuses = new();
 
-        Assert.Empty(
-            Enumerable.Range(1, 20).Select(seed => new FullWorld((ulong)seed, sights, excuses).Run()).OfType<string>()
-                .ToList());
+        // Only one world in ten stops a command while it runs.
+        for (ulong seed = 1; seed <= 20 || (seed <= 120 && !sights.ContainsKey("stopped by anna")); seed++)
+        {
+            Assert.Null(new FullWorld(seed, sights, excuses).Run());
+        }
 
         Assert.Empty(excuses.Overused());
         Assert.All(

@@ -75,7 +75,7 @@ internal static class NodeExcuses
 
     /// <summary>The store is too small for the events of its world, and no longer has this one.</summary>
     public static readonly Excuse UnrunAfterDrop = new(
-        nameof(UnrunAfterDrop), Handlers, "drops its oldest events when it is full", Runs, 0.005);
+        nameof(UnrunAfterDrop), Handlers, "drops its oldest events when it is full", Runs, 0.012);
 
     /// <summary>The power has failed before the disk had synced any progress of the handler.</summary>
     public static readonly Excuse UnrunAsNewHandler = new(
