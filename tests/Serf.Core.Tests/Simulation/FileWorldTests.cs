@@ -50,7 +50,7 @@ public sealed class FileWorldTests
 
         Assert.Null(world.Files.SendAndWait(machines[0].Agent!, send));
 
-        world.AwaitSuccess(send, [machines[1]], seconds: 2 + (2 * slowCount));
+        world.AwaitSuccess(send, [machines[1]], seconds: 3 + (2 * slowCount));
         world.AwaitSuccess(send, machines, seconds: 120);
         Assert.InRange(machines[0].Agent!.Host.Serf.Files.Server.SentSize, 20_000_000, 39_999_999);
     }

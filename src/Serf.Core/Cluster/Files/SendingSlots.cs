@@ -88,7 +88,8 @@ internal sealed class SendingSlots
         return start <= set.Manifest!.PieceAt(piece).Size / 2 && (_slots.Exists(IsAhead) || _spreading.Exists(IsAhead));
 
         bool IsAhead(Slot slot) => slot.Peer != peer && slot.Set == set && slot.Piece == piece
-            && (slot.Next == 0 || slot.Next > start) && now >= slot.TakenAt + ageMin;
+            && (slot.Next == 0 || slot.Next > start) && now >= slot.TakenAt + ageMin
+            && !(DurationOf(slot, now) > peer.DurationAt(now) * SlowFactor);
     }
 
     /// <returns>Null if the peer has to wait.</returns>
