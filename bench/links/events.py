@@ -4,6 +4,7 @@ import json
 import random
 import shlex
 import socket
+import time
 from pathlib import Path
 
 from cluster import Agent
@@ -11,6 +12,7 @@ from waiting import Failure
 
 PAYLOAD_BYTES = 440
 BATCH = 100
+EVENTS_PER_SECOND = 17_000  # Beyond the default gossip_peer_rate, the agent soon refuses events.
 
 
 def send(agent: Agent, name: str, count: int) -> None:
@@ -21,7 +23,9 @@ def send(agent: Agent, name: str, count: int) -> None:
         rpc.sendall(_pack(Command=b"handshake", Seq=1) + _pack(Version=1))
         success = rpc.recv(99)
         head = _pack(Command=b"event", Seq=1)
+        start = time.monotonic()
         for first in range(0, count, BATCH):
+            time.sleep(max(0, start + first / EVENTS_PER_SECOND - time.monotonic()))
             numbers = range(first, min(first + BATCH, count))
             rpc.sendall(b"".join(head + _pack(Name=name.encode(), Payload=_payload(number)) for number in numbers))
             if (answer := replies.read(len(success) * len(numbers))) != success * len(numbers):
