@@ -52,6 +52,20 @@ public sealed class JobCostTests(ITestOutputHelper output)
         Assert.All(Enumerable.Range(1, 8), slot => Assert.Null(script.Host(slot).Serf.Jobs.Find(job.Ids.Single())));
     }
 
+    // The sender offers a job to an idle worker before it grants it. A grant could not be taken back within its lease.
+    [Fact]
+    public void Idle_workers_that_freeze_keep_no_job_from_the_others()
+    {
+        JobScript script = Found(workerCount: 4);
+        SendAll(script, count: 8, interval: 1);
+        Assert.All(Enumerable.Range(1, 3), slot => script.Agent(slot).Freeze(seconds: 1));
+
+        List<SimJob> jobs = SendAll(script, count: 4, interval: 0.1);
+
+        Assert.All(jobs, static job => Assert.True(job.Turns is [{ IsDone: true }]));
+        Assert.Null(script.Finish());
+    }
+
     private static JobScript Found(int workerCount) =>
         new JobScript([JobRole.Store, .. Enumerable.Repeat(JobRole.Worker, workerCount)]).Found(workerCount + 1);
 
