@@ -32,6 +32,7 @@ internal readonly struct SipHash(ulong key0, ulong key1)
         return state.End(Last(text[whole..]) | ((ulong)text.Length << 56));
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Last(ReadOnlySpan<byte> rest)
     {
         ulong word = 0;
@@ -45,6 +46,7 @@ internal readonly struct SipHash(ulong key0, ulong key1)
 
     // Its methods are inlined, so that the fields stay in registers. Their callers are not, because the compiler
     // limits how much it inlines into one method.
+    [method: MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ref struct State(ulong key0, ulong key1)
     {
         private ulong _a = key0 ^ 0x736f6d6570736575;
