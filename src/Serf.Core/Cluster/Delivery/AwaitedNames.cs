@@ -21,7 +21,7 @@ internal sealed class AwaitedNames(TimeSpan coalescePeriod, TimeSpan quiescentPe
     public UserEvent? FindNewer(UserEvent userEvent) =>
         Find(userEvent)?.Delivered is { } last && last.LamportTime > userEvent.LamportTime ? last : null;
 
-    /// <param name="isFirst">No other event of its name is held.</param>
+    /// <param name="isFirst">No other event of its name is held, or none has come lately.</param>
     /// <returns>False if too many names have a timer.</returns>
     public bool TrySchedule(UserEvent userEvent, bool isFirst, Instant now)
     {

@@ -60,11 +60,12 @@ internal abstract class Coalescer(TimeSpan coalescePeriod, TimeSpan quiescentPer
 internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentPeriod, ISerfEffects effects)
     : Coalescer(coalescePeriod, quiescentPeriod, effects)
 {
-    private readonly List<List<UserEvent>> _held = [];
-    private readonly Dictionary<ByteString, List<UserEvent>> _byName = new(ByteString.Comparer);
+    private readonly TimeSpan _quiescentPeriod = quiescentPeriod;
+    private readonly List<HeldEvents> _held = [];
+    private readonly Dictionary<ByteString, HeldEvents> _byName = new(ByteString.Comparer);
 
     // The same lists by the name without the target.
-    private readonly Dictionary<ByteString, List<List<UserEvent>>> _byPlainName = new(ByteString.Comparer);
+    private readonly Dictionary<ByteString, List<HeldEvents>> _byPlainName = new(ByteString.Comparer);
 
     public AwaitedNames Awaited { get; } = new(coalescePeriod, quiescentPeriod);
 
@@ -79,13 +80,16 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
             return false;
         }
 
-        if (!_byName.TryGetValue(userEvent.MergeName, out List<UserEvent>? events))
+        if (!_byName.TryGetValue(userEvent.MergeName, out HeldEvents? events))
         {
             _held.Add(events = []);
             Index(userEvent, events);
         }
 
-        if (!userEvent.IsAwaited || !Awaited.TrySchedule(userEvent, isFirst: events.Count == 0, now))
+        // Other names may keep an earlier event held, although its own name is quiet.
+        bool isFirst = events.Count == 0 || now >= events.QuietAt;
+        events.QuietAt = now + _quiescentPeriod;
+        if (!userEvent.IsAwaited || !Awaited.TrySchedule(userEvent, isFirst, now))
         {
             Absorbed(now);
         }
@@ -107,12 +111,12 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
     /// <summary>Delivers the pending events that are older than the given one, and have its name.</summary>
     public void ReleaseBefore(UserEvent newer)
     {
-        if (_held.Count == 0 || !_byPlainName.TryGetValue(newer.Name, out List<List<UserEvent>>? lists))
+        if (_held.Count == 0 || !_byPlainName.TryGetValue(newer.Name, out List<HeldEvents>? lists))
         {
             return;
         }
 
-        foreach (List<UserEvent> events in lists)
+        foreach (HeldEvents events in lists)
         {
             if (events.Count > 0 && events[0].LamportTime < newer.LamportTime)
             {
@@ -146,7 +150,7 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
         _held.ForEach(events => Index(events[0], events));
     }
 
-    private void Index(UserEvent userEvent, List<UserEvent> events)
+    private void Index(UserEvent userEvent, HeldEvents events)
     {
         _byName.Add(userEvent.MergeName, events);
         _byPlainName.TryAdd(userEvent.Name, []);
@@ -155,7 +159,7 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
 
     protected override void Release()
     {
-        foreach (List<UserEvent> events in _held)
+        foreach (HeldEvents events in _held)
         {
             foreach (UserEvent userEvent in events)
             {
@@ -166,5 +170,10 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
         _held.Clear();
         _byName.Clear();
         _byPlainName.Clear();
+    }
+
+    private sealed class HeldEvents : List<UserEvent>
+    {
+        public Instant QuietAt { get; set; }
     }
 }

@@ -55,6 +55,21 @@ public sealed class AwaitedEventTests
     }
 
     [Fact]
+    public void A_name_is_quiet_although_other_names_keep_its_plain_event_held()
+    {
+        Form(hasStores: true);
+        Send("deploy", 1, isAwaited: false);
+        for (byte count = 0; count < 12; count++)
+        {
+            Send("other", count, isAwaited: false);
+        }
+
+        Assert.Empty(Deployed);
+        Send("deploy", 2, isAwaited: true);
+        Assert.Equal([2], Deployed);
+    }
+
+    [Fact]
     public void An_older_event_that_was_overtaken_is_skipped_and_reported_as_replaced()
     {
         Form(hasStores: true);
