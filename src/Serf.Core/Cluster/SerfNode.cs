@@ -94,7 +94,8 @@ internal sealed partial class SerfNode
         _succession = new NameSuccession(
             _node, _members, Absent, _membership.Persisted, gossip.Peers, _operations,
             store?.Store.FormerNode ?? default);
-        _workQueue = new WorkQueueCoordinator(_node, _eventState, _members, gossip.Peers, store?.Store, _events.Stored);
+        _workQueue = new WorkQueueCoordinator(
+            _node, _eventState, _members, gossip.Peers, store?.Store, _events.Stored, _dispatcher.CutOff);
         Files = new FileExchange(_node, _members, Absent, gossip.Peers, _workQueue.FilesOfJobs);
         _storeEnd = store?.Store.End ?? 0;
         _router = new ResultRouter(_node, _members, new MemberSender(_node, gossip.Peers));

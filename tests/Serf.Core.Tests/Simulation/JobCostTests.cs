@@ -66,6 +66,39 @@ public sealed class JobCostTests(ITestOutputHelper output)
         Assert.Null(script.Finish());
     }
 
+    [Fact]
+    public void Long_jobs_that_follow_short_ones_do_not_wait_at_one_worker()
+    {
+        JobScript script = Found(workerCount: 3);
+        SendAll(script, count: 300, interval: 0.0001);
+        script.Run(1);
+        List<SimJob> jobs = [script.Send(0), script.Send(0), script.Send(0)];
+        jobs.ForEach(static job => job.RunTime = TimeSpan.FromSeconds(2));
+
+        script.Run(0.4);
+
+        Assert.All(jobs, static job => Assert.True(job.Turns is [.., { IsRunning: true }]));
+        Assert.Null(script.Finish());
+    }
+
+    [Fact]
+    public void A_sender_that_was_frozen_starts_no_job_that_others_have_finished()
+    {
+        JobScript script = new JobScript([.. Enumerable.Repeat(JobRole.Worker, 3)]).Found(3);
+        script.Run(5);
+        List<SimJob> jobs = [.. Enumerable.Range(0, 30).Select(_ => script.Send(0))];
+        jobs.ForEach(static job => job.RunTime = TimeSpan.FromSeconds(0.1));
+        script.Run(0.35);
+        Instant frozenAt = script.World.Now;
+        script.Agent(0).Freeze(seconds: 20);
+
+        script.Run(25);
+
+        Assert.DoesNotContain(
+            jobs.SelectMany(static job => job.Turns), turn => turn.Agent.Slot == 0 && turn.GivenAt > frozenAt);
+        Assert.Null(script.Finish());
+    }
+
     private static JobScript Found(int workerCount) =>
         new JobScript([JobRole.Store, .. Enumerable.Repeat(JobRole.Worker, workerCount)]).Found(workerCount + 1);
 

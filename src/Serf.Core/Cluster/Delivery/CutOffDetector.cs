@@ -19,9 +19,18 @@ internal sealed class CutOffDetector(NodeContext node, IMemberView members)
     // Null while no answer is expected.
     private long? _answeredAt = 0;
     private Instant _silentUntil = Instant.LongAgo;
+    private Instant _firstAnswerAt = Instant.Never;
 
     /// <summary>A member has answered a probe of this node.</summary>
-    public void OnProbeAnswered(Instant now) => (_silentUntil, _answeredAt) = (SilentUntil(now), node.WallTime);
+    public void OnProbeAnswered(Instant now)
+    {
+        (_silentUntil, _answeredAt) = (SilentUntil(now), node.WallTime);
+        _firstAnswerAt = Instant.Min(_firstAnswerAt, now);
+    }
+
+    /// <summary>Members that are alive now may have gone on without this node at some later time.</summary>
+    public bool WasSilentAfter(Instant since, Instant now) =>
+        members.HasOtherAlive && SilentUntil(now) > Instant.Max(since, _firstAnswerAt);
 
     /// <summary>A node whose peers have all left is alone, but not cut off.</summary>
     public void OnMemberLeft() =>

@@ -17,12 +17,16 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
     // Jobs that have not begun after this time go back to the other nodes.
     private const int HoldMilliseconds = 1000;
 
+    // So do those behind a run of this length. On a busy machine, a whole batch of short jobs can take longer.
+    private const int LongRunMilliseconds = 100;
+
     private readonly Action<Action<IWorkQueue, Instant>> _onWorkQueue;
     private readonly Queue<HandlerInvocation> _given = [];
 
     // The filters for which jobs are wanted; null if none are.
     private List<EventFilter>? _wanted;
     private long _givenAt;
+    private long _begunAt;
     private long _retryAt;
     private int _batchCount = 1;
 
@@ -51,6 +55,10 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
     /// <summary>The names of its queues.</summary>
     public List<ByteString> Names => Filters.ConvertAll(static filter => filter.Name);
 
+    private long ReleaseAt =>
+        _given.Count == 0 ? long.MaxValue
+        : Math.Min(_givenAt + HoldMilliseconds, _isRunning ? _begunAt + LongRunMilliseconds : long.MaxValue);
+
     public override void Open(ReadOnlySpan<byte> progress, bool isWorker)
     {
         IsOpening = false;
@@ -71,7 +79,7 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
     public long Share(bool canStart, bool isLeaving)
     {
         long now = Host.Now;
-        if (_given.Count > 0 && (isLeaving || now >= _givenAt + HoldMilliseconds))
+        if (isLeaving || now >= ReleaseAt)
         {
             ReleaseAll();
         }
@@ -85,14 +93,12 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
             _onWorkQueue((workQueue, at) => workQueue.Want(this, names, count, at));
         }
 
-        return Math.Min(
-            _given.Count > 0 ? _givenAt + HoldMilliseconds : long.MaxValue,
-            _retryAt > now ? _retryAt : long.MaxValue);
+        return Math.Min(ReleaseAt, _retryAt > now ? _retryAt : long.MaxValue);
     }
 
     public override HandlerInvocation Begin()
     {
-        _isRunning = true;
+        (_isRunning, _begunAt) = (true, Host.Now);
         return _given.Dequeue() with { Source = this };
     }
 
@@ -115,8 +121,8 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
         _batchCount = (int)Math.Clamp(fitting, 1, Math.Min(2 * _batchCount, BatchCountMax));
         _startErrorCount = 0;
 
-        // The work queue decides whether this node backs off.
-        if (!outcome.IsSuccess && !outcome.IsFinal)
+        // The work queue decides whether this node backs off. After a freeze, other nodes may have the jobs.
+        if ((!outcome.IsSuccess && !outcome.IsFinal) || (_given.Count > 0 && Host.Now >= _givenAt + HoldMilliseconds))
         {
             _batchCount = 1;
             ReleaseAll();

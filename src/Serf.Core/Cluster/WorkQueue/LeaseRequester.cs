@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Delivery;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
@@ -11,7 +12,7 @@ namespace Serf.Cluster.WorkQueue;
 /// </summary>
 internal sealed class LeaseRequester(
     NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, JobAttempts attempts,
-    WorkerRegistry registry, MinorityGuard guard)
+    WorkerRegistry registry, MinorityGuard guard, CutOffDetector cutOff)
     : NodePart(node)
 {
     /// <summary>Pairs of a sender and a name for which a free node waits.</summary>
@@ -415,8 +416,10 @@ internal sealed class LeaseRequester(
 
         if (!job.NeedsClaim)
         {
+            // A sender that was frozen does not know which of its jobs the others have claimed meanwhile.
             QueuePeer? sender = peers.Find(job.Sender);
-            if (sender is { IsAlive: true } && !sender.IsSilent(now) && !sender.HasStoppedAfter(job))
+            if (sender is { IsAlive: true } && !sender.IsSilent(now) && !sender.HasStoppedAfter(job)
+                && !(sender == peers.Self && cutOff.WasSilentAfter(job.AddedAt, now)))
             {
                 return (sender, LeaseRequestKind.Take);
             }

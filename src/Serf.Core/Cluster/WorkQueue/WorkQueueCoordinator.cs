@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Delivery;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
@@ -58,7 +59,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <exception cref="SerfException">A later release has written the journal.</exception>
     public WorkQueueCoordinator(
         NodeContext node, UserEventState eventState, IMemberView members, PeerClient peers, EventStore? store,
-        StoredDelivery? stored)
+        StoredDelivery? stored, CutOffDetector cutOff)
         : base(node)
     {
         _eventState = eventState;
@@ -94,7 +95,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _marker = new JobMarker(node, eventState, _table, _registry, _classifier);
         _guard = new MinorityGuard(node, eventState, _peers, _table, stored?.Unsent);
         _attempts = new JobAttempts(node, _peers, _table, _updater, _registry, _classifier);
-        _requester = new LeaseRequester(node, eventState, _peers, _table, _attempts, _registry, _guard);
+        _requester = new LeaseRequester(node, eventState, _peers, _table, _attempts, _registry, _guard, cutOff);
         Collisions = new JobCollisionResolver(node, _peers, _table.Completions, Grantor, _updater.Publish);
         _responses = new LeaseResponder(_peers, _table, Grantor, Collisions, _requester);
         _shutdown = new QueueShutdown(node, _peers, _table, _attempts, _replicator, Collisions, _registry);
