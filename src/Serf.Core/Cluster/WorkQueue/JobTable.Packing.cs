@@ -19,22 +19,32 @@ internal sealed partial class JobTable
         }
     }
 
-    // The newest events stay as they are: their duplicates are still arriving. An event that cannot be packed holds
-    // up the later ones, so that no call has to search.
+    // An event that cannot be packed holds up the later ones, so that no call has to search.
+    private static bool IsDueForPacking(JobQueue queue) =>
+        queue is { IsUnhandled: true, Open.Count: >= PackedJobs.CountMax } && PackedJobs.CanPack(queue.Open.Min!);
+
     private void PackOldest(JobQueue queue)
     {
-        if (queue is not { IsUnhandled: true, Open.Count: >= 2 * PackedJobs.CountMax }
-            || !PackedJobs.CanPack(queue.Open.Min!))
+        List<Job> jobs = new(PackedJobs.CountMax);
+        foreach (Job job in queue.Open)
         {
-            return;
+            if (jobs.Count == PackedJobs.CountMax || !PackedJobs.CanPack(job))
+            {
+                break;
+            }
+
+            jobs.Add(job);
+            _jobs.Remove(job.Id);
         }
 
-        List<Job> jobs = new(PackedJobs.CountMax);
-        while (jobs.Count < PackedJobs.CountMax && queue.Open.Min is { } job && PackedJobs.CanPack(job))
+        // Usually all are packed, and the tree need not be rebalanced for each.
+        if (jobs.Count == queue.Open.Count)
         {
-            jobs.Add(job);
-            queue.Open.Remove(job);
-            _jobs.Remove(job.Id);
+            queue.Open.Clear();
+        }
+        else
+        {
+            jobs.ForEach(job => queue.Open.Remove(job));
         }
 
         PackedJobs packed = new(jobs);

@@ -111,7 +111,11 @@ internal sealed partial class JobTable(long room)
     /// <summary>Adds a job that this node has accepted before, even if its room has shrunk since.</summary>
     public void Restore(Job job)
     {
-        PackOldest(job.Queue);
+        if (IsDueForPacking(job.Queue))
+        {
+            PackOldest(job.Queue);
+        }
+
         Link(job);
         while (job.Queue.IsUnhandled && UnhandledSize > Math.Min(room / 2, UnhandledSizeMax)
             && LongestUnhandled() is { } longest && DropOldest(longest) is { } dropped)

@@ -54,7 +54,7 @@ internal sealed class PackedJobs
         && job.Size <= Job.JobOverhead + Limits.UserEventSizeMax && ReferenceEquals(job.State, JobState.New);
 
     public bool Contains(EventId id) =>
-        id.Time >= First.Time && id.Time <= Last.Time && Array.FindIndex(_entries, _start, one => one.Id == id) >= 0;
+        id.Time >= First.Time && id.Time <= Last.Time && _entries.AsSpan(_start).BinarySearch(new Sought(id)) >= 0;
 
     /// <returns>The <see cref="Job.Size"/> of the removed event.</returns>
     public int RemoveFirst() => _entries[_start++].Size;
@@ -83,4 +83,9 @@ internal sealed class PackedJobs
 
     /// <param name="Offset">Of its record.</param>
     private readonly record struct Entry(EventId Id, Instant CameAt, int Size, int Offset);
+
+    private readonly struct Sought(EventId id) : IComparable<Entry>
+    {
+        public int CompareTo(Entry other) => EventId.Compare(id, other.Id);
+    }
 }

@@ -59,7 +59,7 @@ public sealed class PackedJobsTests
         }
 
         Assert.InRange(table.UnhandledSize, (table.Room / 2) - queue.Newest!.Size, table.Room / 2);
-        Assert.InRange(queue.Open.Count, 1, 2 * PackedJobs.CountMax);
+        Assert.InRange(queue.Open.Count, 1, PackedJobs.CountMax);
         Forget(job => job.Id.Time <= queue.DroppedCount);
         AssertExpected(table);
     }
