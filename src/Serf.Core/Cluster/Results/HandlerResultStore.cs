@@ -63,7 +63,10 @@ internal sealed partial class HandlerResultStore(
     public bool Delivered(UserEvent userEvent, int runCount)
     {
         Announce(userEvent);
-        if (runCount == 0 && !userEvent.Coalesce && handlers.IsEmpty && userEvent.Target is null)
+
+        // If a member asks about a stored event that has caused no run, the event store has all there is to tell.
+        if (runCount == 0 && userEvent is { Coalesce: false, Target: null }
+            && (handlers.IsEmpty || (IsDurable && userEvent.IsStored)))
         {
             return true;
         }

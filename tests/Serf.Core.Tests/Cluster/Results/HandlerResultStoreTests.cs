@@ -21,6 +21,7 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
     private HandlerResultStore _store;
     private UserEvent? _storedEvent;
     private ulong _time;
+    private int _handlerCount = 1;
 
     public HandlerResultStoreTests() =>
         _store = new(new ClusterWorld(seed: 1).Add("n0", ClusterWorld.Plain).Serf, this, this, stored: null, gate: null);
@@ -96,6 +97,25 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
         PassOthers(3 * Limits.HistoryCountMax);
         Assert.False(_store.IsAsked);
         Assert.Equal(RunState.Unknown, Report(deploy).State);
+    }
+
+    [Fact]
+    public void Stored_events_without_a_run_displace_no_results_and_are_still_reported()
+    {
+        _store = new(new ClusterWorld(seed: 1).Add("n0", ClusterWorld.Plain).Serf, this, this, this, gate: null);
+        UserEvent deploy = Deliver("deploy", runCount: 1);
+        End(deploy, "script");
+        UserEvent? last = null;
+        for (ulong position = 0; position < 3 * Limits.HistoryCountMax; position++)
+        {
+            last = Event("metric", coalesce: false);
+            last.Position = position;
+            _store.Delivered(last, runCount: 0);
+        }
+
+        Assert.Equal(RunState.Ended, Report(deploy).State);
+        (_storedEvent, _handlerCount) = (last, 0);
+        Assert.Equal(RunState.NoHandler, Report(last!).State);
     }
 
     [Fact]
@@ -200,7 +220,7 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
     }
 
     void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found) =>
-        found(new(1, 0, IsPending: false) { Commands = _commands });
+        found(new(_handlerCount, 0, IsPending: false) { Commands = _commands });
 
     void IStoredResults.FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found) => found(_storedEvent, [.. _stored]);
 
