@@ -70,7 +70,7 @@ internal sealed partial class EventStore
         if (origin.FirstTime < Floor)
         {
             // A member of the provisional cluster has dropped the original.
-            return _head.Lineages.Exists(one => one.Since <= origin.FirstTime && one.IsProvisionalAt(origin.SentAt));
+            return IsFromProvisional(origin);
         }
 
         // Both clusters have used the same Lamport times, perhaps for equal events.
@@ -78,6 +78,10 @@ internal sealed partial class EventStore
         return _known.Has(original)
             && (Find(original, [])?.Origin is not { IsKnown: true } found || found.Sender == origin.Sender);
     }
+
+    // A method of its own, so that the other events allocate no closure.
+    private bool IsFromProvisional(EventOrigin origin) =>
+        _head.Lineages.Exists(one => one.Since <= origin.FirstTime && one.IsProvisionalAt(origin.SentAt));
 
     private void ExcludeOriginal(UserEvent userEvent)
     {

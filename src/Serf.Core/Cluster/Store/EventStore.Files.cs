@@ -13,7 +13,7 @@ internal sealed partial class EventStore
 {
     // The records since the last sync. If a sync fails, the disk may have lost them, even though the next
     // sync succeeds.
-    private readonly ByteBuffer _unsynced = new();
+    private readonly UnsyncedRecords _unsynced = new();
     private bool _mayLackRecords;
     private string? _syncError;
 
@@ -116,13 +116,13 @@ internal sealed partial class EventStore
             return unwritten;
         }
 
-        _unsynced.Write(records);
+        _unsynced.Add(records);
         string? error = syncs ? SyncFile(last.Size + records.Length) : null;
         if (error is not null)
         {
             // If this fails too, the next sync replaces the file.
             _ = _directory.Truncate(last.File, last.Size);
-            _unsynced.Truncate(_unsynced.Length - records.Length);
+            _unsynced.RemoveLast(records.Length);
         }
 
         return error;
@@ -147,7 +147,7 @@ internal sealed partial class EventStore
 
         if (error is null)
         {
-            _unsynced.Dispose();
+            _unsynced.Clear();
         }
 
         return error;
@@ -169,7 +169,7 @@ internal sealed partial class EventStore
             return $"{last.File} is too short: {content.Length} of {synced} bytes";
         }
 
-        content.Write(_unsynced.Written);
+        _unsynced.CopyTo(content);
         return _directory.Replace(last.File, content.Written);
     }
 

@@ -146,16 +146,7 @@ internal sealed class StoreWriter : NodePart
     {
         if (_waiting.Count >= Limits.StoreWaitingCountMax)
         {
-            if (written is null)
-            {
-                Node.Later(_ => _onRejected(userEvent));
-            }
-            else
-            {
-                Node.Later(
-                    now => written("the event store is too slow: too many events wait for the disk", now));
-            }
-
+            Refuse(userEvent, written);
             return;
         }
 
@@ -243,6 +234,11 @@ internal sealed class StoreWriter : NodePart
             Tidy(now);
         }
     }
+
+    // A method of its own, so that the other events allocate no closure.
+    private void Refuse(UserEvent userEvent, Action<string?, Instant>? written) => Node.Later(written is null
+        ? _ => _onRejected(userEvent)
+        : now => written("the event store is too slow: too many events wait for the disk", now));
 
     private void Tidy(Instant at)
     {

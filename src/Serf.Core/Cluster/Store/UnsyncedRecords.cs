@@ -1,0 +1,44 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Store;
+
+/// <summary>
+/// A copy of the records that were written since the last sync. A burst has megabytes of them, so they are kept in
+/// <see cref="LargeArrays"/>: one growing buffer would need new memory after each sync.
+/// </summary>
+internal sealed class UnsyncedRecords
+{
+    private readonly List<ByteBuffer> _pieces = [];
+
+    public int Length { get; private set; }
+
+    public void Add(ReadOnlySpan<byte> records)
+    {
+        if (_pieces.Count == 0 || _pieces[^1].Length + records.Length > LargeArrays.Size)
+        {
+            _pieces.Add(new ByteBuffer());
+        }
+
+        _pieces[^1].Write(records);
+        Length += records.Length;
+    }
+
+    /// <summary>Undoes the last <see cref="Add"/>.</summary>
+    /// <param name="size">The bytes that it has added.</param>
+    public void RemoveLast(int size)
+    {
+        _pieces[^1].Truncate(_pieces[^1].Length - size);
+        Length -= size;
+    }
+
+    public void CopyTo(ByteBuffer output) => _pieces.ForEach(piece => output.Write(piece.Written));
+
+    public void Clear()
+    {
+        _pieces.ForEach(static piece => piece.Dispose());
+        _pieces.Clear();
+        Length = 0;
+    }
+}
