@@ -40,7 +40,15 @@ manages() {
     [ -z "$destination" ] && [ -d /run/systemd/system ] && [ "$(id -u)" = 0 ]
 }
 
-if [ "$action" = uninstall ] && manages && [ -e "$units/serf.service" ]; then
+# In its usual place, the program installs itself with its service and user, and restarts a running agent.
+by_program=
+if manages && [ "$prefix" = /usr/local ] && [ "$action" = install ]; then
+    by_program=yes
+    "$from/serf" install
+elif manages && grep -qs "^# Written by 'serf install'" "$units/serf.service"; then
+    by_program=yes
+    "$prefix/bin/serf" install -remove
+elif [ "$action" = uninstall ] && manages && [ -e "$units/serf.service" ]; then
     systemctl disable --now serf.service
 fi
 
@@ -48,6 +56,9 @@ unit=$(mktemp)
 trap 'rm -f "$unit"' EXIT
 sed "s:/usr/bin/serf:$prefix/bin/serf:" "$service" >"$unit"
 while read -r mode file target; do
+    case $by_program$target in
+    yes*/bin/serf | yes*/serf.service) continue ;;
+    esac
     target=$destination$target
     if [ "$action" = install ]; then
         install -D -m "$mode" "$file" "$target"
@@ -64,7 +75,7 @@ done <<FILES
 644 $unit $units/serf.service
 FILES
 
-if ! manages; then
+if ! manages || [ -n "$by_program" ]; then
     exit
 fi
 systemctl daemon-reload

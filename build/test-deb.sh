@@ -87,7 +87,8 @@ for prefix in /usr/local /opt/serf; do
     check "the archive installs itself below $prefix" "PREFIX=$prefix sh /root/archive/install.sh"
     check 'its service starts' "systemctl enable --now serf && $prefix/bin/serf members | grep alive"
     check 'the service runs this program' "systemctl show -P ExecStart serf | grep -q 'path=$prefix/bin/serf '"
-    check 'a later program waits for a restart' "PREFIX=$prefix sh /root/archive/install.sh | grep 'systemctl restart serf'"
+    [ $prefix = /usr/local ] && restart='Restarted the agent' || restart='systemctl restart serf'
+    check 'a later program is started, or names the way' "PREFIX=$prefix sh /root/archive/install.sh | grep '$restart'"
     check 'it removes itself and its service' "PREFIX=$prefix sh /root/archive/install.sh uninstall && \
         ! systemctl is-active serf && ! systemctl cat serf && [ ! -e $prefix/bin/serf ]"
 done

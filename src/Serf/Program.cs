@@ -27,6 +27,7 @@ internal static class Program
             static flags => new HistoryCommand(flags)),
         new("info", "Show the agent's statistics", static flags => new InfoCommand(flags)),
         new("init", "Create an encrypted cluster", static flags => new InitCommand(flags)),
+        new("install", "Install or upgrade the systemd service", static flags => new InstallCommand(flags)),
         new("invite", "Print a token with which a new node joins", static flags => new InviteCommand(flags)),
         new("join", "Join the agent to a cluster", static flags => new JoinCommand(flags)),
         new(

@@ -32,7 +32,8 @@ internal static class AgentSetup
         AgentOptions options = AgentOptions.Load(arguments, machine);
         try
         {
-            return Check(options);
+            options = Check(options);
+            return options with { Warnings = [.. options.Warnings, .. RootReview.Of(options, arguments.ConfigPaths)] };
         }
         catch (SerfException exception)
         {

@@ -12,8 +12,8 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
         Usage: serf init [options]
 
           Creates an encrypted cluster with this host as its first node. Writes a new
-          key and the configuration, and restarts the packaged service. Without that
-          service, prints the command that starts the agent. To add nodes, run
+          key and the configuration, and restarts the service, if there is one.
+          Otherwise, prints the command that starts the agent. To add nodes, run
           "serf invite".
 
         Options:
@@ -22,13 +22,13 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
 
         Examples:
 
-          Use the packaged service:
-            $ sudo serf init -tag=role=web
+          Install a copied binary as a service that starts at boot:
+            $ sudo ./serf init -service -tag=role=web
 
           Let yourself use "serf run" here, and on the nodes that join:
             $ ssh web1 sudo serf init -signer=- < ~/.ssh/id_ed25519.pub
 
-          Use a binary that you have copied to this host:
+          Start the agent yourself:
             $ serf init -event-handler=user:deploy=/opt/deploy.sh
         """;
 

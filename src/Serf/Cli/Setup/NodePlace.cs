@@ -1,25 +1,27 @@
-using System;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Json;
+using Serf.Cli.Setup.Service;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 
 namespace Serf.Cli.Setup;
 
-/// <summary>Where the files of a node are: those of the packaged service, or all in one directory.</summary>
+/// <summary>Where the files of a node are: those of the machine's service, or all in one directory.</summary>
 internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, string KeyringPath, string SocketPath)
 {
-    private static readonly string[] _unitDirectories =
-        ["/etc/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
-
     public static NodePlace Service { get; } =
         new("/etc/serf", "/var/lib/serf", "/var/lib/serf/keyring.json", "/run/serf/serf.sock");
 
     public bool IsService => ReferenceEquals(this, Service);
+
+    /// <summary>The home directory of a user whose own systemd starts the agent.</summary>
+    public bool IsUserUnit { get; init; }
+
+    /// <summary>Whether <see cref="Control"/> starts and stops this node's agent.</summary>
+    public bool HasUnit => IsService || IsUserUnit;
 
     /// <summary>Sorts first, so that the operator's files override it.</summary>
     public string ConfigPath => ConfigDirectory + "/00-cluster.json";
@@ -40,21 +42,20 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
     /// <param name="directory">Empty for the service if it is installed, and otherwise for the home directory.</param>
     public static NodePlace Choose(string directory, CliContext context) =>
         directory.Length > 0 ? In(directory)
-        : HasService() ? Service
+        : ServiceUnit.Of(context) is { IsUsable: true } unit ? unit.Place
         : Home(context) ?? throw new SerfException("HOME is not set. Choose a directory with -dir");
 
-    /// <summary>Runs <c>systemctl</c> for the service.</summary>
+    /// <summary>The systemd of the service that <see cref="Choose"/> finds: the machine's, or this user's.</summary>
+    public static ServiceManager Manager(CliContext context) => new(ServiceUnit.Of(context).IsUser, context);
+
+    /// <summary>Runs <c>systemctl</c> for that service.</summary>
     /// <returns>Null, or the error.</returns>
-    public static string? Control(string verb, CliContext context) =>
-        (ForegroundProgram.Check("systemctl", context.Environment("PATH"), out string file)
-            ?? ForegroundProgram.Run(["systemctl", verb, "serf"], file, out _)) is { } error
-            ? $"systemctl {verb} serf: {error}"
-            : null;
+    public static string? Control(string verb, CliContext context) => Manager(context).Control(verb);
 
     /// <summary>Looks for the socket. The setup has made it if the setup's own file names it.</summary>
     public SocketOrigin FindSocket()
     {
-        // The service's directory can be closed to this user, but it exists only while the service runs.
+        // The service's directory can be closed to this user.
         bool isClosed = IsService && Libc.CheckAccess(SocketPath) == Libc.ErrorAccess;
         if (!isClosed && !(Libc.TryStat(SocketPath, out FileStat socket) && socket.IsSocket))
         {
@@ -76,12 +77,6 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
     private static bool IsSameFile(string left, string right) => left == right
         || (Libc.TryStat(left, out FileStat one) && Libc.TryStat(right, out FileStat other)
             && (one.Device, one.Inode) == (other.Device, other.Inode));
-
-    // HashiCorp Serf's package has a unit of the same name.
-    private static bool HasService() => ConfigFile.IsDirectory("/run/systemd/system") && Array.Exists(
-        _unitDirectories,
-        static directory => Libc.TryStat(directory + "/serf.service", out FileStat stat) && stat.IsRegular
-            && TextFile.Read(directory + "/serf.service", "").AsSpan().IndexOf("RuntimeDirectory=serf\n"u8) >= 0);
 
     // A file that is closed or being edited has at least the setup's name, so commands keep their agent.
     private bool ConfigNamesSocket()

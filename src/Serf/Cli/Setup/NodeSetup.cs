@@ -1,12 +1,12 @@
 using System;
 using System.Collections.Generic;
-using System.IO;
 using System.Threading;
 using Serf.Agent.Addressing;
 using Serf.Agent.Configuration;
 using Serf.Agent.Invites;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Cli.Setup.Service;
 using Serf.Net.Addresses;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -23,16 +23,19 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     private const int PollMilliseconds = 100;
 
     private readonly SetupSigners _signers = flags.ReadSigners(context);
-    private readonly NodePlace _place = NodePlace.Choose(flags.Directory, context);
+    private readonly NodePlace _place = flags.Service.Place(flags.Directory, context);
+
+    private bool IsServiceRunning => _place.HasUnit && NodePlace.Manager(context).IsRunning;
 
     /// <summary>Makes this host the first node of a new cluster.</summary>
     public void Init()
     {
+        flags.Service.Begin(_place, _signers.HasOwn, context);
         using SetupFiles files = new(_place, []);
         if (!files.IsWritten)
         {
             AgentNetwork network = NetworkOf(Prepare(files));
-            using (_place.IsService ? null : new PortCheck(network.Bind))
+            using (IsServiceRunning ? null : new PortCheck(network.Bind))
             {
                 Keyring keyring = new();
                 keyring.Add(BoxKey.NewSeed());
@@ -52,6 +55,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     public void Join(InviteToken token, TimeSpan timeout, bool inherits, bool isEphemeral)
     {
         AdmissionResponse? admission = null;
+        flags.Service.Begin(_place, _signers.HasOwn || inherits, context);
         using SetupFiles files = new(_place, token.InviterKey);
         if (!files.IsWritten)
         {
@@ -193,10 +197,10 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     // The service has the gossip port.
     private void WithoutService(Action work)
     {
-        bool wasRunning = _place.IsService && ConfigFile.IsDirectory(Path.GetDirectoryName(_place.SocketPath)!);
+        bool wasRunning = IsServiceRunning;
         try
         {
-            Control(_place.IsService ? "stop" : null);
+            Control(wasRunning ? "stop" : null);
             work();
         }
         catch (SerfException) when (wasRunning)
@@ -210,7 +214,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     {
         if (verb is not null && NodePlace.Control(verb, context) is { } error)
         {
-            throw new SerfException($"{error}. See 'journalctl -u serf', and then repeat this command");
+            throw new SerfException($"{error}. See '{NodePlace.Manager(context).Journal}', and then repeat this command");
         }
     }
 
@@ -218,7 +222,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     /// <param name="running">The result from this node's member and the number of live members.</param>
     private void Finish(SetupFiles files, string written, int memberCount, Func<RpcMember, int, string> running)
     {
-        if (!_place.IsService)
+        if (!_place.HasUnit)
         {
             files.End();
             string connect = _place == NodePlace.Home(context)
@@ -227,9 +231,11 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             context.Output.Write(
                 $"{written} To start the agent, run:\n  serf agent -config-dir={ShellWord.Of(_place.ConfigDirectory)}\n"
                 + connect);
+            Hint.Write(context, ServiceFlags.NoBoot);
             return;
         }
 
+        flags.Service.End(_place, context);
         Control("enable");
         Control("restart");
         AgentOptions options = files.Load();
@@ -249,6 +255,6 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
 
         throw new SerfException(
             $"{_place.ConfigPath} is written, but the agent has not {(memberCount > 1 ? "joined" : "started")}. "
-            + "See 'journalctl -u serf', and then repeat this command");
+            + $"See '{NodePlace.Manager(context).Journal}', and then repeat this command");
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
 using Serf.Cli.Parsing;
+using Serf.Cli.Setup.Service;
 using Serf.Primitives;
 
 namespace Serf.Cli.Setup;
@@ -8,15 +9,16 @@ namespace Serf.Cli.Setup;
 /// <summary>The flags with which <c>serf init</c> and <c>serf join TOKEN</c> describe the new node.</summary>
 internal sealed class SetupFlags(FlagSet flags)
 {
-    public const string Help = """
+    public const string Help = $"""
           -advertise=ADDRESS        Address at which other nodes reach this one.
                                     Default: an address of this host.
           -bind=ADDRESS             Address for gossip. Default: 0.0.0.0:7946.
           -dir=DIR                  Put all files into this directory. Default: the
-                                    packaged service's directories, or else ~/.serf.
+                                    installed service's directories, or else ~/.serf.
           -event-handler=SPEC       Handler, as for "serf agent". May be repeated.
                                     Default: none.
           -node=NAME                Name of this node. Default: the host name.
+        {ServiceFlags.Help}
           -signer=[NAME:]KEY        Let this person run any command here with "serf
                                     run". KEY is an ssh-ed25519 public key or one from
                                     "serf keygen -sign", its file, or - for stdin. May
@@ -32,11 +34,13 @@ internal sealed class SetupFlags(FlagSet flags)
     private readonly Flag<List<string>> _signers = flags.AddList("signer");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
 
+    public ServiceFlags Service { get; } = new(flags);
+
     public string Directory => _directory.Value;
 
     public bool IsAnySet =>
         _advertise.IsSet || _bind.IsSet || _directory.IsSet || _handlers.IsSet || _node.IsSet || _tags.IsSet
-        || _signers.IsSet;
+        || _signers.IsSet || Service.IsAnySet;
 
     public SetupSigners ReadSigners(CliContext context) =>
         new(_signers.Value.ConvertAll(value => SignerArgument.Resolve(value, context)), context);

@@ -16,6 +16,8 @@ internal sealed class SetupSigners(List<string> own, CliContext context)
     private List<string> _inherited = [];
     private string _note = "";
 
+    public bool HasOwn => own.Count > 0;
+
     /// <summary>A public key looks like a gossip key, and its file is readable by all.</summary>
     public void ThrowIfIn(Keyring keyring)
     {

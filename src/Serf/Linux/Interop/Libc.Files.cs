@@ -64,6 +64,7 @@ internal static unsafe partial class Libc
 
     public const uint AccessRun = 1;
     public const uint AccessWrite = 2;
+    public const uint AccessRead = 4;
 
     /// <summary>To create files in a directory.</summary>
     public const uint AccessDirectory = AccessRun | AccessWrite;

@@ -1,0 +1,41 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Cluster.Handlers;
+using Serf.Linux.Interop;
+using Serf.Primitives.Text;
+
+namespace Serf.Agent.Signing;
+
+/// <summary>Finds what any member can start as root on a node that was set up with <c>-root</c>.</summary>
+internal static class RootReview
+{
+    /// <summary>The file with which <c>-root</c> requires a signature for every name.</summary>
+    public const string FileName = "00-root.json";
+
+    /// <param name="paths">The files and directories of the configuration.</param>
+    public static List<AgentWarning> Of(AgentOptions options, IReadOnlyList<string> paths)
+    {
+        List<AgentWarning> warnings = [];
+        if (!new List<string>(paths).Exists(static path => Libc.TryStat($"{path}/{FileName}", out _)))
+        {
+            return warnings;
+        }
+
+        foreach (ListSetting setting in (ListSetting[])[Settings.EventHandlers, Settings.EventWorkers])
+        {
+            foreach (string specification in options.Get(setting))
+            {
+                if (new List<HandlerRule>(HandlerRule.Parse(specification)).Exists(static rule =>
+                    rule.Filter.Type == "*" || rule.Filter.Type.StartsWith("member-", StringComparison.Ordinal)))
+                {
+                    warnings.Add(new(
+                        $"The event handler {GoText.Quote(specification)} runs as root for member events, whose "
+                        + "names and tags are not signed" + options.Config.PlaceOf(setting, specification)));
+                }
+            }
+        }
+
+        return warnings;
+    }
+}

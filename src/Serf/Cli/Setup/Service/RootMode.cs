@@ -1,0 +1,157 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Agent.Json;
+using Serf.Agent.Signing;
+using Serf.Linux.Interop;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Setup.Service;
+
+/// <summary>
+/// Switches the machine's service between its sandbox and root (<c>docs/security.md#running-as-root</c>). Signatures
+/// are required before the drop-in exists and until it is gone, so an interrupted switch leaves no open root agent.
+/// </summary>
+internal static class RootMode
+{
+    public const string NeedsSigner = "-root needs a signer, because it makes the node refuse all unsigned events";
+
+    // Sorts before the override.conf of `systemctl edit`.
+    public const string DropInPath = ServiceUnit.DropIns + "/10-root.conf";
+
+    /// <summary>Undoes each restriction of dist/serf.service.</summary>
+    public const string DropIn = """
+        # Written by 'serf install -root'. To return to the sandbox, run 'serf install -root=false'.
+        [Service]
+        User=root
+        Group=root
+        CapabilityBoundingSet=~
+        NoNewPrivileges=no
+        ProtectSystem=no
+        ProtectHome=no
+        PrivateTmp=no
+        PrivateDevices=no
+        ProtectClock=no
+        ProtectControlGroups=no
+        ProtectHostname=no
+        ProtectKernelLogs=no
+        ProtectKernelModules=no
+        ProtectKernelTunables=no
+        ProtectProc=default
+        LockPersonality=no
+        RemoveIPC=no
+        RestrictAddressFamilies=
+        RestrictNamespaces=no
+        RestrictRealtime=no
+        RestrictSUIDSGID=no
+        SystemCallArchitectures=
+        SystemCallFilter=
+
+        """;
+
+    public static bool IsOn => ServiceFiles.Exists(DropInPath);
+
+    private static string Directory => NodePlace.Service.ConfigDirectory;
+
+    private static string RulePath => $"{Directory}/{RootReview.FileName}";
+
+    /// <param name="needsSigner">False for a node that is root already, and may have lost its last signer.</param>
+    /// <exception cref="SerfException">The node must not run as root.</exception>
+    public static void Check(AgentOptions options, bool needsSigner)
+    {
+        if (!(options.Config.Has(Settings.KeyringFile) || options.Config.Has(Settings.EncryptKey))
+            || !options.Get(Settings.EncryptVerifyIncoming) || !options.Get(Settings.EncryptVerifyOutgoing))
+        {
+            throw new SerfException("-root needs full encryption. On a new node, use 'serf init -service -root' or "
+                + "'serf join -service -root'; otherwise see \"Encrypt a running cluster\" in the security page");
+        }
+
+        if (needsSigner && options.SignerListings.Count == 0)
+        {
+            throw new SerfException(NeedsSigner + ". Run 'serf init' or 'serf join' again, with -signer");
+        }
+    }
+
+    /// <summary>Also lets people who were added since sign events.</summary>
+    public static void TurnOn()
+    {
+        ServiceFiles.Write(RulePath, TextOf([], signsEvents: true));
+        RewriteSigners(signsEvents: true);
+        ServiceFiles.Write(DropInPath, DropIn);
+    }
+
+    public static void TurnOff(ServiceManager manager)
+    {
+        ServiceFiles.Remove(DropInPath);
+        manager.Require("daemon-reload");
+        if (ServiceFiles.Exists(RulePath))
+        {
+            RewriteSigners(signsEvents: false);
+            ServiceFiles.Remove(RulePath);
+        }
+    }
+
+    /// <summary>Says who has root here, and what runs without a signature.</summary>
+    public static void Describe(AgentOptions options, CliContext context)
+    {
+        List<string> people = [];
+        foreach (SignerListing listing in options.SignerListings)
+        {
+            if (listing.IsForCommands && !people.Contains(listing.Signer.Name))
+            {
+                people.Add(listing.Signer.Name);
+            }
+        }
+
+        string who = people.Count == 0 ? "Handlers run" : string.Join(", ", people) + " may run any command";
+        context.Output.Write($"{who} here, as root. Events and queries must be signed.\n");
+        RootReview.Of(options, [Directory]).ForEach(warning => context.Error.Write($"==> {warning.Line}\n"));
+    }
+
+    // Each person stays in one file, so that deleting it takes all rights away. A file with more in it than the setup
+    // writes is the operator's.
+    private static void RewriteSigners(bool signsEvents)
+    {
+        List<string> names = [];
+        _ = Libc.ListDirectory(Directory, names);
+        foreach (string name in names)
+        {
+            string path = $"{Directory}/{name}";
+            if (name.StartsWith("run-signer-", StringComparison.Ordinal)
+                && name.EndsWith(".json", StringComparison.Ordinal)
+                && Libc.TryStat(path, followsLinks: false, out FileStat stat) && stat.IsRegular
+                && ConfigFile.Load(path, new ConfigWarnings(isCheck: false)) is [AgentConfig file]
+                && file.Get(Settings.RunSigners) is { Count: > 0 } entries
+                && file.ToJson() == ConfigOf([.. entries], !signsEvents).ToJson())
+            {
+                ServiceFiles.Write(path, ByteText.ToBytes(TextOf([.. entries], signsEvents)), stat.Permissions, stat);
+            }
+        }
+    }
+
+    private static AgentConfig ConfigOf(List<string> entries, bool signsEvents)
+    {
+        AgentConfig config = new();
+        config.Add(Settings.RunSigners, entries);
+        if (signsEvents)
+        {
+            config.Add(Settings.Signers, new(StringComparer.Ordinal) { ["*"] = entries });
+        }
+
+        return config;
+    }
+
+    private static string TextOf(List<string> entries, bool signsEvents)
+    {
+        AgentConfig config = ConfigOf(entries, signsEvents);
+        using JsonWriter json = new(isIndented: true);
+        json.BeginObject();
+        foreach (Setting setting in Settings.All.FindAll(config.Has))
+        {
+            setting.Write(config, json.Key(ByteText.ToBytes(setting.Key)), showsSecrets: true);
+        }
+
+        return json.EndObject() + "\n";
+    }
+}

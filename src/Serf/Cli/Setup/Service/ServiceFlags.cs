@@ -1,0 +1,131 @@
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Cli.Client;
+using Serf.Cli.Parsing;
+using Serf.Primitives;
+
+namespace Serf.Cli.Setup.Service;
+
+/// <summary><c>-service</c> and <c>-root</c>, and the steps that they add to <c>init</c> and <c>join</c>.</summary>
+internal sealed class ServiceFlags(FlagSet flags)
+{
+    public const string Help = """
+          -root                     Run the service as root, without its sandbox, and
+                                    accept only signed events. Needs a signer.
+                                    Default: as before; false on a new node.
+          -service                  Install this program as a systemd service, which
+                                    starts at boot. Without root, as a service of this
+                                    user. Default: false.
+        """;
+
+    public const string NoBoot = "Nothing starts the agent at boot. For that, set the node up with -service";
+
+    private readonly Flag<bool> _root = flags.AddBool("root");
+    private readonly Flag<bool> _service = flags.AddBool("service");
+
+    public bool IsAnySet => _root.IsSet || _service.IsSet;
+
+    /// <summary>The agent must restart, even if no setting has changed.</summary>
+    public bool NeedsRestart => _root.IsSet || _service.Value;
+
+    private bool? Root => _root.IsSet ? _root.Value : null;
+
+    /// <param name="directory">From <c>-dir</c>.</param>
+    public NodePlace Place(string directory, CliContext context)
+    {
+        if (directory.Length > 0 && (_service.Value || _root.Value))
+        {
+            throw new SerfException("-service and -root cannot be combined with -dir: the service has its directories");
+        }
+
+        NodePlace place = _service.Value ? ServiceUnit.Of(context).Place : NodePlace.Choose(directory, context);
+        return _root.Value && !place.HasUnit ? throw new SerfException("-root needs a service. Add -service") : place;
+    }
+
+    /// <summary>Installs the service, before the node has files.</summary>
+    /// <param name="mayGetSigner">Whether the setup may still add a signer.</param>
+    public void Begin(NodePlace place, bool mayGetSigner, CliContext context)
+    {
+        if (!NeedsRestart || !place.HasUnit)
+        {
+            return;
+        }
+
+        using ServiceInstaller installer = new(context);
+        installer.CheckMode(Root);
+        ThrowIfBesideHome(installer, context);
+        bool isSetUp = ServiceFiles.Exists(place.ConfigPath);
+        if (_root.Value && !mayGetSigner && !RootMode.IsOn && !HasSigner(place))
+        {
+            throw new SerfException(RootMode.NeedsSigner + ". Add -signer");
+        }
+
+        if (isSetUp && installer.OwnsFiles && !installer.StartsThisProgram)
+        {
+            _ = installer.CheckConfig();
+        }
+
+        if (place.IsService && installer.Unit.Origin == UnitOrigin.None)
+        {
+            ServiceInstaller.RequireCluster();
+        }
+
+        if (_service.Value || Root == false)
+        {
+            installer.Install(Root);
+        }
+    }
+
+    /// <summary>Sets the mode, once the node has its key and its signers.</summary>
+    public void End(NodePlace place, CliContext context)
+    {
+        if (place.IsService && (NeedsRestart || RootMode.IsOn))
+        {
+            using ServiceInstaller installer = new(context);
+            if (installer.OwnsFiles)
+            {
+                ServiceInstaller.RequireCluster();
+            }
+
+            installer.SetMode(Root);
+        }
+    }
+
+    private static bool HasSigner(NodePlace place) => ConfigFile.IsDirectory(place.ConfigDirectory)
+        && new List<AgentConfig>(ConfigFile.Load(place.ConfigDirectory, new ConfigWarnings(isCheck: false)))
+            .Exists(static file => file.Has(Settings.RunSigners) || file.Has(Settings.Signers));
+
+    // The service would be a second node, or would fight an agent that was started by hand for its port.
+    private static void ThrowIfBesideHome(ServiceInstaller installer, CliContext context)
+    {
+        if (NodePlace.Home(context) is not { } home || !ServiceFiles.Exists(home.ConfigPath))
+        {
+            return;
+        }
+
+        if (!installer.Unit.IsUser && !ServiceFiles.Exists(NodePlace.Service.ConfigPath))
+        {
+            throw new SerfException($"this machine is already a node, in {home.ConfigDirectory}, which the service "
+                + $"does not use. Remove it with 'serf reset -dir={home.ConfigDirectory}', and repeat this command");
+        }
+
+        if (installer.Unit.IsUser && !installer.Manager.IsRunning && Answers(home))
+        {
+            throw new SerfException($"an agent that was started by hand uses {home.ConfigDirectory}. Stop it with "
+                + "Ctrl-C or kill, and repeat this command");
+        }
+    }
+
+    private static bool Answers(NodePlace place)
+    {
+        try
+        {
+            RpcClient.Connect(place.RpcAddress, "").Dispose();
+            return true;
+        }
+        catch (RpcClientException exception)
+        {
+            return !exception.IsAway;
+        }
+    }
+}
