@@ -17,6 +17,7 @@ internal static class Program
             "completion", "Print a shell completion script",
             static flags => new CompletionCommand(flags, Commands!)),
         new("decode", "Decode captured gossip packets", static flags => new DecodeCommand(flags)),
+        new("dial-stdio", "Serve a client that connects through ssh", static flags => new DialStdioCommand(flags)),
         new(
             "event", "Send an event that runs handlers on all nodes",
             static flags => new EventCommand(flags)),

@@ -13,7 +13,8 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
 {
     /// <summary>The help text for the connection flags and their environment variables.</summary>
     protected const string ConnectionHelp = """
-          -rpc-addr=ADDRESS         Agent address: HOST:PORT or unix:///PATH.
+          -rpc-addr=ADDRESS         Agent address: HOST:PORT, unix:///PATH or
+                                    ssh://[USER@]HOST[:PORT][/SOCKET].
                                     Default: $SERF_RPC_ADDR, the socket of
                                     "serf init", or 127.0.0.1:7373.
           -rpc-auth=TOKEN           RPC token; visible in the process list.
@@ -21,22 +22,48 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
           -rpc-auth-file=PATH       RPC token file. Default: $SERF_RPC_AUTH_FILE.
         """;
 
+    private const string DefaultPort = "127.0.0.1:7373";
+
     /// <summary>The pause between two calls of <see cref="AgentPoll{TResponse}.Poll"/>.</summary>
     protected static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>A polled agent that does not respond within this time is considered hung.</summary>
     protected static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly Flag<string> _address = flags.AddText("rpc-addr", "127.0.0.1:7373");
+    private readonly Flag<string> _address = flags.AddText("rpc-addr", DefaultPort);
     private readonly Flag<string> _token = flags.AddText("rpc-auth");
     private readonly Flag<string> _tokenFile = flags.AddText("rpc-auth-file");
 
     // Some commands connect many times. They warn of the token file once.
     private bool _hasReadFile;
     private AgentSearch? _search;
+    private SshDialer? _ssh;
 
     /// <summary>The agent's address that other flags of the command imply; null for none.</summary>
     protected virtual string? DefaultAddress => null;
+
+    /// <summary>Whether <c>ssh</c> may ask the user questions.</summary>
+    protected virtual bool MayPrompt => true;
+
+    /// <summary>The agent's address in the environment; null for none.</summary>
+    public static string? AddressVariable(CliContext context) => Array.Find(
+        [
+            VariableText.Unwrap(context.Environment("SERF_RPC_ADDR") ?? ""),
+            VariableText.Unwrap(context.Environment("SERF_AGENT_RPC_ADDR") ?? ""),
+        ],
+        static given => given.Length > 0);
+
+    public static AgentSearch NewSearch(CliContext context) =>
+        new(NodePlace.Home(context) is { } home ? [NodePlace.Service, home] : [NodePlace.Service], DefaultPort);
+
+    /// <summary>For a command that changes the agent's own node, which the user may take for this machine.</summary>
+    protected static void NameRemoteNode(CliContext context, RpcClient client)
+    {
+        if (client.Ssh is { } ssh)
+        {
+            context.Error.Write(VisibleText.Of($"Node {client.OwnName()}, through {ssh.Name}") + "\n");
+        }
+    }
 
     /// <summary>The time of the flag <c>-wait</c>.</summary>
     protected static TimeSpan TimeoutOf(Flag<string> wait) =>
@@ -53,22 +80,19 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
         Failure = "Error connecting to Serf agent: ";
         RpcClient client = GivenAddress(context) is { } address
             ? Dial(address)
-            : Search(context).Connect(Dial, context.Error);
+            : (_search ??= NewSearch(context)).Connect(Dial, context.Error);
         Failure = failure;
         return client;
 
-        RpcClient Dial(string place) => RpcClient.Connect(place, token, responseTimeout);
+        RpcClient Dial(string place) => SshAddress.HasScheme(place)
+            ? RpcClient.Connect((_ssh ??= new(new(place), context.Error, MayPrompt)).Connect(), token, responseTimeout)
+            : RpcClient.Connect(place, token, responseTimeout);
     }
 
-    private string? GivenAddress(CliContext context) => _address.IsSet ? _address.Value : DefaultAddress ?? Array.Find(
-        [
-            VariableText.Unwrap(context.Environment("SERF_RPC_ADDR") ?? ""),
-            VariableText.Unwrap(context.Environment("SERF_AGENT_RPC_ADDR") ?? ""),
-        ],
-        static given => given.Length > 0);
+    protected bool UsesSsh(CliContext context) => SshAddress.HasScheme(GivenAddress(context) ?? "");
 
-    private AgentSearch Search(CliContext context) => _search ??=
-        new(NodePlace.Home(context) is { } home ? [NodePlace.Service, home] : [NodePlace.Service], _address.Value);
+    private string? GivenAddress(CliContext context) =>
+        _address.IsSet ? _address.Value : DefaultAddress ?? AddressVariable(context);
 
     // A flag overrides the environment, and a token overrides a file.
     private string Token(CliContext context)

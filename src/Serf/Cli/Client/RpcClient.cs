@@ -80,14 +80,23 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     /// <summary>Whether <see cref="Interrupt"/> closed the connection.</summary>
     public bool IsInterrupted => _isInterrupted;
 
+    /// <summary>Carries the connection; null for a direct one.</summary>
+    public SshProcess? Ssh { get; private init; }
+
     /// <summary>For <c>poll</c>. While no request is open, it is readable only if the connection has ended.</summary>
     public int Descriptor => (int)socket.Handle;
 
     /// <summary>Connects, performs the handshake, and authenticates if there is a token.</summary>
     /// <exception cref="RpcClientException">Also thrown by the other calls of this class.</exception>
-    public static RpcClient Connect(string address, string token, TimeSpan? responseTimeout = null)
+    public static RpcClient Connect(string address, string token, TimeSpan? responseTimeout = null) =>
+        Begin(new(AgentDialer.Connect(address), responseTimeout ?? _responseTimeoutDefault), token);
+
+    /// <inheritdoc cref="Connect(string, string, TimeSpan?)"/>
+    public static RpcClient Connect(SshProcess ssh, string token, TimeSpan? responseTimeout) =>
+        Begin(new(ssh.Socket, responseTimeout ?? _responseTimeoutDefault) { Ssh = ssh }, token);
+
+    private static RpcClient Begin(RpcClient client, string token)
     {
-        RpcClient client = new(AgentDialer.Connect(address), responseTimeout ?? _responseTimeoutDefault);
         try
         {
             client.Call(RpcCommands.Handshake, new(RpcNames.Version));
@@ -108,6 +117,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public void Dispose()
     {
         socket.Dispose();
+        Ssh?.Dispose();
         _calls.Dispose();
     }
 
@@ -499,12 +509,12 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
             catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
             {
                 // As in HashiCorp Serf, only a timeout has its own message.
-                throw IsTimeout(exception) ? Timeout("read") : new(ConnectionEnded, isAway: true);
+                throw IsTimeout(exception) ? Timeout("read") : Ended();
             }
 
             if (size == 0)
             {
-                throw new RpcClientException(ConnectionEnded, isAway: true);
+                throw Ended();
             }
 
             _calls.Receive(_buffer.AsSpan(0, size));
@@ -527,8 +537,20 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     private static bool IsTimeout(Exception exception) =>
         exception is SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock };
 
+    private RpcClientException Ended()
+    {
+        string reason = Ssh?.TakeErrors().TrimEnd().Split('\n')[^1] ?? "";
+        string text = Ssh is null || _isInterrupted ? ConnectionEnded : $"lost the connection to {Ssh.Name}";
+        return new(reason.Length > 0 ? $"{text} ({reason})" : text, isAway: true);
+    }
+
     private RpcClientException Timeout(string operation)
     {
+        if (Ssh is not null)
+        {
+            return new($"{operation} {Ssh.Name}: i/o timeout", isAway: true);
+        }
+
         NodeAddress local = SocketText.Address(socket.LocalEndPoint);
         string connection = socket.RemoteEndPoint is UnixEndPoint file
             ? "unix @->" + file.Path

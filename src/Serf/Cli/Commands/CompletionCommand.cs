@@ -39,6 +39,8 @@ internal sealed class CompletionCommand(FlagSet flags, CommandEntry[] table) : C
           $ serf completion fish > ~/.config/fish/completions/serf.fish
         """;
 
+    protected override bool MayPrompt => false;
+
     protected override int Run(CliContext context)
     {
         if (Flags.Arguments.Length != 1)

@@ -135,7 +135,10 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
             return string.Concat(invites.ConvertAll(static invite => Describe(invite) + "\n"));
         }
 
-        string sudo = context.Environment("SUDO_USER") is null ? "" : "sudo ";
+        bool needsRoot = client.Ssh is { } ssh
+            ? ssh.AgentAddress == NodePlace.Service.RpcAddress
+            : context.Environment("SUDO_USER") is not null;
+        string sudo = needsRoot ? "sudo " : "";
         string place = uses == 1 ? "the new server" : $"up to {uses} new servers";
         return context.IsTerminal
             ? $"On {place}, within {GoDuration.ToText(_expires.Value)}, run:\n  {sudo}serf join {reply.Token}\n"

@@ -47,6 +47,7 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
         List<RpcMember>? members;
         using (RpcClient client = Connect(context, "Error leaving: "))
         {
+            NameRemoteNode(context, client);
             members = MemberHints.MembersOrNull(client);
             if (members is not null)
             {

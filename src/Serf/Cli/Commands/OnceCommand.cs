@@ -103,6 +103,12 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         OnceRequest request = ReadRequest();
         ReadOnlySpan<string> words = Flags.Arguments[2..];
 
+        // The agent takes the end of the connection for the end of the command, which therefore inherits it.
+        if (UsesSsh(context))
+        {
+            return Fail(context, 1, "Error: serf once does not work through ssh://. Run it on a member");
+        }
+
         // A machine without the program must not take the key from those that have it.
         if (ForegroundProgram.Check(words[0], context.Environment("PATH"), out string file) is { } notReadyReason)
         {

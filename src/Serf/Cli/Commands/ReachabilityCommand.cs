@@ -83,7 +83,7 @@ internal sealed class ReachabilityCommand(FlagSet flags) : ClientCommand(flags)
             if (end != QueryEnd.Interrupted)
             {
                 context.Error.Write(end == QueryEnd.Lost ? RpcClient.QueryLost : "");
-                return trial.Judge();
+                return trial.Judge() == 0 && end == QueryEnd.Done ? 0 : 1;
             }
         }
         catch (RpcClientException) when (client.IsInterrupted)

@@ -38,6 +38,7 @@ internal sealed class ReloadCommand(FlagSet flags) : ClientCommand(flags)
     {
         Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(context, "Error reloading: ");
+        NameRemoteNode(context, client);
         ReloadReply reply = Ask(client);
         foreach (ByteString warning in reply.Warnings)
         {

@@ -48,6 +48,7 @@ internal sealed class TagsCommand(FlagSet flags) : ClientCommand(flags)
 
         Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(context, "Error setting tags: ");
+        NameRemoteNode(context, client);
         client.Call(RpcCommands.Tags, new TagsRequest(
             Tags.From(ReadPairs(_set)), _delete.Value.ConvertAll(ByteString.FromText)));
         context.Output.Write("Successfully updated agent tags\n");

@@ -118,8 +118,8 @@ internal sealed class FileUpload : IDisposable
         {
             throw Error(
                 Manifest.ToString(),
-                $"the agent has stopped or hangs ({exception.Message}). No event was sent. Check the agent, and "
-                + "repeat this command to resume the upload");
+                (client.Ssh is null ? $"the agent has stopped or hangs ({exception.Message})" : exception.Message)
+                + ". No event was sent. Check the agent, and repeat this command to resume the upload");
         }
     }
 

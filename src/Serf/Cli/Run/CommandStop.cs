@@ -80,7 +80,7 @@ internal sealed class CommandStop : IDisposable
             ? "; the ID is wrong, or the command has not arrived there"
             : "; they have received the stop before the command");
         Print(context, "Not confirmed by", unconfirmed, "; it may run there until the stop arrives, "
-            + "which the local agent keeps sending to those that have not answered");
+            + "which the agent keeps sending to those that have not answered");
         Print(context, "No record on", replaced, "; the agent is new, and cannot stop what an earlier one has started");
         context.Error.Write(command is null || stopped.Count == 0 ? "" : command.StoppedHint);
         bool isOver = nodes.Count > 0 && ended.Count == nodes.Count;

@@ -28,6 +28,17 @@ internal static unsafe class Descriptors
         return Libc.ErrorTooManyFiles;
     }
 
+    /// <summary>Creates two connected sockets that no child inherits. After an error both are -1.</summary>
+    /// <returns>0, or the error number.</returns>
+    public static int CreateSocketPair(out int one, out int other)
+    {
+        int* ends = stackalloc int[2];
+        bool isOpen =
+            Libc.OpenSocketPair(Libc.AddressFamilyUnix, Libc.SocketStream | Libc.OpenCloseOnExec, 0, ends) == 0;
+        (one, other) = isOpen ? (ends[0], ends[1]) : (-1, -1);
+        return isOpen ? 0 : Marshal.GetLastPInvokeError();
+    }
+
     public static void SetNonBlocking(int descriptor) =>
         _ = Libc.DescriptorControl(descriptor, Libc.DescriptorSetStatusFlags, Libc.OpenNonBlocking);
 

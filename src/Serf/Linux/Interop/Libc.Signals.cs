@@ -64,17 +64,22 @@ internal static partial class Libc
     /// handler may be the runtime's.
     /// </summary>
     /// <returns>Whether the signal was ignored.</returns>
-    public static unsafe bool ResetIgnoredSignal(int signal)
+    public static bool ResetIgnoredSignal(int signal)
     {
-        // The handler is the first member of struct sigaction.
-        nint* action = stackalloc nint[SignalActionCount];
-        bool isIgnored = ExchangeSignalAction(signal, null, action) == 0 && *action == SignalIgnored;
+        bool isIgnored = IsIgnored(signal);
         if (isIgnored)
         {
             _ = SetSignalHandler(signal, SignalDefault);
         }
 
         return isIgnored;
+    }
+
+    public static unsafe bool IsIgnored(int signal)
+    {
+        // The handler is the first member of struct sigaction.
+        nint* action = stackalloc nint[SignalActionCount];
+        return ExchangeSignalAction(signal, null, action) == 0 && *action == SignalIgnored;
     }
 
     /// <returns>The previous action, for <see cref="RestoreSignal"/>.</returns>

@@ -38,6 +38,7 @@ internal struct BatchedMessage
 internal static unsafe partial class Libc
 {
     public const int AddressFamilyUnix = 1;
+    public const int SocketStream = 1;
     public const int SocketDatagram = 2;
     public const int SocketLevel = 1;
     public const int SocketSendBuffer = 7;
@@ -81,6 +82,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "socket", SetLastError = true)]
     public static partial int OpenSocket(int family, int type, int protocol);
+
+    [LibraryImport("libc", EntryPoint = "socketpair", SetLastError = true)]
+    public static partial int OpenSocketPair(int family, int type, int protocol, int* descriptors);
 
     [LibraryImport("libc", EntryPoint = "sendto", SetLastError = true)]
     public static partial nint SendTo(

@@ -21,6 +21,9 @@ internal readonly partial record struct ExitStatus(int Raw)
     /// </summary>
     public bool IsStopped => Signal is Libc.SignalInterrupt or Libc.SignalTerminate;
 
+    /// <summary>Null if a signal has ended the process.</summary>
+    public int? ExitCode => Signal == 0 ? Code : null;
+
     private int Signal => Raw & SignalMask;
 
     private int Code => (Raw >> 8) & 0xff;

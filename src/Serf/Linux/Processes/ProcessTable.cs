@@ -31,6 +31,22 @@ internal static partial class ProcessTable
     /// <returns>0 if the process has ended, or if /proc is not mounted.</returns>
     public static int ParentOf(int process) => (int)FieldOf(process, ParentField);
 
+    /// <summary>A process, followed by its descendants.</summary>
+    public static List<int> Tree(int root)
+    {
+        List<(int Process, int Parent)> all = All().ConvertAll(static process => (process, ParentOf(process)));
+        List<int> tree = [root];
+        for (int index = 0; index < tree.Count; index++)
+        {
+            foreach ((int process, int parent) in all)
+            {
+                tree.AddRange(parent == tree[index] && process != root ? [process] : []);
+            }
+        }
+
+        return tree;
+    }
+
     /// <summary>Whether the process leads a process group.</summary>
     public static bool LeadsGroup(int process) => Libc.GroupOf(process) == process && StartOf(process) != 0;
 

@@ -75,14 +75,16 @@ internal static unsafe class Spawn
         return Program(words, environment, input, output, ownGroup: true, out process);
     }
 
-    /// <summary>Starts a program without a shell. The program inherits this process's stderr.</summary>
+    /// <summary>Starts a program without a shell.</summary>
     /// <param name="words">The program and its arguments.</param>
     /// <param name="environment">As for <see cref="Shell"/>.</param>
     /// <param name="ownGroup">As for <see cref="Shell"/>.</param>
     /// <param name="keepsIgnored">SIGHUP, SIGINT and SIGQUIT stay ignored if they are, as by nohup.</param>
+    /// <param name="errors">Becomes stderr; -1 to inherit this process's stderr.</param>
+    /// <param name="blocksInterrupt">The program starts with SIGINT blocked.</param>
     public static int Program(
         ReadOnlySpan<string> words, byte** environment, int input, int output, bool ownGroup, out int process,
-        bool keepsIgnored = false)
+        bool keepsIgnored = false, int errors = -1, bool blocksInterrupt = false)
     {
         process = 0;
         if (words.IsEmpty)
@@ -103,7 +105,7 @@ internal static unsafe class Spawn
             arguments[words.Length] = 0;
             byte** list = (byte**)arguments;
             return Start(
-                list[0], list, environment, input, output, errors: -1, ownGroup, out process, keepsIgnored);
+                list[0], list, environment, input, output, errors, ownGroup, out process, keepsIgnored, blocksInterrupt);
         }
         finally
         {
@@ -118,7 +120,7 @@ internal static unsafe class Spawn
     /// <param name="errors">Becomes stderr; -1 to inherit this process's stderr.</param>
     private static int Start(
         byte* program, byte** arguments, byte** environment, int input, int output, int errors, bool ownGroup,
-        out int process, bool keepsIgnored = false, byte* directory = null)
+        out int process, bool keepsIgnored = false, bool blocksInterrupt = false, byte* directory = null)
     {
         int started = 0;
         ulong* opaque = stackalloc ulong[((2 * OpaqueSize) + SignalSetSize) / sizeof(ulong)];
@@ -136,6 +138,7 @@ internal static unsafe class Spawn
         signals[0] = keepsIgnored ? AllButFirstThree : signals[0];
         _ = Libc.SpawnAttributesSetSignalDefault(attributes, signals);
         new Span<byte>(signals, SignalSetSize).Clear();
+        signals[0] = (byte)(blocksInterrupt ? 1 << (Libc.SignalInterrupt - 1) : 0);
         _ = Libc.SpawnAttributesSetSignalMask(attributes, signals);
         _ = Libc.SpawnFileActionsInit(actions);
 
