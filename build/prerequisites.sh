@@ -238,6 +238,7 @@ install() {
         for package in $packages; do
             case $package in
             serf | haproxy | prometheus) as_root systemctl disable "$package.service" >/dev/null 2>&1 || : ;;
+            openssh-server) as_root systemctl disable ssh.service ssh.socket >/dev/null 2>&1 || : ;;
             nginx-light) as_root systemctl disable nginx.service >/dev/null 2>&1 || : ;;
             esac
         done
@@ -300,7 +301,8 @@ check() {
         ;;
     tools)
         need_commands strace:strace nginx:nginx-light node:nodejs npm:npm python3:python3 git:git script:bsdutils \
-            ssh-agent:openssh-client systemd-analyze:systemd deb-systemd-helper:init-system-helpers
+            ssh-agent:openssh-client systemd-analyze:systemd deb-systemd-helper:init-system-helpers \
+            sshd:openssh-server sudo:sudo ps:procps
         ;;
     model)
         need_commands spin:spin gcc:gcc

@@ -105,7 +105,8 @@ internal static unsafe class Spawn
             arguments[words.Length] = 0;
             byte** list = (byte**)arguments;
             return Start(
-                list[0], list, environment, input, output, errors, ownGroup, out process, keepsIgnored, blocksInterrupt);
+                list[0], list, environment, input, output, errors, ownGroup, out process, keepsIgnored,
+                blocksInterrupt);
         }
         finally
         {
