@@ -95,7 +95,11 @@ internal sealed partial class SerfNode : ISwimObserver
         switch ((SerfMessageType)message[0])
         {
             case SerfMessageType.OutputRequest when OutputRequest.Read(body) is { } output:
-                _node.Later(_ => _outputs.Responder.HandleCall(output, call));
+                _node.Later(at =>
+                {
+                    Commands.OnAsked(output.Id, at);
+                    _outputs.Responder.HandleCall(output, call);
+                });
                 return true;
             case SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request:
                 _node.Later(at => Files.Server.Handle(request, call, header.RoundTrip, at));
@@ -104,6 +108,7 @@ internal sealed partial class SerfNode : ISwimObserver
                 _events.Stored?.Server.Respond(wanted, incoming);
                 return true;
             case SerfMessageType.ResultRequest when hasHeader && ResultRequest.TryRead(body, out ResultRequest asked):
+                Commands.OnAsked(asked.Id, Swim.Now);
                 _results.HandleRequest(asked, relay: null, incoming);
                 return true;
             case SerfMessageType.EventBatch when hasHeader:
@@ -259,6 +264,7 @@ internal sealed partial class SerfNode : ISwimObserver
         switch ((SerfMessageType)message[0])
         {
             case SerfMessageType.ResultRequest when ResultRequest.TryRead(body, out ResultRequest asked):
+                Commands.OnAsked(asked.Id, now);
                 _results.HandleRequest(asked, relay);
                 return true;
             case SerfMessageType.ResultResponse
@@ -267,6 +273,7 @@ internal sealed partial class SerfNode : ISwimObserver
                 _results.HandleReport(report, token, from, now);
                 return true;
             case SerfMessageType.OutputRequest when OutputRequest.Read(body) is { } output:
+                Commands.OnAsked(output.Id, now);
                 _outputs.Responder.HandleRequest(output with { Relay = relay });
                 return true;
             case SerfMessageType.OutputResponse when OutputResponse.Read(body.ToArray()) is { } output:

@@ -101,6 +101,7 @@ internal sealed partial class SerfNode
         _router = new ResultRouter(_node, _members, new MemberSender(_node, gossip.Peers));
         _outputs = new OutputExchange(_node, _members, gossip.Peers, _router);
         _results = new(_node, _members, _membership, _eventState, gossip.Peers, _router, _workQueue, Files, _outputs);
+        Commands = new CommandShutdown(_node, _members, _results);
         _once = new OnceCoordinator(_node, _members, Absent, gossip.Peers);
         _coordinates = options.DisableCoordinates ? null : new CoordinateTracker(_node, _members);
 
@@ -109,7 +110,7 @@ internal sealed partial class SerfNode
             _operations.Leave, _membership.Tracker, _membership.Intents, .. _reconnect.Parts, _broadcasts,
             .. _events.Parts, _dispatcher, gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
             .. _queries.Parts, _results, _once, _workQueue, _membership.Persisted, .. _events.Stored?.Parts ?? [],
-            Files, _outputs, _succession, gossip.Peers.Transfers, _broadcasts.Bursts,
+            Files, _outputs, _succession, gossip.Peers.Transfers, _broadcasts.Bursts, Commands,
         ];
         SetClocks(memberClock, snapshot);
     }
@@ -125,6 +126,9 @@ internal sealed partial class SerfNode
 
     /// <summary>The files of events. The host calls it for uploads, and for the runs of its handlers.</summary>
     public FileExchange Files { get; }
+
+    /// <summary>The commands that a stopping agent waits for.</summary>
+    public CommandShutdown Commands { get; }
 
     public SerfOptions Options => _node.Options;
 

@@ -119,7 +119,7 @@ internal sealed class SerfAgent
         _tags = new AgentTags(options, _node, _loop, log);
         _address = new AgentAddress(
             network, _effects, _node, log, keys.Exist, address => _joins.ChangeAddress(address));
-        _leave = new GracefulLeave(_node, _joins, Handlers, notices, log);
+        _leave = new GracefulLeave(_node, _loop, _joins, Handlers, notices, log);
         LiveSettings = new LiveSettings(options, _node, Handlers, gate, _leave, keyring, log);
         LiveSettings.Apply(options, LiveSettings.Protection);
         ReloadRequests = new ReloadRequests(notices, work => _loop.Post(work));
@@ -275,10 +275,21 @@ internal sealed class SerfAgent
         ? new AgentNotice(AgentNoticeKind.LeaveFinished)
         : new AgentNotice(AgentNoticeKind.LeaveFailed, error))));
 
-    /// <summary>Lets the handlers finish their jobs. A notice reports the end.</summary>
+    /// <summary>Lets jobs and commands finish. A notice reports the end.</summary>
     /// <inheritdoc cref="GracefulLeave.FinishJobs" path="/param"/>
     public void FinishJobs(TimeSpan limit, Instant end) => _loop.Post(now =>
         _leave.FinishJobs(limit, end, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), now));
+
+    /// <summary>Looks at the commands that delay the end of the agent. A notice names them.</summary>
+    public void ReviewCommands()
+    {
+        Handlers.AdviseCommands();
+        _loop.Post(now =>
+            _notices.Post(new AgentNotice(AgentNoticeKind.CommandsAwaited, _node.Commands.Awaited(now) ?? "")));
+    }
+
+    /// <inheritdoc cref="Cluster.Results.HandlerLink.EndCommands"/>
+    public void EndCommands() => _loop.Post(_router.Link.EndCommands);
 
     /// <summary>
     /// Opens a Unix socket on which the agent's own user can reload it, and nothing else.

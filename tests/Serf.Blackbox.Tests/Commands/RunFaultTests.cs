@@ -133,17 +133,15 @@ public sealed class RunFaultTests : CommandCluster
         AwaitOutput(webs[1], "not finished within 3s", "history");
     }
 
-    [Theory]
-    [InlineData(Signal.Kill)]
-    [InlineData(Signal.Terminate)]
-    public void A_restart_ends_the_command_and_does_not_repeat_it(Signal signal)
+    [Fact]
+    public void A_crash_ends_the_command_and_does_not_repeat_it()
     {
         Agent[] webs = Webs(2);
         SerfProcess run = BeginAsAnna(webs[0], "-node=web2", $"echo begun; {Sleep}");
         run.WaitForOutput("web2 | begun");
         AwaitRecorded("children", 1, Patience);
 
-        End(webs[1], signal);
+        End(webs[1], Signal.Kill);
         Agent again = Return("web2", webs[0]);
 
         AssertEnds(1, "web2: (failed: the agent ended during the run|went down during)", ResultOf(run));

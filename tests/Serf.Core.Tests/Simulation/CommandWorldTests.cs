@@ -21,7 +21,7 @@ public sealed class CommandWorldTests
                 "long piece", "refused by an earlier release", "refused: expired", "refused: it was signed before this agent started",
                 "refused: stopped before its start", "refused: the signature was used before",
                 "refused: this node was down when the command was signed", "stopped by anna", "the agent ended during the run",
-                "stopped through a relay",
+                "stopped through a relay", "stop waits for a command",
             ],
             sight => Assert.True(sights.GetValueOrDefault(sight) > 0, $"{sight} was not seen"));
     }
@@ -31,7 +31,7 @@ public sealed class CommandWorldTests
     {
         (SortedDictionary<string, int> first, SortedDictionary<string, int> second) = ([], []);
 
-        Assert.Equal(new CommandWorld(4, first).Run(), new CommandWorld(4, second).Run());
+        Assert.Equal(new CommandWorld(5, first).Run(), new CommandWorld(5, second).Run());
         Assert.Equal(first, second);
     }
 }

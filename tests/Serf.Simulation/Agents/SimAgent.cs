@@ -76,6 +76,9 @@ internal sealed class SimAgent : IHandlerLinkHost
     /// <summary>It has got its signal.</summary>
     public bool IsEnding { get; private set; }
 
+    /// <summary>The seconds that its commands get after the signal. By default, the machine shuts down.</summary>
+    public double CommandSeconds { get; set; } = 20;
+
     /// <summary>It serves clients.</summary>
     public bool IsAvailable => !IsEnding && Host is { IsPaused: false, IsStopped: false };
 
@@ -132,7 +135,7 @@ internal sealed class SimAgent : IHandlerLinkHost
         Cluster.After(seconds, Host.Resume);
     }
 
-    /// <summary>Waits for the jobs and then ends, as after a signal.</summary>
+    /// <summary>Waits for the jobs and commands and then ends, as after a signal.</summary>
     /// <param name="ended">Runs when the process is gone, unless it is killed first.</param>
     /// <param name="retires">As <c>serf leave</c> does. A retired machine always does.</param>
     public void Terminate(bool leaves, Action ended, bool retires = false)
@@ -146,11 +149,16 @@ internal sealed class SimAgent : IHandlerLinkHost
         Instant since = Now;
         TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
         Handlers.Do(static scheduler => scheduler.LeavesStored = true);
-        Enter(node => node.FinishJobs(limit, _ => Cluster.After(0, () => Host.Enter(Finished)), Now));
+        Enter(node => node.FinishJobs(limit, _ => Cluster.After(0, () => Host.Enter(JobsFinished)), Now));
+
+        void JobsFinished()
+        {
+            Cluster.Tell(observer => observer.OnJobsFinished(this, since));
+            FinishCommands(since, Finished);
+        }
 
         void Finished()
         {
-            Cluster.Tell(observer => observer.OnJobsFinished(this, since));
             if (leaves)
             {
                 Host.Leave(End, retires);
@@ -275,6 +283,32 @@ internal sealed class SimAgent : IHandlerLinkHost
     // The history and the feeds of clients are no part of the core.
     void IHandlerLinkHost.RunEnded(HistoryEntry run)
     {
+    }
+
+    private void FinishCommands(Instant since, Action finished)
+    {
+        if (Host.Serf.Commands.Awaited(Now) is not { } awaited)
+        {
+            finished();
+            return;
+        }
+
+        Note($"waits for {awaited}");
+        Cluster.See("stop waits for a command");
+        bool isCut = false;
+        Cluster.After(Math.Max(CommandSeconds - (Now - since).TotalSeconds, 0), () => Host.Enter(() =>
+        {
+            isCut = true;
+            Link.EndCommands(Now);
+        }));
+        Host.Serf.Commands.Finish(
+            now =>
+            {
+                bool runs = Handlers.Processes.Running.Exists(static run => run.IsCommand);
+                Host.Require(runs && !isCut ? "it does not wait for a command" : null);
+                Host.Serf.FinishJobs(TimeSpan.FromSeconds(3), _ => Cluster.After(0, () => Host.Enter(finished)), now);
+            },
+            Now);
     }
 
     private void Configure()

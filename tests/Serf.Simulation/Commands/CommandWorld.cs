@@ -26,6 +26,7 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         1 => ReadSlowly,
         2 => MeetFaultyMembers,
         3 => ReplayAfterRestarts,
+        4 => StopDuringCommands,
         _ => MixFaults,
     });
 
@@ -105,6 +106,24 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         RequireWhole(Plan(1_500_000, 2), bytesPerSecond: 20_000);
         _cluster.Machines.ForEach(static machine => machine.Outputs.RingSize = 100_000);
         _ = SendAndFollow(Plan(2_000_000, 10), bytesPerSecond: 50_000);
+    }
+
+    // Each agent gets its signal during the command or just after it, also that of the client, which may read slowly.
+    private void StopDuringCommands()
+    {
+        Found(3 + _random.Below(6), drawsFaults: false);
+        SimAgent sender = AnyAgent;
+        List<SimAgent> agents = [.. _cluster.Agents];
+        double delay = _random.Between(0.5, 2.5);
+        foreach (SimAgent agent in agents)
+        {
+            agent.CommandSeconds = 3600;
+            _cluster.After(delay, () => agent.Terminate(leaves: _random.Below(4) > 0, static () => { }));
+        }
+
+        SentCommand send = Plan(_random.Below(2) == 0 ? 1000 : 600_000, _random.Below(2) * 25);
+        RequireWhole(send, bytesPerSecond: _random.Below(2) == 0 ? 20_000 : 1e9, sender);
+        _cluster.RunUntil(() => _cluster.Agents.FirstOrDefault() is { } agent ? $"{agent} does not end" : null, 60);
     }
 
     // The follow ends, and the others lose nothing.

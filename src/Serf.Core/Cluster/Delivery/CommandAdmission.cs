@@ -16,8 +16,6 @@ internal static class CommandAdmission
     /// <summary>Commands that run at the same time. A further one is refused, because it must not start late.</summary>
     public const int CountMax = 8;
 
-    public const string ShuttingDown = "the agent is shutting down";
-
     /// <summary>A command must not wait for room in the event store. The refusal stands when there is room.</summary>
     public static Admission WithoutRoom(string error) => new(null, "the event store cannot be written: " + error);
 
@@ -99,7 +97,7 @@ internal static class CommandAdmission
             return FailureText.StoppedBeforeStart;
         }
 
-        string? rejection = isEnding ? ShuttingDown : gate.RejectionOfCommand(command, wallTime);
+        string? rejection = isEnding ? FailureText.ShuttingDown : gate.RejectionOfCommand(command, wallTime);
         return rejection is null ? null : FailureText.Refusal(rejection);
     }
 

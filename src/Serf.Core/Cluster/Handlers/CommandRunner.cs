@@ -23,19 +23,8 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
     // Lamport time, so a member can send a copy under another ID that arrives first.
     private readonly RecentSet<ulong> _stopped = new(Limits.RunWatchCountMax);
 
-    /// <summary>The agent is shutting down. Running commands are stopped, and no other starts.</summary>
-    public bool IsClosed
-    {
-        get;
-        set
-        {
-            field = value;
-            if (value)
-            {
-                _runs.ForEach(run => processes!.Stop(run, FailureText.Interrupted));
-            }
-        }
-    }
+    /// <summary>The agent is shutting down. Running commands go on, and no other starts.</summary>
+    public bool IsClosed { get; set; }
 
     /// <summary>Starts a command for this node that has just arrived, or reports why not.</summary>
     public void Begin(HandlerInvocation invocation)
@@ -63,6 +52,19 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
         {
             processes!.Stop(run, failure);
         }
+    }
+
+    /// <summary>The agent no longer waits for the commands. Ends them as their timeouts would.</summary>
+    public void StopAll()
+    {
+        IsClosed = true;
+        _runs.ForEach(run => processes!.Stop(run, FailureText.Interrupted));
+    }
+
+    public override void End()
+    {
+        StopAll();
+        base.End();
     }
 
     public override void Complete(CommandRun script, HandlerInvocation invocation, RunOutcome outcome)
@@ -112,7 +114,7 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
 
     protected override void GiveBack(CommandRun script, HandlerInvocation invocation)
     {
-        Drop(script, invocation, CommandAdmission.ShuttingDown);
+        Drop(script, invocation, FailureText.ShuttingDown);
         Remove(script);
     }
 

@@ -270,6 +270,10 @@ internal sealed class HandlerScheduler(
         if (LeavesStored || EndsJobs)
         {
             GiveBackFetches();
+        }
+
+        if (Commands.IsClosed)
+        {
             Commands.GiveBackFetches();
         }
 

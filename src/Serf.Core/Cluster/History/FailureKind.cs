@@ -18,6 +18,9 @@ internal enum FailureKind : byte
     /// <summary>The agent has not started the command, because it is younger than the signature.</summary>
     RefusedByNewAgent,
 
+    /// <summary>The agent has not started the command, because it is stopping. Its successor may take one.</summary>
+    RefusedByStoppingAgent,
+
     /// <summary>A signer has stopped the command before its process started.</summary>
     StoppedBeforeStart,
 
@@ -41,7 +44,8 @@ internal static class FailureKinds
     {
         /// <summary>The agent that reports it has started no process.</summary>
         public bool IsRefusal =>
-            kind is FailureKind.Refused or FailureKind.RefusedByNewAgent or FailureKind.StoppedBeforeStart;
+            kind is FailureKind.Refused or FailureKind.RefusedByNewAgent or FailureKind.RefusedByStoppingAgent
+                or FailureKind.StoppedBeforeStart;
 
         /// <summary>A request to stop has taken effect.</summary>
         public bool IsStop => kind is FailureKind.Stopped or FailureKind.StoppedBeforeStart;

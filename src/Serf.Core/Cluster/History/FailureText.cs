@@ -27,6 +27,9 @@ internal static class FailureText
     /// <summary>The beginning of another such reason.</summary>
     public const string PerhapsSignedBeforeStart = "it may have been signed before this agent started";
 
+    /// <summary>The reason for a refusal of the kind <see cref="FailureKind.RefusedByStoppingAgent"/>.</summary>
+    public const string ShuttingDown = "the agent is shutting down";
+
     private const string RefusalPrefix = "refused: ";
     private const string StopPrefix = "stopped by ";
     private const string ExitPrefix = "exit status ";
@@ -38,6 +41,7 @@ internal static class FailureText
         (StoppedBeforeStart, FailureKind.StoppedBeforeStart),
         (RefusalPrefix + SignedBeforeStart, FailureKind.RefusedByNewAgent),
         (RefusalPrefix + PerhapsSignedBeforeStart, FailureKind.RefusedByNewAgent),
+        (RefusalPrefix + ShuttingDown, FailureKind.RefusedByStoppingAgent),
         (RefusalPrefix, FailureKind.Refused),
         (StopPrefix, FailureKind.Stopped),
         (Interrupted, FailureKind.Interrupted),

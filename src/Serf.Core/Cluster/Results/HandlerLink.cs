@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Primitives;
 
 namespace Serf.Cluster.Results;
 
@@ -71,12 +72,17 @@ internal sealed class HandlerLink : ILocalHandlers
         bool isCommand = user.Command is not null;
         run = isCommand ? run with { IsCommand = true } : run;
         _host.Post(
-            _ =>
+            now =>
             {
                 Results.Ended(user, result, invocation.IsRepeat);
+                if (isCommand)
+                {
+                    _node.Commands.OnEnded(user, now);
+                }
+
                 _host.RunEnded(run);
             },
-            canWait: !Results.IsAsked);
+            canWait: !isCommand && !Results.IsAsked);
         if (invocation.IsStored || invocation.Lease is not null)
         {
             // On this thread, because runs also end after the node's. The store comes last: HandlerResultStore
@@ -84,6 +90,13 @@ internal sealed class HandlerLink : ILocalHandlers
             bool isHidden = user.Files is not null || (isCommand && !result.IsSuccess);
             _stored!.Add(run.Id, isHidden ? result with { IsHiddenFromEarlier = true } : result);
         }
+    }
+
+    /// <summary>A stopping agent has no more time for its commands, and ends those that run.</summary>
+    public void EndCommands(Instant now)
+    {
+        _node.Commands.Cut(now);
+        _thread.Do(static scheduler => scheduler.Commands.StopAll());
     }
 
     void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found) =>
@@ -132,8 +145,11 @@ internal sealed class HandlerLink : ILocalHandlers
     }
 
     // Unlike an event, work is never dropped on its way to the handler thread.
-    private void BeginCommand(HandlerInvocation invocation) =>
+    private void BeginCommand(HandlerInvocation invocation)
+    {
+        _node.Commands.OnBegun((UserEvent)invocation.Event, _host.Now);
         _thread.Do(scheduler => scheduler.Commands.Begin(invocation));
+    }
 
     private void Ask<T>(Func<HandlerScheduler, T> question, Action<T> answered) => _thread.Do(scheduler =>
     {

@@ -113,6 +113,12 @@ internal sealed class ResultCollector(
         return null;
     }
 
+    /// <summary>Whether a client with full access waits for results or output of such a watch.</summary>
+    public bool IsWatching(Predicate<PendingResults> isMeant) =>
+        outputs.IsFollowing(isMeant) || _watches.Exists(watch =>
+            watch is { Follows: true, Sink: not (OutputFollower or IOutputSink { IsReadOnly: true }) }
+            && isMeant(watch));
+
     /// <summary>An event of this node was resent. Its watchers now wait for the new event.</summary>
     public void Rename(EventId sent, EventId again, Instant now)
     {

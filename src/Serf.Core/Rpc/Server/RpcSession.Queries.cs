@@ -210,6 +210,8 @@ internal sealed partial class RpcSession
 
         public bool HasRoomForOutput => HasRoom && session._output.PendingSize < Limits.RpcStreamSizeKept;
 
+        public bool HasUnsent => !session._isClosed && session._output.PendingSize > 0;
+
         public bool HasRoom => session._output.HasRoom;
 
         public void Reported(ByteString node, EventReport report) =>

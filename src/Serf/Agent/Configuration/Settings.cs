@@ -460,7 +460,7 @@ internal static class Settings
     public static readonly DurationSetting GracePeriod = new("grace_period", Leaving)
     {
         Help = "Time between the stop signal and SIGKILL, such as `terminationGracePeriodSeconds` in Kubernetes. If "
-            + "set, the agent also leaves on SIGTERM, lets running handlers and jobs use most of this time, and "
+            + "set, the agent also leaves on SIGTERM, lets handlers, jobs and commands use most of this time, and "
             + "exits before it is over. See [Stop an agent](operations.md#stop-an-agent).",
         IsReloaded = true,
     };

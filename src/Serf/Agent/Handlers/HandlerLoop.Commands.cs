@@ -3,6 +3,8 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
+using Serf.Linux.Processes;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
 
@@ -18,8 +20,31 @@ internal sealed partial class HandlerLoop : ICommandHost
     // The running processes of commands. None may outlive the agent.
     private readonly List<HandlerProcess> _guarded = [];
 
+    // The commands that have been told that they and the agent wait for each other.
+    private readonly List<Script> _advised = [];
+
     /// <summary>Null without an event store. Set before the thread starts.</summary>
     public CommandDirectories? Directories { get; set; }
+
+    /// <inheritdoc cref="HandlerRunner.AdviseCommands"/>
+    public void AdviseCommands()
+    {
+        foreach (HandlerProcess process in CommandsThatRun(AgentWaiters.IsServiceStop))
+        {
+            if (!_advised.Contains(process.Script))
+            {
+                _advised.Add(process.Script);
+                process.Print(ByteText.ToBytes(AgentWaiters.Advice));
+            }
+        }
+    }
+
+    /// <inheritdoc cref="HandlerRunner.CloseCommands"/>
+    public void CloseCommands(Action<EventId> isLeaving)
+    {
+        Scheduler.Commands.IsClosed = true;
+        CommandsThatRun(AgentWaiters.IsLeave).ForEach(process => isLeaving(((CommandRun)process.Script).Event.Id));
+    }
 
     void ICommandHost.Start(CommandRun run, HandlerInvocation invocation)
     {
@@ -54,6 +79,9 @@ internal sealed partial class HandlerLoop : ICommandHost
             Directories!.Remove(path);
         }
     }
+
+    private List<HandlerProcess> CommandsThatRun(Predicate<List<string>> isProgram) =>
+        _guarded.FindAll(process => process.Process > 0 && ProcessTable.SessionRuns(process.Process, isProgram));
 
     private void RecordCommand(CommandRun run, HandlerInvocation invocation, int process)
     {

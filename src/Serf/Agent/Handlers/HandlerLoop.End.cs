@@ -95,6 +95,7 @@ internal sealed partial class HandlerLoop
     public void BeginDrain(bool toTheEnd)
     {
         Scheduler.LeavesStored = true;
+        Scheduler.Commands.StopAll();
         _isDraining = true;
         _drainsToTheEnd = toTheEnd;
     }

@@ -128,6 +128,16 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         }
     }
 
+    /// <summary>Adds to the output of the run.</summary>
+    public void Print(ReadOnlySpan<byte> bytes)
+    {
+        _output.Append(bytes);
+        if (_invocation!.Event is UserEvent userEvent)
+        {
+            Outputs?.Append(userEvent.Id, this, bytes, _rules.KeepsOutput);
+        }
+    }
+
     public void ReportSlow(long nowMilliseconds)
     {
         if (nowMilliseconds >= SlowAtMilliseconds)
@@ -289,11 +299,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
                 return;
             }
 
-            _output.Append(scratch[..size]);
-            if (_invocation!.Event is UserEvent userEvent)
-            {
-                Outputs?.Append(userEvent.Id, this, scratch[..size], _rules.KeepsOutput);
-            }
+            Print(scratch[..size]);
         }
     }
 

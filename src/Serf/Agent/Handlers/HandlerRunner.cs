@@ -139,6 +139,13 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
     /// </summary>
     public void LeaveStored() => _inbox.Post(() => Loop.Scheduler.LeavesStored = true);
 
+    /// <summary>A client has asked for a leave. No further command starts. Any thread.</summary>
+    /// <param name="isLeaving">Receives each command that is such a client, on the handler thread.</param>
+    public void CloseCommands(Action<EventId> isLeaving) => _inbox.Post(() => Loop.CloseCommands(isLeaving));
+
+    /// <summary>Tells the commands that wait for the agent's service that it waits for them. Any thread.</summary>
+    public void AdviseCommands() => _inbox.Post(Loop.AdviseCommands);
+
     /// <summary>
     /// Ends the runs of jobs as their timeout would, so that no run overlaps with its retry on another node.
     /// Any thread.

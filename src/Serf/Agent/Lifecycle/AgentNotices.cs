@@ -34,8 +34,11 @@ internal enum AgentNoticeKind : byte
     /// </summary>
     HandlersDrained,
 
-    /// <summary>No handler has a job, or the wait for that has timed out.</summary>
+    /// <summary>No handler has a job and no command is open, or the wait for that has timed out.</summary>
     JobsFinished,
+
+    /// <summary>The text names the command that a stopping agent waits for. It is empty for none.</summary>
+    CommandsAwaited,
 }
 
 /// <summary>One event for the main thread of the agent.</summary>

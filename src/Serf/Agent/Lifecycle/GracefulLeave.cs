@@ -5,15 +5,16 @@ using Serf.Agent.Discovery;
 using Serf.Agent.Handlers;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Host;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
 namespace Serf.Agent.Lifecycle;
 
-/// <summary>Lets running jobs finish, and leaves the cluster. On the node thread.</summary>
+/// <summary>Lets running jobs and commands finish, and leaves the cluster. On the node thread.</summary>
 internal sealed class GracefulLeave(
-    SerfNode node, AgentJoins joins, HandlerRunner handlers, AgentNotices notices, ILog log)
+    SerfNode node, NodeLoop loop, AgentJoins joins, HandlerRunner handlers, AgentNotices notices, ILog log)
 {
     private static readonly TimeSpan _storedEndTime =
         TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
@@ -39,7 +40,7 @@ internal sealed class GracefulLeave(
         _jobEndTime = times[^1];
     }
 
-    /// <summary>Finishes the jobs, leaves for good, and then ends the agent.</summary>
+    /// <summary>Finishes the jobs and commands, leaves for good, and then ends the agent.</summary>
     public void LeaveAndEnd(CallCompleted onCompleted, Instant now)
     {
         // A signal may begin the leave first, while the jobs still run.
@@ -49,10 +50,16 @@ internal sealed class GracefulLeave(
             notices.Post(new AgentNotice(AgentNoticeKind.Retiring));
         }
 
+        handlers.CloseCommands(id => loop.Post(_ => node.Commands.Exempt(id)));
+        if (node.Commands.Awaited(now) is { } awaited)
+        {
+            log.Write(LogLevel.Info, "agent: Waiting for " + awaited);
+        }
+
         FinishJobs(_storedEndTime, Instant.Never, finished => EndAfterLeave(onCompleted, finished), now);
     }
 
-    /// <param name="limit">How long to wait, unless the settings allow more.</param>
+    /// <param name="limit">How long to wait for jobs, unless the settings allow more.</param>
     /// <param name="end">Replaces the limit and the settings, unless it is <see cref="Instant.Never"/>.</param>
     public void FinishJobs(TimeSpan limit, Instant end, Action<Instant> onCompleted, Instant start)
     {
@@ -71,7 +78,9 @@ internal sealed class GracefulLeave(
             now =>
             {
                 handlers.EndJobs();
-                node.FinishJobs(_jobEndTimeout, onCompleted, now);
+
+                // Clients may add jobs during the wait for the commands, and other members must get those too.
+                node.Commands.Finish(at => node.FinishJobs(_jobEndTimeout, onCompleted, at), now);
             },
             start);
     }

@@ -285,8 +285,8 @@ internal sealed class AgentLifecycle(
     }
 
     /// <summary>
-    /// Waits for running <c>one:</c> handlers while the node is still a member. Once it has left, other nodes
-    /// would restart their jobs. A repeated stop signal ends the jobs.
+    /// Waits for commands and running <c>one:</c> handlers while the node is still a member. Once it has left, other
+    /// nodes would restart their jobs, and not ask for results. A repeated stop signal ends both.
     /// </summary>
     private void FinishJobs(SerfAgent agent)
     {
@@ -297,13 +297,13 @@ internal sealed class AgentLifecycle(
 
         _handlersEndAt = MonotonicClock.Now + HandlerEndTime(agent);
         agent.FinishJobs(HandlerEndTime(agent), _grace.JobsEnd);
+        Instant commandsEnd = !_grace.HasBegun && reaper is { IsFirst: true } ? _handlersEndAt : _grace.JobsEnd;
+        ShutdownWait wait = new(agent, _manager, log, MonotonicClock.Now, commandsEnd);
         for (Instant last = _grace.HandlersEnd; MonotonicClock.Now < last;)
         {
-            Instant end = Instant.Min(MonotonicClock.Now + ServiceNotifier.ExtensionPeriod, last);
-            if (!TryTakeUntil(end, out AgentNotice notice))
+            wait.Advance(MonotonicClock.Now);
+            if (!TryTakeUntil(Instant.Min(wait.Deadline, last), out AgentNotice notice))
             {
-                _manager?.Stopping("Waiting for running jobs");
-                _manager?.ExtendTimeout();
                 continue;
             }
 
@@ -311,7 +311,12 @@ internal sealed class AgentLifecycle(
             {
                 case AgentNoticeKind.JobsFinished or AgentNoticeKind.Shutdown:
                     return;
+                case AgentNoticeKind.CommandsAwaited:
+                    wait.Show(notice.Text);
+                    break;
                 case AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate:
+                    wait.EndCommands();
+
                     // Other workers will start these jobs again.
                     agent.Handlers.EndJobs();
                     last = Instant.Min(last, MonotonicClock.Now + _hurriedJobEndTime);

@@ -14,6 +14,8 @@ internal static partial class ProcessTable
     private const int ParentField = 1;
     private const int StartField = 19;
     private const int EnvironmentSizeMax = 1 << 20;
+    private const int ArgumentsSizeMax = 1024;
+    private const int AncestorCountMax = 32;
 
     // A process has inherited its output as a low descriptor. A server may have thousands of higher ones.
     private const int InheritedCountMax = 64;
@@ -108,6 +110,27 @@ internal static partial class ProcessTable
         return oldest;
     }
 
+    /// <summary>Whether a session, or a descendant of it, has a process with such arguments.</summary>
+    public static bool SessionRuns(int leader, Predicate<List<string>> isMeant)
+    {
+        bool Belongs(int process)
+        {
+            // A program such as sudo may begin another session.
+            for (int depth = 0; process > 1 && depth < AncestorCountMax; depth++, process = ParentOf(process))
+            {
+                if (Libc.SessionOf(process) == leader)
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
+
+        ulong start = StartOf(leader);
+        return All().Exists(process => StartOf(process) >= start && Belongs(process) && isMeant(ArgumentsOf(process)));
+    }
+
     /// <summary>Finds the oldest other process that has a pipe of this one open.</summary>
     /// <param name="age">That of the pipe. Older processes cannot have inherited it.</param>
     /// <returns>0 if there is none that this user may inspect.</returns>
@@ -190,6 +213,15 @@ internal static partial class ProcessTable
 
     [LibraryImport("libc", EntryPoint = "readlink")]
     private static unsafe partial nint ReadLink(byte* path, byte* target, nuint size);
+
+    private static List<string> ArgumentsOf(int process)
+    {
+        Span<byte> text = stackalloc byte[ArgumentsSizeMax];
+        int file = Libc.OpenFile($"/proc/{process}/cmdline", Libc.OpenReadOnly);
+        _ = Libc.ReadAt(file, 0, text, out int size);
+        Descriptors.Close(ref file);
+        return [.. ByteText.FromBytes(text[..size]).Split('\0')];
+    }
 
     private static List<int> All()
     {

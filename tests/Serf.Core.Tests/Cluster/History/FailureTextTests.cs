@@ -15,6 +15,7 @@ public sealed class FailureTextTests
     [InlineData(
         "refused: it may have been signed before this agent started, because the signer's clock is ahead",
         nameof(FailureKind.RefusedByNewAgent))]
+    [InlineData("refused: the agent is shutting down", nameof(FailureKind.RefusedByStoppingAgent))]
     [InlineData("refused: stopped before its start", nameof(FailureKind.StoppedBeforeStart))]
     [InlineData("stopped by anna", nameof(FailureKind.Stopped))]
     [InlineData("the result of the last run is lost", nameof(FailureKind.ResultLost))]

@@ -46,6 +46,9 @@ internal interface IOutputSink : IResultSink
     /// <summary>While this is false, nobody is asked for more output.</summary>
     bool HasRoomForOutput { get; }
 
+    /// <summary>The sink holds bytes that its client would lose if the agent ended now.</summary>
+    bool HasUnsent => false;
+
     /// <summary>Output that is further behind a node's newest byte is skipped.</summary>
     long TailSize => long.MaxValue;
 

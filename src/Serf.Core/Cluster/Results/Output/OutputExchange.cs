@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
@@ -15,6 +16,9 @@ internal sealed class OutputExchange : NodePart
     private readonly PeerClient _peers;
     private readonly ResultRouter _router;
     private readonly List<OutputFollower> _followers = [];
+
+    // Followers that are over, while their clients have not read the end.
+    private readonly List<OutputFollower> _unread = [];
 
     public OutputExchange(NodeContext node, IMemberView members, PeerClient peers, ResultRouter router)
         : base(node)
@@ -50,6 +54,15 @@ internal sealed class OutputExchange : NodePart
         return follower;
     }
 
+    /// <inheritdoc cref="ResultCollector.IsWatching"/>
+    public bool IsFollowing(Predicate<PendingResults> isMeant)
+    {
+        bool IsWaiting(OutputFollower one) =>
+            !one.Sink.IsReadOnly && (!one.IsOver || one.Sink.HasUnsent) && isMeant(one.Watch);
+
+        return _followers.Exists(IsWaiting) || _unread.Exists(IsWaiting);
+    }
+
     public void HandleResponse(OutputResponse response, Instant now) =>
         _ = _followers.Exists(follower => follower.TryHandle(response, now));
 
@@ -61,6 +74,9 @@ internal sealed class OutputExchange : NodePart
         }
 
         _followers.FindAll(follower => follower.Deadline <= now).ForEach(follower => follower.Advance(now));
+        _unread.AddRange(_followers.FindAll(static follower => follower.IsOver));
+        _unread.RemoveAll(static follower => !follower.Sink.HasUnsent);
+        _unread.RemoveRange(0, Math.Max(_unread.Count - FollowerCountMax, 0));
         _followers.RemoveAll(static follower => follower.IsOver);
     }
 }

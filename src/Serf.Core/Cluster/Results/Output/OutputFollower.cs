@@ -55,6 +55,7 @@ internal sealed class OutputFollower(
     private bool _hasAllReports;
     private Instant _endsAt;
     private Instant _fullAt;
+    private Instant _remindAt;
 
     public IOutputSink Sink => sink;
 
@@ -127,6 +128,7 @@ internal sealed class OutputFollower(
         if (_open.Count > 0 && !sink.HasRoomForOutput)
         {
             _fullAt = now;
+            Remind(now);
             DueAt = now + _fullSink.DelayAfter(_fullCount++ / 4);
             return;
         }
@@ -177,6 +179,24 @@ internal sealed class OutputFollower(
 
         _open.Add(_sources[name] = new OutputSource(name, id));
         return _open[^1];
+    }
+
+    // A stopping agent leaves when nobody asks about its command any more.
+    private void Remind(Instant now)
+    {
+        if (now < _remindAt || Watch.Command is null || sink.IsReadOnly)
+        {
+            return;
+        }
+
+        _remindAt = now + PauseOf(ResultRouter.PollInterval * 0.75, factor: 4);
+        foreach (OutputSource source in _open.FindAll(source => source.IsEnding && source.Name != Node.Name))
+        {
+            if (members.Find(source.Name.Span) is { Status: MemberStatus.Alive, Release.IsAtLeast119: true } member)
+            {
+                router.Request(member, OutputRequest.ReminderOf(source.Id), now, mayBeHeld: true);
+            }
+        }
     }
 
     private long StartOf(OutputSource source) => Math.Max(source.Offset, source.Size - sink.TailSize);

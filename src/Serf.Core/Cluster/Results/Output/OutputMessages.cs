@@ -15,11 +15,17 @@ internal sealed record OutputRequest(ulong Token, EventId Id, long Offset, bool 
 {
     private const long SpreadMillisecondsMax = 10_000;
 
+    /// <summary>It only says that the requester will ask for more, and needs no response.</summary>
+    public bool IsReminder => Offset == (long)OutputResponse.OffsetMax;
+
     /// <summary>If the node holds the request, it delays the response by a random part of this time.</summary>
     public TimeSpan Spread { get; init; }
 
     /// <summary>The member that has forwarded a request that was read; null if it has come directly.</summary>
     public ClusterMember? Relay { get; init; }
+
+    /// <inheritdoc cref="IsReminder"/>
+    public static OutputRequest ReminderOf(EventId id) => new(0, id, (long)OutputResponse.OffsetMax, false);
 
     /// <returns>Null if the message is damaged.</returns>
     public static OutputRequest? Read(ReadOnlySpan<byte> body)

@@ -33,7 +33,7 @@ internal sealed class OutputResponder(
     public void HandleRequest(OutputRequest request)
     {
         // Only members get responses. Otherwise a forged request could direct them at a victim.
-        if (members.Find(request.Node.Span) is not { } member)
+        if (request.IsReminder || members.Find(request.Node.Span) is not { } member)
         {
             return;
         }

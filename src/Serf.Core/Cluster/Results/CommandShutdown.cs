@@ -1,0 +1,147 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// Delays the end of the agent until its commands have ended, and their clients have the results and the output
+/// (<c>docs/protocol/run.md#stopping-agents</c>). No message confirms a result. A member asks until it has everything,
+/// so the node waits until nobody asks any more.
+/// </summary>
+internal sealed class CommandShutdown(NodeContext node, IMemberView members, ResultCollector results) : NodePart(node)
+{
+    // A member that still waits asks once in each round. Two of its requests may be lost.
+    private const int QuietRoundCount = 3;
+
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(20);
+
+    // The time for the results of a command that has used up its timeout.
+    private static readonly TimeSpan _reportTime = TimeSpan.FromSeconds(10);
+
+    // After a cut: SIGKILL follows SIGTERM in two seconds, and a member asks once a second.
+    private static readonly TimeSpan _cutTime = TimeSpan.FromSeconds(3);
+
+    // The commands that run here, and those whose results may still be wanted. Oldest first.
+    private readonly List<Entry> _commands = [];
+    private Action<Instant>? _onCompleted;
+    private Instant _cutAt = Instant.Never;
+
+    /// <summary>What <see cref="Finish"/> would wait for, in words; null for nothing.</summary>
+    public string? Awaited(Instant now)
+    {
+        Forget(now);
+        List<Entry> running = _commands.FindAll(static one => one.IsRunning);
+        if (running is [{ Event: { } first }, ..])
+        {
+            string others = running.Count > 1 ? $" and {running.Count - 1} more" : "";
+            return $"command {first.Id}{others}: {GoText.Quote(first.Payload)}";
+        }
+
+        return _commands is [.., { } last] ? $"the client of command {last.Event.Id}" : null;
+    }
+
+    /// <summary>A command for this node is passed to the handlers' thread.</summary>
+    public void OnBegun(UserEvent command, Instant now)
+    {
+        // Neither a command without a valid signature nor a stream of refused ones may delay the end.
+        if (_onCompleted is null && command.Admission is { Rejection: null })
+        {
+            Forget(now);
+            if (_commands.Count >= Limits.RunWatchCountMax && _commands.Find(static one => !one.IsRunning) is { } old)
+            {
+                _commands.Remove(old);
+            }
+
+            _commands.Add(new Entry(command, now));
+        }
+    }
+
+    /// <summary>The command has a result, or has been refused.</summary>
+    public void OnEnded(UserEvent command, Instant now)
+    {
+        if (_commands.Find(one => one.IsRunning && one.Event == command) is { } entry)
+        {
+            (entry.IsRunning, entry.WantedAt) = (false, now);
+            entry.Limit = Instant.Max(entry.BegunAt + entry.Timeout, now + _reportTime);
+        }
+    }
+
+    /// <summary>A member has asked for the results or the output of an event.</summary>
+    public void OnAsked(EventId id, Instant now)
+    {
+        foreach (Entry entry in _commands)
+        {
+            entry.WantedAt = entry.Event.Id == id ? now : entry.WantedAt;
+        }
+    }
+
+    /// <summary>Does not wait for a command, because that waits for the agent.</summary>
+    public void Exempt(EventId id) => _commands.RemoveAll(one => one.Event.Id == id);
+
+    /// <summary>The host starts no more commands.</summary>
+    /// <param name="onCompleted">Runs at once if there is nothing to wait for.</param>
+    public void Finish(Action<Instant> onCompleted, Instant now)
+    {
+        Forget(now);
+        if (_commands.Count == 0)
+        {
+            onCompleted(now);
+            return;
+        }
+
+        // The host enforces the timeout, but the kernel cannot end every process.
+        _commands.ForEach(one => one.Limit = Instant.Min(one.Limit, now + one.Timeout + _reportTime));
+        _onCompleted += onCompleted;
+        DueAt = now;
+    }
+
+    /// <summary>The host has begun to end the commands. Only a short time is left for their results.</summary>
+    public void Cut(Instant now) => _cutAt = Instant.Min(_cutAt, now + _cutTime);
+
+    public override void Advance(Instant now)
+    {
+        // A rollout through this agent goes on with other commands, and would end with the agent.
+        if (results.IsWatching(static watch => watch.Command is not null))
+        {
+            _commands.ForEach(one => one.WantedAt = now);
+        }
+
+        Forget(now);
+        DueAt = now + _interval;
+        if (_commands.Count == 0)
+        {
+            Node.Later(_onCompleted!);
+            (_onCompleted, DueAt) = (null, Instant.Never);
+        }
+    }
+
+    private void Forget(Instant now)
+    {
+        // In a large cluster, a round takes a millisecond for each member.
+        TimeSpan round = TimeSpan.FromMilliseconds(members.Count);
+        TimeSpan quiet = QuietRoundCount * (round > ResultRouter.PollInterval ? round : ResultRouter.PollInterval);
+        _commands.RemoveAll(one => now >= Instant.Min(one.Limit, _cutAt)
+            || (!one.IsRunning && now >= one.WantedAt + quiet
+                && !results.IsWatching(watch => watch.Id == one.Event.Id)));
+    }
+
+    private sealed class Entry(UserEvent command, Instant begunAt)
+    {
+        public UserEvent Event => command;
+
+        public Instant BegunAt => begunAt;
+
+        public TimeSpan Timeout => TimeSpan.FromSeconds(command.Command!.TimeoutSeconds);
+
+        public bool IsRunning { get; set; } = true;
+
+        /// <summary>The last sign that a client waits.</summary>
+        public Instant WantedAt { get; set; }
+
+        /// <summary>No client delays the agent beyond this.</summary>
+        public Instant Limit { get; set; } = Instant.Never;
+    }
+}
