@@ -47,6 +47,7 @@ internal static class Program
             "reachability", "Test that every live member is reachable",
             static flags => new ReachabilityCommand(flags)),
         new("reload", "Reload the agent's configuration", static flags => new ReloadCommand(flags)),
+        new("reset", "Retire this node and remove its files", static flags => new ResetCommand(flags)),
         new("rtt", "Estimate the round-trip time between two members", static flags => new RttCommand(flags)),
         new("run", "Run a signed shell command on the nodes", static flags => new RunCommand(flags)),
         new("settings", "Describe the agent's settings", static flags => new SettingsCommand(flags)),

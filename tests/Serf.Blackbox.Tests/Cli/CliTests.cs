@@ -219,7 +219,7 @@ public sealed class CliTests : BlackboxTest
         [
             "agent", "members", "event", "query", "join", "leave",
             "completion", "decode", "force-leave", "handlers", "history", "info", "init", "invite", "keygen", "keys",
-            "monitor", "once", "queue", "reachability", "reload", "rtt", "run", "settings", "tags", "top", "version", "wait",
+            "monitor", "once", "queue", "reachability", "reload", "reset", "rtt", "run", "settings", "tags", "top", "version", "wait",
             "watch",
         ];
         string[] listed = text.Split('\n')

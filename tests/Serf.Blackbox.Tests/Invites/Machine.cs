@@ -53,6 +53,14 @@ public sealed class Machine(string name, string folder, string address) : IDispo
 
     public CliResult Join(string token, params string[] flags) => Cli(["join", .. Flags, .. flags, token]);
 
+    /// <summary>Must succeed.</summary>
+    public CliResult Reset()
+    {
+        CliResult result = Cli("reset", "-yes", $"-dir={folder}");
+        Succeed(result);
+        return result;
+    }
+
     /// <returns>The token.</returns>
     public string Invite(params string[] flags) => Run(["invite", .. flags]).TrimEnd('\n');
 

@@ -81,8 +81,7 @@ public sealed class SetupFileTests : InviteTest
         Directory.CreateDirectory(keyed.Folder);
         string file = Write("keyed/serf.json", $$"""{ "encrypt_key": "{{Harness.Keys.First}}" }""");
 
-        CliResult again = other.Init("-tag=role=db");
-        Assert.Contains("already", again.Output + again.Error, StringComparison.Ordinal);
+        Assert.Contains("already", Succeed(other.Init()), StringComparison.Ordinal);
         Fail(other.Join(token), other.Folder);
         Fail(keyed.Join(token), file);
 

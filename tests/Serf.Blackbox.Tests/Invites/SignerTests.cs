@@ -35,7 +35,6 @@ public sealed class SignerTests : InviteTest
     }
 
     [Theory]
-    [InlineData(0, 0, "allows nobody")]
     [InlineData(256, 256, "these people")]
     [InlineData(257, 0, "has 257 run_signers")]
     public void A_join_says_if_it_has_taken_nobody_over(int count, int takenCount, string expected)

@@ -64,6 +64,33 @@ public sealed class TokenTests : InviteTest
     }
 
     [Fact]
+    public void The_ID_comes_with_the_token_and_the_token_cancels_its_invite()
+    {
+        Machine web1 = First();
+        string kept = web1.Invite();
+        CliResult made = web1.Cli("invite");
+        string id = Regex.Match(made.Error, "Invite ([0-9a-f]{8}):").Groups[1].Value;
+
+        Fail(web1.Cli("invite", $"-cancel={made.Output[..40]}"), "incomplete");
+        Assert.StartsWith($"{id}  canceled", web1.Invite($"-cancel={made.Output}"), StringComparison.Ordinal);
+
+        Succeed(Blank("web2").Join(kept));
+    }
+
+    [Fact]
+    public void What_invite_prints_in_a_terminal_can_be_piped_to_join()
+    {
+        Require.Tool("script");
+        Machine web1 = First();
+        Machine web2 = Blank("web2");
+
+        Succeed(CliResult.Of("/bin/sh", "-c", $"script -qec '{Binaries.Ours} invite -dir={web1.Folder}' /dev/null "
+            + $"< /dev/null | {Binaries.Ours} join {string.Join(' ', web2.Flags)} -"));
+
+        Assert.Equal(web1.Keys, web2.Keys);
+    }
+
+    [Fact]
     public void A_damaged_token_is_recognized_before_anything_is_written()
     {
         string token = First().Invite();

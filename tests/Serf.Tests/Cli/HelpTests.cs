@@ -26,7 +26,7 @@ public sealed class HelpTests
         Assert.Equal(
             [
                 "agent", "completion", "decode", "dial-stdio", "event", "force-leave", "handlers", "history", "info", "init", "install", "invite", "join", "keygen", "keys", "leave",
-                "members", "monitor", "once", "query", "queue", "reachability", "reload", "rtt", "run", "settings", "tags", "top",
+                "members", "monitor", "once", "query", "queue", "reachability", "reload", "reset", "rtt", "run", "settings", "tags", "top",
                 "version", "wait", "watch",
             ],
             names);
@@ -92,7 +92,7 @@ public sealed class HelpTests
     public void A_command_that_asks_an_agent_tells_how_to_reach_it(string name)
     {
         string help = Create(name).Help;
-        bool asks = name is not ("agent" or "completion" or "decode" or "dial-stdio" or "init" or "install" or "keygen" or "settings" or "version");
+        bool asks = name is not ("agent" or "completion" or "decode" or "dial-stdio" or "init" or "install" or "keygen" or "reset" or "settings" or "version");
 
         foreach (string word in new[]
         {

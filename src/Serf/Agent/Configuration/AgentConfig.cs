@@ -50,6 +50,12 @@ internal sealed class AgentConfig
         }
     }
 
+    public void Remove(Setting setting)
+    {
+        _values.Remove(setting);
+        _turnedOff.RemoveAll(one => one == setting);
+    }
+
     /// <summary>Merges a later source into this one.</summary>
     public void Merge(AgentConfig later)
     {
@@ -103,12 +109,17 @@ internal sealed class AgentConfig
     }
 
     /// <summary>A file with these settings. Secrets are masked; there is no newline at the end.</summary>
-    public string ToJson()
+    public string ToJson() => ToJson(Settings.All, showsSecrets: false);
+
+    /// <summary>A file with only the settings that are set or turned off, including secrets.</summary>
+    public string ToFile() => ToJson(Settings.All.FindAll(one => Has(one) || TurnsOff(one)), showsSecrets: true) + "\n";
+
+    private string ToJson(List<Setting> settings, bool showsSecrets)
     {
         JsonWriter json = new(isIndented: true);
         json.BeginObject();
         string parent = "";
-        foreach (Setting setting in Settings.All)
+        foreach (Setting setting in settings)
         {
             if (setting.Parent != parent)
             {
@@ -117,9 +128,10 @@ internal sealed class AgentConfig
                 _ = parent.Length > 0 ? json.Key(ByteText.ToBytes(parent)).BeginObject() : json;
             }
 
-            setting.Write(this, json.Key(ByteText.ToBytes(setting.Name)), showsSecrets: false);
+            setting.Write(this, json.Key(ByteText.ToBytes(setting.Name)), showsSecrets);
         }
 
+        _ = parent.Length > 0 ? json.EndObject() : json;
         return json.EndObject().ToString();
     }
 

@@ -28,8 +28,12 @@ internal static class ConfigFile
     /// <param name="warnings">Receives warnings.</param>
     /// <exception cref="SerfException">A file has an error.</exception>
     public static IReadOnlyList<AgentConfig> Load(string path, ConfigWarnings warnings) => IsDirectory(path)
-        ? NamesIn(path, warnings).ConvertAll(name => LoadOne(Clean(path + "/" + name), warnings))
+        ? PathsIn(path, warnings).ConvertAll(file => LoadOne(file, warnings))
         : [LoadOne(path, warnings)];
+
+    /// <summary>The files that <see cref="Load"/> reads from a directory, in its order.</summary>
+    public static List<string> PathsIn(string directory, ConfigWarnings warnings) =>
+        NamesIn(directory, warnings).ConvertAll(name => Clean(directory + "/" + name));
 
     /// <summary>Reads the first JSON value of a file. At startup, anything after it is ignored.</summary>
     /// <exception cref="SerfException">The reason, without the name of the file.</exception>

@@ -27,9 +27,12 @@ internal sealed class Invite(byte[] key, byte[] inviterSeed, long expiresAt, int
 
     public List<InviteUse> Admitted { get; } = [];
 
-    public string Id => Convert.ToHexStringLower(key.AsSpan(0, 4));
+    public string Id => IdOf(key);
 
     public BoxKey InviterKey => field ??= new(inviterSeed);
+
+    /// <param name="inviteKey">The public half of the invite key.</param>
+    public static string IdOf(byte[] inviteKey) => Convert.ToHexStringLower(inviteKey.AsSpan(0, 4));
 
     public InviteState Describe(long now) => new(
         Id,

@@ -65,12 +65,18 @@ internal static class InviteFrame
 /// <param name="Address">The address that the node will advertise.</param>
 internal sealed record AdmissionRequest(byte[] Key, ByteString Name, NodeAddress Address)
 {
+    /// <summary>The node has the files of a member, so only its own cluster may admit it.</summary>
+    public bool IsBack { get; init; }
+
     /// <returns>Null if the content is damaged.</returns>
     public static AdmissionRequest? Read(ReadOnlySpan<byte> content)
     {
         VarintReader reader = new(content);
         AdmissionRequest request =
-            new(reader.Text().ToArray(), ByteString.Copy(reader.Text()), InviteFrame.ReadAddress(ref reader));
+            new(reader.Text().ToArray(), ByteString.Copy(reader.Text()), InviteFrame.ReadAddress(ref reader))
+            {
+                IsBack = !reader.Rest.IsEmpty && reader.Number() == 1,
+            };
         return reader.IsDamaged || request.Key.Length != BoxKey.Size || request.Address.IsNone ? null : request;
     }
 
@@ -80,6 +86,11 @@ internal sealed record AdmissionRequest(byte[] Key, ByteString Name, NodeAddress
         Varint.WriteText(Key, output);
         Varint.WriteText(Name.Span, output);
         InviteFrame.WriteAddress(Address, output);
+        if (IsBack)
+        {
+            Varint.Write(1, output);
+        }
+
         return output.Written.ToArray();
     }
 }
@@ -110,6 +121,9 @@ internal sealed record AdmissionResponse(string Refusal)
     /// <summary>The invite is for ephemeral nodes. It is sent after the signers.</summary>
     public bool IsEphemeral { get; set; }
 
+    /// <summary>The address that the inviter advertises; none if its release does not tell. It is sent last.</summary>
+    public NodeAddress Advertised { get; set; }
+
     /// <param name="nonce">The nonce of the request.</param>
     /// <returns>Null if the content is damaged, or belongs to another request.</returns>
     public static AdmissionResponse? Read(ReadOnlySpan<byte> content, ReadOnlySpan<byte> nonce)
@@ -131,6 +145,7 @@ internal sealed record AdmissionResponse(string Refusal)
         }
 
         response.IsEphemeral = !reader.Rest.IsEmpty && reader.Number() == 1;
+        response.Advertised = reader.Rest.IsEmpty ? default : InviteFrame.ReadAddress(ref reader);
         foreach (ByteString text in signers)
         {
             if (Signer.Parse(ByteText.FromBytes(text.Span), out _, out string bare) is not null)
@@ -167,9 +182,14 @@ internal sealed record AdmissionResponse(string Refusal)
         {
             Varint.Write((ulong)SignerCount, output);
             WriteList(Signers.ConvertAll(ByteString.FromText), output);
-            if (IsEphemeral)
+            if (IsEphemeral || !Advertised.IsNone)
             {
-                Varint.Write(1, output);
+                Varint.Write(IsEphemeral ? 1u : 0, output);
+            }
+
+            if (!Advertised.IsNone)
+            {
+                InviteFrame.WriteAddress(Advertised, output);
             }
         }
 

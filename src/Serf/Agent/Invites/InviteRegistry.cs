@@ -101,7 +101,7 @@ internal sealed class InviteRegistry(
     {
         InviteUse? use = invite.Admitted.Find(
             one => one.Request.Name == request.Name && one.Request.Key.AsSpan().SequenceEqual(request.Key));
-        if ((RefusalOf(invite, use) ?? RefusalOfName(request) ?? Obstacle) is { } refusal)
+        if ((RefusalOf(invite, use) ?? RefusalOfName(request, isRepeated: use is not null) ?? Obstacle) is { } refusal)
         {
             respond(new AdmissionResponse(refusal), now);
             return;
@@ -228,11 +228,19 @@ internal sealed class InviteRegistry(
         return reason is null ? null : reason + ". Run 'serf invite' on a member for a new one";
     }
 
-    private string? RefusalOfName(AdmissionRequest request)
+    private string? RefusalOfName(AdmissionRequest request, bool isRepeated)
     {
         long now = router.WallTime;
         MemberInfo? owner = router.Node.MembersOfCluster(MonotonicClock.Now).Find(one => one.Name == request.Name);
-        bool isTaken = owner is { Status: MemberStatus.Alive or MemberStatus.Leaving }
+        if (request.IsBack && !isRepeated && owner is null)
+        {
+            return $"that cluster has no member {request.Name}. To move this node there, run 'serf reset' and repeat "
+                + "this command. The token stays valid";
+        }
+
+        // A node that a rotation has just locked out still counts as alive.
+        bool isItself = request.IsBack && owner?.Address.Canonical() == request.Address.Canonical();
+        bool isTaken = (owner is { Status: MemberStatus.Alive or MemberStatus.Leaving } && !isItself)
             || _invites.Exists(invite => invite.Admitted.Exists(use => use.Request.Name == request.Name
                 && !use.HasJoined && now - use.At < NameMilliseconds && use.Request.Address != request.Address
                 && !use.Request.Key.AsSpan().SequenceEqual(request.Key)));
@@ -276,6 +284,7 @@ internal sealed class InviteRegistry(
             SignerCount = people.Count,
             Signers = people.Count <= AdmissionResponse.SignerCountMax ? people : [],
             IsEphemeral = invite.IsEphemeral,
+            Advertised = router.Node.Swim.Address,
         };
     }
 

@@ -29,21 +29,28 @@ internal sealed record InviteToken(byte[] InviterKey, byte[] Seed, string Addres
         }
     }
 
+    /// <summary>The ID under which the inviter lists the invite.</summary>
+    public string InviteId => Invite.IdOf(new BoxKey(Seed).Public);
+
     /// <summary>A host may be named <c>serf1</c> too, but its port is a short number.</summary>
     public static bool Resembles(string text) => text.StartsWith(Prefix, StringComparison.Ordinal)
         && text.Split(',')[0].AsSpan(Prefix.Length).ContainsAnyExceptInRange('0', '9');
 
-    /// <summary>Whitespace is ignored, because terminals and mail programs break long lines.</summary>
+    /// <summary>
+    /// Whitespace is ignored, because terminals and mail programs break long lines. So is the text
+    /// that <c>serf invite</c> prints before the token in a terminal.
+    /// </summary>
     /// <returns>Null if the token is damaged.</returns>
     public static InviteToken? Parse(string text)
     {
         text = string.Concat(TextFile.Bare(text).Split([' ', '\t', '\r', '\n']));
-        if (!text.StartsWith(Prefix, StringComparison.Ordinal))
+        int start = text.LastIndexOf(Prefix, StringComparison.Ordinal);
+        if (start < 0)
         {
             return null;
         }
 
-        string base64 = text[Prefix.Length..].Replace('-', '+').Replace('_', '/');
+        string base64 = text[(start + Prefix.Length)..].Replace('-', '+').Replace('_', '/');
         if (Base64Text.Decode(base64.PadRight((base64.Length + 3) / 4 * 4, '='), out byte[] bytes) is not null
             || bytes.Length - KeysSize - ChecksumSize is < 1 or > AddressSizeMax)
         {

@@ -16,6 +16,9 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
           Otherwise, prints the command that starts the agent. To add nodes, run
           "serf invite".
 
+          On a node that is set up, keeps the key and applies the options that you
+          give. "serf reset" undoes the setup.
+
         Options:
 
         {{SetupFlags.Help}}

@@ -1,10 +1,12 @@
 using System;
 using System.Collections.Generic;
 using System.Threading;
+using Serf.Agent.Addressing;
 using Serf.Agent.Invites;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
 using Serf.Cli.Setup;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -29,14 +31,16 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
         Usage: serf invite [options]
 
           Prints the command with which a new node joins this encrypted cluster.
-          Without a terminal, prints only its token. Whoever uses the token first gets
-          the cluster's key. This agent must be running at that time.
+          Without a terminal, prints only its token, and the invite's ID to stderr.
+          Whoever uses the token first gets the cluster's key. This agent must be
+          running at that time.
 
         Options:
 
           -address=ADDRESS          Address at which new nodes reach this one.
                                     Default: its advertised address.
-          -cancel=ID                Cancel an invite of this node. Default: none.
+          -cancel=ID|TOKEN          Cancel an invite of this node. "-" reads the token
+                                    from stdin. Default: none.
           -dir=DIR                  The directory given to "serf init" or "serf join".
                                     Default: none.
           -ephemeral                The new nodes are short-lived: once one stops,
@@ -64,7 +68,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
             + (_uses.IsSet || _expires.IsSet || _address.IsSet || _ephemeral.IsSet ? 1 : 0);
         string? misuse = !Flags.Arguments.IsEmpty ? "This command takes no arguments."
             : modeCount > 1 ? "-list and -cancel cannot be combined with other options."
-            : _cancel is { IsSet: true, Value: "" } ? "-cancel needs an ID from -list."
+            : _cancel is { IsSet: true, Value: "" } ? "-cancel needs a token, or an ID from -list."
             : _uses.Value is < 1 or > Invite.UsesMax ? $"-uses must be 1 to {Invite.UsesMax}."
             : null;
         if (misuse is not null)
@@ -99,6 +103,32 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
         return VisibleText.Of($"{invite.Id}  {state}  {names.Count} of {invite.Uses} used{users}", hasLines: false);
     }
 
+    // It goes to stderr and before the token, so that the output and the last line of a terminal stay the token.
+    private static void Introduce(InviteReply reply, CliContext context)
+    {
+        if (InviteToken.Parse(reply.Token) is not { } token)
+        {
+            return;
+        }
+
+        context.Error.Write($"Invite {token.InviteId}: new nodes will contact {token.Address}.\n");
+        if (HostPort.Read(token.Address, out string host, out ushort port) is null
+            && JoinAddress.TryParseLiteral(host, port, out NodeAddress address) && AgentNetwork.IsLoopback(address))
+        {
+            context.Error.Write("Warning: other hosts cannot reach a loopback address. To correct it, run "
+                + "'serf init -advertise=ADDRESS'\n");
+        }
+    }
+
+    // The agent knows its invites only by their IDs.
+    private string IdToCancel(CliContext context)
+    {
+        string text = _cancel.Value == "-" ? SecretText.Resolve("-", context) : _cancel.Value;
+        return !text.Contains(InviteToken.Prefix, StringComparison.Ordinal) ? text
+            : InviteToken.Parse(text)?.InviteId
+                ?? throw new SerfException("the token is incomplete; copy it again, or use its ID from -list");
+    }
+
     // This command often follows the start of the agent in the background.
     private RpcClient AwaitAgent(CliContext context)
     {
@@ -118,10 +148,12 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
 
     private string Ask(CliContext context)
     {
+        Failure = "Error: ";
+        string canceled = IdToCancel(context);
         using RpcClient client = AwaitAgent(context);
         int uses = _list.Value || _cancel.IsSet ? 0 : (int)_uses.Value;
         InviteReply reply = client.Invite(
-            new InviteRequest(uses, _expires.Value, _address.Value, _cancel.Value) { IsEphemeral = _ephemeral.Value });
+            new InviteRequest(uses, _expires.Value, _address.Value, canceled) { IsEphemeral = _ephemeral.Value });
         if (_ephemeral.Value && reply.Invites is [{ IsEphemeral: false } made])
         {
             _ = client.Invite(new InviteRequest(0, default, "", made.Id));
@@ -131,10 +163,11 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
         if (uses == 0)
         {
             List<InviteState> invites = [.. reply.Invites];
-            invites.RemoveAll(invite => _cancel.IsSet && invite.Id != _cancel.Value);
+            invites.RemoveAll(invite => _cancel.IsSet && invite.Id != canceled);
             return string.Concat(invites.ConvertAll(static invite => Describe(invite) + "\n"));
         }
 
+        Introduce(reply, context);
         bool needsRoot = client.Ssh is { } ssh
             ? ssh.AgentAddress == NodePlace.Service.RpcAddress
             : context.Environment("SUDO_USER") is not null;

@@ -35,11 +35,12 @@ internal sealed class InviteClient(InviteToken token, TimeSpan timeout, TextWrit
         return SocketText.Address(socket.LocalEndPoint);
     }
 
+    /// <param name="isBack">See <see cref="AdmissionRequest.IsBack"/>.</param>
     /// <exception cref="SerfException">The node is not admitted.</exception>
-    public AdmissionResponse Ask(BoxKey own, ByteString name, NodeAddress address)
+    public AdmissionResponse Ask(BoxKey own, ByteString name, NodeAddress address, bool isBack = false)
     {
         BoxKey invite = new(token.Seed);
-        byte[] content = new AdmissionRequest(own.Public, name, address).ToBytes();
+        byte[] content = new AdmissionRequest(own.Public, name, address) { IsBack = isBack }.ToBytes();
         for (int silenceCount = 0; silenceCount < SilenceCountMax; Thread.Sleep(PauseMilliseconds))
         {
             byte[] box = invite.Seal(content, token.InviterKey) ?? throw new SerfException("the token is invalid");
@@ -107,7 +108,8 @@ internal sealed class InviteClient(InviteToken token, TimeSpan timeout, TextWrit
             catch (RpcClientException exception)
             {
                 ThrowIfLate($"cannot reach the inviting node: {exception.Message}. Check that its agent runs, and "
-                    + $"that firewalls allow TCP and UDP to {token.Address}");
+                    + $"that firewalls allow TCP and UDP to {token.Address}. If that address is wrong, correct it "
+                    + "there with 'serf init -advertise=ADDRESS', and invite again");
                 notes.Write(_hasNotedWait ? "" : $"Waiting for the inviting node: {exception.Message}\n");
                 _hasNotedWait = true;
                 Thread.Sleep(PauseMilliseconds);

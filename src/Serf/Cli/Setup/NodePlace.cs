@@ -37,7 +37,9 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
 
     /// <returns>Null if the user has no home directory.</returns>
     public static NodePlace? Home(CliContext context) =>
-        context.Environment("HOME") is ['/', ..] home ? In(home + "/.serf") : null;
+        (context.Environment("HOME") is ['/', ..] given ? given : UserAccounts.HomeOf($"{Libc.OwnUser()}")) is { } home
+            ? In(home + "/.serf")
+            : null;
 
     /// <param name="directory">Empty for the service if it is installed, and otherwise for the home directory.</param>
     public static NodePlace Choose(string directory, CliContext context) =>
@@ -74,7 +76,7 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
     }
 
     // A home directory can have several paths.
-    private static bool IsSameFile(string left, string right) => left == right
+    internal static bool IsSameFile(string left, string right) => left == right
         || (Libc.TryStat(left, out FileStat one) && Libc.TryStat(right, out FileStat other)
             && (one.Device, one.Inode) == (other.Device, other.Inode));
 

@@ -7,10 +7,10 @@ using Serf.Agent.Invites;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Setup.Service;
-using Serf.Net.Addresses;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Crypto;
+using static Serf.Cli.Setup.LocalAgent;
 
 namespace Serf.Cli.Setup;
 
@@ -25,17 +25,30 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     private readonly SetupSigners _signers = flags.ReadSigners(context);
     private readonly NodePlace _place = flags.Service.Place(flags.Directory, context);
 
+    // The settings before a repeated setup; null for a new node.
+    private AgentConfig? _before;
+    private bool _needsRestart;
+
     private bool IsServiceRunning => _place.HasUnit && NodePlace.Manager(context).IsRunning;
 
-    /// <summary>Makes this host the first node of a new cluster.</summary>
+    /// <summary>Makes this host the first node of a new cluster, or applies the flags to the node that it is.</summary>
     public void Init()
     {
         flags.Service.Begin(_place, _signers.HasOwn, context);
         using SetupFiles files = new(_place, []);
-        if (!files.IsWritten)
+        bool isNew = !files.IsSetUp || files.IsWritten;
+        if (files.IsSetUp)
         {
-            AgentNetwork network = NetworkOf(Prepare(files));
-            using (IsServiceRunning ? null : new PortCheck(network.Bind))
+            ConfigUpdate update = BeginUpdate(files);
+            _signers.ThrowIfIn(KeyRenewal.KeyringOf(update.Check()) ?? throw new SerfException(
+                $"{_place.KeyringPath} is lost. Get the key back with 'serf join TOKEN', or run 'serf reset'"));
+            update.Write();
+        }
+        else
+        {
+            AgentOptions options = Prepare(files);
+            _ = SetupAddress.Of(options);
+            using (IsServiceRunning ? null : new PortCheck(SetupAddress.NetworkOf(options).Bind))
             {
                 Keyring keyring = new();
                 keyring.Add(BoxKey.NewSeed());
@@ -45,11 +58,13 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         }
 
         _signers.Write(files);
-        string text = "Created an encrypted cluster.";
+        string text = isNew
+            ? "Created an encrypted cluster."
+            : "This node is already in a cluster, and keeps its key ('serf reset' starts over).";
         Finish(files, text, memberCount: 1, (own, _) => $"{text} The agent is running on {own.Address.Canonical()}.");
     }
 
-    /// <summary>Makes this host a node of the cluster that the token is from.</summary>
+    /// <summary>Makes this host a node of the cluster that the token is from, or keeps it one.</summary>
     /// <param name="inherits">Whether to take over the inviter's <c>run_signers</c>.</param>
     /// <param name="isEphemeral">Makes the node ephemeral, also if the invite does not.</param>
     public void Join(InviteToken token, TimeSpan timeout, bool inherits, bool isEphemeral)
@@ -57,12 +72,17 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         AdmissionResponse? admission = null;
         flags.Service.Begin(_place, _signers.HasOwn || inherits, context);
         using SetupFiles files = new(_place, token.InviterKey);
-        if (!files.IsWritten)
+        bool isNew = !files.IsSetUp || files.IsWritten;
+        if (files.IsSetUp)
+        {
+            admission = Rejoin(files, token, timeout, isEphemeral);
+        }
+        else
         {
             InviteClient client = new(token, timeout, context.Error);
             files.Config.Add(Settings.Ephemeral, isEphemeral);
             AgentOptions options = Prepare(files);
-            ChooseAddress(files, options, client.Reach());
+            files.Config.Add(Settings.Interface, SetupAddress.InterfaceFor(options, client.Reach()));
             WithoutService(() =>
             {
                 admission = Enter(files, client, token.Address);
@@ -70,43 +90,29 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
                 files.Write(admission.ToKeyring());
             });
         }
-        else
-        {
-            admission = RenewKeys(files, new InviteClient(token, TimeSpan.Zero, context.Error));
-        }
 
-        if (inherits)
+        if (inherits && (isNew || admission is not null))
         {
             _signers.Inherit(admission);
         }
 
         _signers.Write(files);
+        string name = files.Load().Get(Settings.NodeName);
         Finish(
             files,
-            $"Admitted as {files.Load().Get(Settings.NodeName)}. The node joins when its agent starts.",
+            isNew ? $"Admitted as {name}."
+                : admission is not null ? $"Admitted again as {name}, with the cluster's current key."
+                : $"Already admitted as {name}, so the token was not used.",
             memberCount: 2,
-            static (own, count) => $"Joined as {own.Name}. The cluster has {count} members.");
-    }
-
-    private static AgentNetwork NetworkOf(AgentOptions options) =>
-        AgentNetwork.Resolve(options, new AddressWait(TimeSpan.Zero, static _ => { }));
-
-    // A host with several addresses advertises the one on the route to the cluster.
-    private static void ChooseAddress(SetupFiles files, AgentOptions options, in NodeAddress route)
-    {
-        AgentNetwork network = NetworkOf(options);
-        if (network.Advertise.IsNone && network.Bind.IsUnspecified
-            && !LocalAddresses.Choose().Interface.Address.HasSameIp(route))
-        {
-            files.Config.Add(Settings.Advertise, route.WithPort(network.Bind.Port).ToString());
-        }
+            static (own, count) =>
+                $"Joined as {own.Name}, on {own.Address.Canonical()}. The cluster has {count} members.");
     }
 
     /// <returns>The response, once the cluster has admitted this node and can reach it.</returns>
     private static AdmissionResponse Enter(SetupFiles files, InviteClient client, string inviter)
     {
         AgentOptions options = files.Check();
-        AgentNetwork network = NetworkOf(options);
+        AgentNetwork network = SetupAddress.NetworkOf(options);
         ByteString name = ByteString.FromText(options.Get(Settings.NodeName));
         using PortCheck port = new(network.Bind);
         NodeAddress own = network.Advertised(port.Bound).Canonical();
@@ -134,45 +140,41 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         }
     }
 
-    // The keys may have been rotated since the interrupted run. A node that has joined meanwhile is refused.
-    private static AdmissionResponse? RenewKeys(SetupFiles files, InviteClient client)
+    private ConfigUpdate BeginUpdate(SetupFiles files)
     {
-        AgentOptions options = files.Load();
-        AgentNetwork network = NetworkOf(options);
-        ByteString name = ByteString.FromText(options.Get(Settings.NodeName));
-        AdmissionResponse admission;
-        try
+        files.ThrowIfRetired();
+        ConfigUpdate update = new(_place);
+        _before = files.Existing;
+        _needsRestart = files.IsWritten || (_place.HasUnit && flags.Service.NeedsRestart);
+        update.Replace(flags.Given, flags.Read());
+        return update;
+    }
+
+    /// <inheritdoc cref="KeyRenewal.Run" path="/returns"/>
+    private AdmissionResponse? Rejoin(SetupFiles files, InviteToken token, TimeSpan timeout, bool isEphemeral)
+    {
+        ConfigUpdate update = BeginUpdate(files);
+        if (isEphemeral)
         {
-            admission = client.Ask(files.Begin(), name, network.Advertised(network.Bind).Canonical());
-        }
-        catch (SerfException)
-        {
-            // The written keys are probably still right, and other members can let the node in.
-            return null;
+            update.Config.Remove(Settings.ReturnsAfterStop);
+            update.Config.Add(Settings.Ephemeral, true);
         }
 
-        files.WriteKeys(admission.ToKeyring());
+        AgentOptions options = update.Check();
+        KeyRenewal renewal = new(_place, files, options, context);
+        AdmissionResponse? admission = renewal.Run(token, timeout);
+        _signers.ThrowIfIn(admission?.ToKeyring() ?? KeyRenewal.KeyringOf(options)!);
+        _needsRestart |= renewal.HasRenewed;
+
+        // The members that the node knows may all have gone while it was locked out.
+        if (admission is not null && !new List<string>(options.Get(Settings.RetryJoin)).Contains(token.Address))
+        {
+            update.Config.Add(Settings.RetryJoin, [token.Address]);
+        }
+
+        update.Write();
         return admission;
     }
-
-    /// <returns>Null if no agent runs.</returns>
-    private static RpcClient? TryConnect(AgentOptions options)
-    {
-        try
-        {
-            return RpcClient.Connect(options.Get(Settings.RpcAddress), options.Get(Settings.RpcAuth));
-        }
-        catch (RpcClientException exception) when (exception.IsAway)
-        {
-            return null;
-        }
-    }
-
-    private static bool IsEncrypted(RpcClient agent) =>
-        agent.Stats().Exists(static section => section.Value["encrypted"u8].ToString() == "true");
-
-    private static List<RpcMember> LiveMembers(RpcClient agent) =>
-        agent.Members().FindAll(static member => member.Status == "alive");
 
     /// <summary>Checks all that can be checked without another node.</summary>
     private AgentOptions Prepare(SetupFiles files)
@@ -214,31 +216,70 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     {
         if (verb is not null && NodePlace.Control(verb, context) is { } error)
         {
-            throw new SerfException($"{error}. See '{NodePlace.Manager(context).Journal}', and then repeat this command");
+            throw new SerfException(
+                $"{error}. See '{NodePlace.Manager(context).Journal}', and then repeat this command");
         }
+    }
+
+    /// <summary>Names the settings that have changed, and reloads the agent if that is enough.</summary>
+    /// <returns>Whether an agent runs with the files as they are now.</returns>
+    private bool Apply(SetupFiles files, RpcClient? agent)
+    {
+        AgentConfig after = files.ReadDirectory();
+        List<Setting> changed = Settings.All.FindAll(setting => !setting.IsSame(_before!, after));
+        if (changed.Count > 0)
+        {
+            context.Output.Write($"Changed: {string.Join(", ", changed.ConvertAll(static one => one.Key))}.\n");
+        }
+
+        return agent is not null && !_needsRestart && IsEncrypted(agent)
+            && changed.TrueForAll(static setting => setting.IsReloaded)
+            && (changed.Count == 0 || agent.Reload().Result == ReloadReply.Ok);
+    }
+
+    /// <param name="agent">The agent that runs with the earlier files; null for none.</param>
+    private string StartAdvice(RpcClient? agent)
+    {
+        string start = $"  serf agent -config-dir={ShellWord.Of(_place.ConfigDirectory)}\n";
+        if (agent is not null)
+        {
+            string stop = ProcessOf(agent) is > 0 and int process ? $"'kill {process}'" : "SIGTERM";
+            return $" The running agent needs a restart for that. Stop it with {stop}, and then run:\n{start}";
+        }
+
+        string connect = _place == NodePlace.Home(context)
+            ? ""
+            : $"For other commands, set:\n  export SERF_RPC_ADDR={ShellWord.Of(_place.RpcAddress)}\n";
+        return $" To start the agent, run:\n{start}{connect}";
     }
 
     /// <param name="written">The result if the operator has to start the agent.</param>
     /// <param name="running">The result from this node's member and the number of live members.</param>
     private void Finish(SetupFiles files, string written, int memberCount, Func<RpcMember, int, string> running)
     {
-        if (!_place.HasUnit)
+        flags.Service.End(_place, context);
+        AgentOptions options = files.Load();
+        if (SetupAddress.WarningOf(options) is { } warning)
         {
-            files.End();
-            string connect = _place == NodePlace.Home(context)
-                ? ""
-                : $"For other commands, set:\n  export SERF_RPC_ADDR={ShellWord.Of(_place.RpcAddress)}\n";
-            context.Output.Write(
-                $"{written} To start the agent, run:\n  serf agent -config-dir={ShellWord.Of(_place.ConfigDirectory)}\n"
-                + connect);
-            Hint.Write(context, ServiceFlags.NoBoot);
-            return;
+            context.Error.Write($"Warning: {warning}\n");
         }
 
-        flags.Service.End(_place, context);
-        Control("enable");
-        Control("restart");
-        AgentOptions options = files.Load();
+        using (RpcClient? agent = _before is null ? null : TryConnect(options))
+        {
+            bool isCurrent = _before is not null && Apply(files, agent);
+            if (!_place.HasUnit)
+            {
+                files.End();
+                context.Output.Write($"{written} Its address is {SetupAddress.Of(options)}.");
+                context.Output.Write(isCurrent ? " The agent is running.\n" : StartAdvice(agent));
+                Hint.Write(context, ServiceFlags.NoBoot);
+                return;
+            }
+
+            Control("enable");
+            Control(isCurrent ? "start" : "restart");
+        }
+
         for (long end = Environment.TickCount64 + StartMillisecondsMax; Environment.TickCount64 < end;)
         {
             using RpcClient? agent = TryConnect(options);

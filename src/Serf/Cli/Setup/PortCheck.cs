@@ -1,25 +1,14 @@
 using System;
-using System.Net;
 using System.Net.Sockets;
 using Serf.Agent.Invites;
-using Serf.Host;
 using Serf.Net.Sockets;
 using Serf.Primitives;
-using Serf.Primitives.Text;
-using Serf.Swim;
-using Serf.Wire.Codec;
-using Serf.Wire.Crypto;
-using Serf.Wire.Framing;
-using Serf.Wire.Messages;
 
 namespace Serf.Cli.Setup;
 
 /// <summary>Holds the gossip port of a node that is about to join, and finds firewalls in the way.</summary>
 internal sealed class PortCheck : IDisposable
 {
-    private const int PingCount = 8;
-    private static readonly TimeSpan _pingInterval = TimeSpan.FromMilliseconds(200);
-
     private readonly GossipSockets _port;
 
     /// <exception cref="SerfException">The port is in use.</exception>
@@ -31,8 +20,11 @@ internal sealed class PortCheck : IDisposable
         }
         catch (SerfException exception)
         {
+            string reason = exception.Message[(exception.Message.LastIndexOf(": ", StringComparison.Ordinal) + 2)..];
             throw new SerfException(
-                $"cannot use {bind}: {exception.Message}. Stop the program that uses it, or choose another with -bind");
+                $"cannot use port {bind.Port} on {bind.IpText()}: {reason}. Stop the program that uses it, or choose "
+                + "another with -bind. If that is an agent from an earlier 'serf init' or 'serf join', run "
+                + "'serf reset' as its user");
         }
     }
 
@@ -45,26 +37,13 @@ internal sealed class PortCheck : IDisposable
     /// <returns>Null, or what is blocked.</returns>
     public string? Run(AdmissionResponse admission, in NodeAddress inviter, in NodeAddress own)
     {
-        Encryption encryption = new(admission.ToKeyring(), new SystemEntropy(), SwimOptions.Lan.EncryptionVersion);
-        PacketWriter writer = new(ByteText.ToBytes(admission.ClusterLabel), compress: false, encryption);
-        using Socket other = GossipSockets.Bind(Bound.WithPort(0));
-        NodeAddress target = other.AddressFamily == AddressFamily.InterNetworkV6 ? inviter.Mapped() : inviter;
-        Span<byte> ip = stackalloc byte[16];
-        ip = ip[..target.WriteIp(ip)];
-        IPEndPoint endPoint = new(new IPAddress(ip), inviter.Port);
-        for (int count = 0; count < PingCount && !(IsReadable(other) && IsReached); count++)
+        using GossipProbe probe = new(admission.ToKeyring(), admission.ClusterLabel, Bound);
+        Socket other = probe.Socket;
+        for (int count = 0; count < GossipProbe.PingCount && !(IsReadable(other) && IsReached); count++)
         {
-            try
-            {
-                other.SendTo(NewPings(writer, own), endPoint);
-            }
-            catch (SocketException)
-            {
-                // A local firewall refuses the packet at once. No ack comes then.
-            }
-
+            probe.Ping(inviter, back: own);
             Socket awaited = !IsReadable(other) ? other : !IsReadable(_port.Packets) ? _port.Packets : _port.Listener;
-            _ = awaited.Poll(_pingInterval, SelectMode.SelectRead);
+            _ = awaited.Poll(GossipProbe.PingInterval, SelectMode.SelectRead);
             count -= IsReadable(awaited) ? 1 : 0;
         }
 
@@ -75,7 +54,7 @@ internal sealed class PortCheck : IDisposable
             _ => "UDP",
         };
         return !IsReadable(other) ? $"UDP to {inviter} is blocked, or its replies are. Allow it in the firewalls"
-            : IsReached ? null
+            : IsReached ? CheckAdvertised(admission, inviter)
             : $"the cluster cannot reach this node at {own} over {inbound}. Allow port {own.Port} in the firewalls, "
                 + "or set the right address with -advertise";
     }
@@ -86,21 +65,18 @@ internal sealed class PortCheck : IDisposable
 
     private static bool IsReadable(Socket socket) => socket.Poll(TimeSpan.Zero, SelectMode.SelectRead);
 
-    private static ReadOnlySpan<byte> NewPings(PacketWriter writer, in NodeAddress own)
+    // Gossip goes to the advertised address, whichever the token has.
+    private string? CheckAdvertised(AdmissionResponse admission, in NodeAddress inviter)
     {
-        byte[] ip = new byte[own.IpSize];
-        own.WriteIp(ip);
-        writer.Begin();
-        writer.Add(Encode(new Ping { SequenceNumber = 1 }));
-        writer.Add(Encode(new IndirectPing { SequenceNumber = 2, Target = ip, Port = own.Port }));
-        return writer.Finish(checksum: false);
-    }
+        if (admission.Advertised.IsNone || admission.Advertised.Canonical() == inviter.Canonical())
+        {
+            return null;
+        }
 
-    private static byte[] Encode<TMessage>(scoped in TMessage message)
-        where TMessage : struct, IRecord, allows ref struct
-    {
-        byte[] bytes = new byte[WireCodec.SizeOf(message)];
-        WireCodec.Write(message, bytes);
-        return bytes;
+        using GossipProbe probe = new(admission.ToKeyring(), admission.ClusterLabel, Bound);
+        return probe.IsAcked(admission.Advertised)
+            ? null
+            : $"the inviting node responds at {inviter}, but advertises {admission.Advertised}, where this node cannot "
+                + $"reach it. Correct that there with 'serf init -advertise={inviter}' or -iface";
     }
 }

@@ -24,6 +24,9 @@ namespace Serf.Cli.Setup;
 /// </summary>
 internal sealed class SetupFiles : IDisposable
 {
+    /// <summary>A file has this suffix until it is complete.</summary>
+    public const string FreshSuffix = ".new";
+
     private const uint Private = 0b110_000_000;
     private const uint Readable = 0b110_100_100;
     private const uint PrivateDirectory = 0b111_000_000;
@@ -32,7 +35,7 @@ internal sealed class SetupFiles : IDisposable
 
     private readonly NodePlace _place;
     private readonly byte[] _purpose;
-    private readonly AgentConfig _existing = new();
+    private readonly AgentConfig _existing;
     private int _lock;
     private byte[]? _seed;
 
@@ -44,17 +47,8 @@ internal sealed class SetupFiles : IDisposable
         MakeDirectory(place.ConfigDirectory, place.IsService ? ReadableDirectory : PrivateDirectory);
         MakeDirectory(place.StateDirectory, PrivateDirectory);
         ThrowIfShared(place.ConfigDirectory);
-        _lock = Libc.OpenFile(place.ConfigDirectory, Libc.OpenReadOnly);
-        if (_lock >= 0 && Libc.Lock(_lock) == Libc.ErrorTryAgain)
-        {
-            throw new SerfException($"another 'serf init' or 'serf join' is working in {place.ConfigDirectory}");
-        }
-
-        foreach (AgentConfig file in ConfigFile.Load(place.ConfigDirectory, new ConfigWarnings(isCheck: false)))
-        {
-            _existing.Merge(file);
-        }
-
+        _lock = Lock(place);
+        _existing = ReadDirectory();
         byte[] pending = Exists(PendingPath) ? TextFile.ReadBytes(PendingPath, "") : [];
         _seed = pending.Length == Sodium.SeedSize + purpose.Length && pending.AsSpan().EndsWith(purpose)
             ? pending[..Sodium.SeedSize]
@@ -64,13 +58,79 @@ internal sealed class SetupFiles : IDisposable
     /// <summary>The settings to write.</summary>
     public AgentConfig Config { get; } = new();
 
+    /// <summary>The settings of the files before this run.</summary>
+    public AgentConfig Existing => _existing;
+
     /// <summary>An interrupted run of the same command has written everything.</summary>
     public bool IsWritten => _seed is not null && Exists(_place.ConfigPath);
 
-    private string PendingPath => _place.ConfigDirectory + "/join.key";
+    /// <summary>An earlier run has written the configuration, and no other file replaces its key.</summary>
+    public bool IsSetUp => Exists(_place.ConfigPath) && !_existing.Has(Settings.EncryptKey)
+        && !_existing.Has(Settings.EncryptKeyFile)
+        && _existing.PlaceOf(Settings.KeyringFile).Contains(_place.ConfigPath, StringComparison.Ordinal);
+
+    /// <summary>The agent will not have the variables of this command.</summary>
+    public static AgentMachine Machine => new(AgentMachine.Local.HostName, AgentMachine.Local.HasInterface);
+
+    private string PendingPath => PendingPathOf(_place);
+
+    public static string PendingPathOf(NodePlace place) => place.ConfigDirectory + "/join.key";
+
+    /// <returns>The descriptor that holds the lock; negative if the directory cannot be opened.</returns>
+    public static int Lock(NodePlace place)
+    {
+        int directory = Libc.OpenFile(place.ConfigDirectory, Libc.OpenReadOnly);
+        if (directory >= 0 && Libc.Lock(directory) == Libc.ErrorTryAgain)
+        {
+            Descriptors.Close(ref directory);
+            throw new SerfException(
+                $"another 'serf init', 'serf join' or 'serf reset' is working in {place.ConfigDirectory}");
+        }
+
+        return directory;
+    }
+
+    /// <summary>Replaces a file that everybody may read, unless its owner has closed it.</summary>
+    public static void WriteText(string path, string text) => Write(
+        path,
+        ByteText.ToBytes(text),
+        Libc.TryStat(path.EndsWith(FreshSuffix, StringComparison.Ordinal) ? path[..^FreshSuffix.Length] : path,
+            out FileStat old) ? old.Mode & Readable : Readable);
+
+    /// <summary>A flag has no effect if one of the operator's files sets another value.</summary>
+    public static void ThrowIfOverridden(AgentConfig files, AgentConfig flags)
+    {
+        TextSetting[] settings =
+            [Settings.NodeName, Settings.Bind, Settings.Advertise, Settings.Interface, Settings.HttpAddress];
+        foreach (TextSetting setting in Array.FindAll(settings, flags.Has))
+        {
+            ThrowIfOverridden(files, setting, flags.Get(setting));
+        }
+    }
+
+    /// <exception cref="SerfException"><c>serf leave</c> has retired the node.</exception>
+    public void ThrowIfRetired()
+    {
+        if (new RetirementFile(_existing).Refusal is { } refusal)
+        {
+            throw new SerfException(refusal + ". To start over instead, run 'serf reset'");
+        }
+    }
 
     /// <summary>The existing files, together with the settings to write.</summary>
     public AgentOptions Check() => AgentSetup.Check(new AgentArguments(Planned(), [_place.ConfigDirectory]), Machine);
+
+    /// <summary>The settings of the files as they are now, without defaults or checks.</summary>
+    public AgentConfig ReadDirectory()
+    {
+        AgentConfig config = new();
+        foreach (AgentConfig file in ConfigFile.Load(_place.ConfigDirectory, new ConfigWarnings(isCheck: false)))
+        {
+            config.Merge(file);
+        }
+
+        return config;
+    }
 
     /// <summary>The existing files alone.</summary>
     public AgentOptions Load() => AgentOptions.Load(new AgentArguments(new(), [_place.ConfigDirectory]), Machine);
@@ -83,9 +143,9 @@ internal sealed class SetupFiles : IDisposable
         Setting[] joins = [Settings.RetryJoin, Settings.StartJoin, Settings.Discover];
         if (Array.Find(keys, _existing.Has) is { } key)
         {
-            string retired = new RetirementFile(_existing).Refusal is { } refusal ? ". " + refusal : "";
             throw new SerfException(
-                $"this node already has the key of a cluster{_existing.PlaceOf(key)}{Unchanged}{retired}");
+                $"this node already has the key of a cluster{_existing.PlaceOf(key)}{Unchanged}. To leave that "
+                + "cluster, run 'serf leave' and remove that setting");
         }
 
         if (Array.Find(joins, _existing.Has) is { } join)
@@ -108,11 +168,7 @@ internal sealed class SetupFiles : IDisposable
     public void Plan(AgentConfig flags)
     {
         Config.Merge(flags);
-        foreach (TextSetting setting in (TextSetting[])[Settings.NodeName, Settings.Bind, Settings.Advertise])
-        {
-            ThrowIfOverridden(setting, flags.Has(setting) ? flags.Get(setting) : null);
-        }
-
+        ThrowIfOverridden(_existing, flags);
         Suggest(Settings.SnapshotPath, _place.StateDirectory + "/snapshot");
         Suggest(Settings.EventStore, _place.StateDirectory + "/events");
 
@@ -127,7 +183,7 @@ internal sealed class SetupFiles : IDisposable
     /// <summary>Sets what must be equal in the whole cluster.</summary>
     public void Adopt(TextSetting setting, string value)
     {
-        ThrowIfOverridden(setting, value);
+        ThrowIfOverridden(_existing, setting, value);
         Config.Add(setting, value == setting.Default ? "" : value);
     }
 
@@ -149,11 +205,10 @@ internal sealed class SetupFiles : IDisposable
         Suggest(Settings.RpcAddress, _place.RpcAddress);
         Config.Add(Settings.KeyringFile, _place.KeyringPath);
         AgentConfig planned = Planned();
-        JsonWriter json = new JsonWriter(isIndented: true).BeginObject();
-        foreach (Setting setting in Settings.All.FindAll(planned.Has))
-        {
-            setting.Write(planned, json.Key(ByteText.ToBytes(setting.Key)), showsSecrets: true);
-        }
+
+        // A flag that was not given turns nothing off.
+        Settings.All.FindAll(setting => !planned.Has(setting)).ForEach(planned.Remove);
+        string text = planned.ToFile();
 
         // The tokens of an earlier cluster would get the keys of this one.
         Libc.RemoveFile(_place.KeyringPath + InviteFile.Suffix);
@@ -162,7 +217,7 @@ internal sealed class SetupFiles : IDisposable
         new RetirementFile(planned).RemoveWithPeers();
         try
         {
-            Write(_place.ConfigPath, ByteText.ToBytes(json.EndObject() + "\n"), Readable);
+            WriteText(_place.ConfigPath, text);
         }
         catch (SerfException)
         {
@@ -215,9 +270,6 @@ internal sealed class SetupFiles : IDisposable
 
     public void Dispose() => Descriptors.Close(ref _lock);
 
-    // The agent will not have the variables of this command.
-    private static AgentMachine Machine => new(AgentMachine.Local.HostName, AgentMachine.Local.HasInterface);
-
     private static bool Exists(string path) => Libc.TryStat(path, followsLinks: false, out _);
 
     // Another user could add a handler there, or has made the directory in advance and would get the keyring.
@@ -241,7 +293,7 @@ internal sealed class SetupFiles : IDisposable
     private static void Write(string path, byte[] content, uint mode)
     {
         _ = Libc.TryStat(Path.GetDirectoryName(path)!, out FileStat owner);
-        int file = AtomicFile.Replace(path, ".new", owner with { Mode = (ushort)mode }, content, out _);
+        int file = AtomicFile.Replace(path, FreshSuffix, owner with { Mode = (ushort)mode }, content, out _);
         if (file < 0)
         {
             throw new SerfException($"cannot write {path}: {Errno.Text(-file)}. Fix that, and repeat this command");
@@ -281,13 +333,13 @@ internal sealed class SetupFiles : IDisposable
 
     private void Suggest(TextSetting setting, string value) => Config.Add(setting, _existing.Has(setting) ? "" : value);
 
-    private void ThrowIfOverridden(TextSetting setting, string? value)
+    private static void ThrowIfOverridden(AgentConfig files, TextSetting setting, string value)
     {
-        if (value is not null && _existing.Has(setting) && _existing.Get(setting) != value)
+        if (files.Has(setting) && files.Get(setting) != value)
         {
             throw new SerfException(
                 $"{setting.Key} must be {GoText.Quote(value)}, but a file sets another value"
-                + $"{_existing.PlaceOf(setting)}. Remove it there, and repeat this command");
+                + $"{files.PlaceOf(setting)}. Remove it there, and repeat this command");
         }
     }
 }

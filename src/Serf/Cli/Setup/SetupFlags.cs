@@ -17,6 +17,10 @@ internal sealed class SetupFlags(FlagSet flags)
                                     installed service's directories, or else ~/.serf.
           -event-handler=SPEC       Handler, as for "serf agent". May be repeated.
                                     Default: none.
+          -http-addr=ADDRESS        Serve the dashboard and the HTTP API there, such
+                                    as 127.0.0.1:7374. Default: none.
+          -iface=NAME               Gossip on this network interface, whatever its
+                                    address is. Default: none.
           -node=NAME                Name of this node. Default: the host name.
         {ServiceFlags.Help}
           -signer=[NAME:]KEY        Let this person run any command here with "serf
@@ -30,6 +34,8 @@ internal sealed class SetupFlags(FlagSet flags)
     private readonly Flag<string> _bind = flags.AddText("bind");
     private readonly Flag<string> _directory = flags.AddText("dir");
     private readonly Flag<List<string>> _handlers = flags.AddList("event-handler");
+    private readonly Flag<string> _http = flags.AddText("http-addr");
+    private readonly Flag<string> _interface = flags.AddText("iface");
     private readonly Flag<string> _node = flags.AddText("node");
     private readonly Flag<List<string>> _signers = flags.AddList("signer");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
@@ -38,9 +44,19 @@ internal sealed class SetupFlags(FlagSet flags)
 
     public string Directory => _directory.Value;
 
-    public bool IsAnySet =>
-        _advertise.IsSet || _bind.IsSet || _directory.IsSet || _handlers.IsSet || _node.IsSet || _tags.IsSet
-        || _signers.IsSet || Service.IsAnySet;
+    /// <summary>The settings whose flags are on the command line, with or without a value.</summary>
+    public List<Setting> Given => new List<Setting?>
+    {
+        _advertise.IsSet ? Settings.Advertise : null,
+        _bind.IsSet ? Settings.Bind : null,
+        _handlers.IsSet ? Settings.EventHandlers : null,
+        _http.IsSet ? Settings.HttpAddress : null,
+        _interface.IsSet ? Settings.Interface : null,
+        _node.IsSet ? Settings.NodeName : null,
+        _tags.IsSet ? Settings.Tags : null,
+    }.FindAll(static setting => setting is not null)!;
+
+    public bool IsAnySet => Given.Count > 0 || _directory.IsSet || _signers.IsSet || Service.IsAnySet;
 
     public SetupSigners ReadSigners(CliContext context) =>
         new(_signers.Value.ConvertAll(value => SignerArgument.Resolve(value, context)), context);
@@ -50,7 +66,9 @@ internal sealed class SetupFlags(FlagSet flags)
         AgentConfig config = new();
         config.Add(Settings.Advertise, _advertise.Value);
         config.Add(Settings.Bind, _bind.Value);
-        config.Add(Settings.EventHandlers, _handlers.Value);
+        config.Add(Settings.EventHandlers, _handlers.Value.FindAll(static handler => handler.Length > 0));
+        config.Add(Settings.HttpAddress, _http.Value);
+        config.Add(Settings.Interface, _interface.Value);
         config.Add(Settings.NodeName, _node.Value);
         foreach ((ByteString key, ByteString value) in Command.ReadPairs(_tags))
         {

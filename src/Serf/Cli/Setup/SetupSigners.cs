@@ -38,7 +38,6 @@ internal sealed class SetupSigners(List<string> own, CliContext context)
         {
             null => "The inviting node could not be asked for its run_signers again." + Advice,
             < 0 => "The inviting node runs a Serf without 'serf run', so no signers were taken over." + Advice,
-            0 => "The inviting node allows nobody to use 'serf run', so no signers were taken over.",
             > AdmissionResponse.SignerCountMax and int count when _inherited.Count == 0 =>
                 $"The inviting node has {count} run_signers, but passes on at most "
                 + $"{AdmissionResponse.SignerCountMax}, so none were taken over." + Advice,

@@ -86,6 +86,22 @@ public sealed class InviteFormatTests
     }
 
     [Fact]
+    public void The_advertised_address_and_the_mark_of_a_returning_node_follow_the_earlier_fields()
+    {
+        NodeAddress address = NodeAddress.FromIPv4(0x0A000001, 80);
+        byte[] response = [1, 7, 0, 1, 32, .. _first, 0, 0, 0, 0, 0];
+        byte[] request = [32, .. _first, 1, (byte)'a', 4, 10, 0, 0, 1, 80];
+
+        AdmissionResponse read = AdmissionResponse.Read([.. response, 0, 4, 10, 0, 0, 1, 80], [7])!;
+
+        Assert.Equal((address, false), (read.Advertised, read.IsEphemeral));
+        Assert.Equal([.. response, 0, 4, 10, 0, 0, 1, 80], read.ToBytes([7]));
+        Assert.True(AdmissionResponse.Read([.. response, 1], [7])!.Advertised.IsNone);
+        Assert.False(AdmissionRequest.Read(request)!.IsBack);
+        Assert.Equal([.. request, 1], AdmissionRequest.Read([.. request, 1])!.ToBytes());
+    }
+
+    [Fact]
     public void Only_valid_signers_are_taken_from_a_response_and_only_a_bounded_number()
     {
         string key = Convert.ToBase64String(_second);

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System;
 using Serf.Agent.Configuration;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
@@ -98,7 +99,9 @@ internal sealed class ServiceFlags(FlagSet flags)
     // The service would be a second node, or would fight an agent that was started by hand for its port.
     private static void ThrowIfBesideHome(ServiceInstaller installer, CliContext context)
     {
-        if (NodePlace.Home(context) is not { } home || !ServiceFiles.Exists(home.ConfigPath))
+        NodePlace?[] homes =
+            [NodePlace.Home(context), installer.Unit.IsUser ? null : UserAccounts.PlaceOfCaller(context)];
+        if (Array.Find(homes, static one => one is not null && ServiceFiles.Exists(one.ConfigPath)) is not { } home)
         {
             return;
         }

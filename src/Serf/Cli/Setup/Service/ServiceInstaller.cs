@@ -154,6 +154,16 @@ internal sealed class ServiceInstaller : IDisposable
         }
     }
 
+    /// <summary>Root is chosen for a node, so the next one on this machine begins in the sandbox.</summary>
+    public void LeaveRoot()
+    {
+        RootMode.TurnOff(Manager);
+        if (Unit.Origin != UnitOrigin.Operator)
+        {
+            PrepareSandbox();
+        }
+    }
+
     /// <summary>Stops and uninstalls the service. The unit goes last, because it says whose the program is.</summary>
     public void Remove()
     {

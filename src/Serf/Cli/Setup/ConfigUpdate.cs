@@ -1,0 +1,78 @@
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Agent.Lifecycle;
+using Serf.Linux.Interop;
+using Serf.Primitives;
+
+namespace Serf.Cli.Setup;
+
+/// <summary>
+/// Changes the file that an earlier <c>serf init</c> or <c>serf join</c> has written. An option that is given replaces
+/// its earlier values, and every other setting stays, also one that was added by hand.
+/// </summary>
+internal sealed class ConfigUpdate
+{
+    private readonly NodePlace _place;
+    private readonly List<string> _otherPaths;
+    private readonly AgentConfig _others = new();
+    private readonly string _before;
+
+    public ConfigUpdate(NodePlace place)
+    {
+        ConfigWarnings warnings = new(isCheck: false);
+        _place = place;
+        _otherPaths = ConfigFile.PathsIn(place.ConfigDirectory, warnings);
+        _otherPaths.Remove(place.ConfigPath);
+        _otherPaths.ForEach(path => _others.Merge(ConfigFile.Load(path, warnings)[0]));
+        Config = ConfigFile.Load(place.ConfigPath, warnings)[0];
+        _before = Config.ToFile();
+    }
+
+    /// <summary>The settings of the file.</summary>
+    public AgentConfig Config { get; }
+
+    /// <param name="given">The settings whose flags were given. One without a value is removed.</param>
+    public void Replace(List<Setting> given, AgentConfig flags)
+    {
+        SetupFiles.ThrowIfOverridden(_others, flags);
+        given.ForEach(Config.Remove);
+        Config.Merge(flags);
+    }
+
+    /// <summary>Checks the directory as if the file were written.</summary>
+    public AgentOptions Check()
+    {
+        AgentConfig trial = new();
+        trial.Merge(Config);
+
+        // The directory of a service's socket exists only while the service runs. A token can replace a lost keyring.
+        trial.Remove(Settings.RpcAddress);
+        if (Libc.CheckAccess(_place.KeyringPath) != 0)
+        {
+            trial.Remove(Settings.KeyringFile);
+        }
+
+        string path = _place.ConfigPath + SetupFiles.FreshSuffix;
+        SetupFiles.WriteText(path, trial.ToFile());
+        try
+        {
+            return AgentSetup.Check(new AgentArguments(new(), [path, .. _otherPaths]), SetupFiles.Machine);
+        }
+        catch (SerfException exception)
+        {
+            throw new SerfException(exception.Message.Replace(path, _place.ConfigPath));
+        }
+        finally
+        {
+            Libc.RemoveFile(path);
+        }
+    }
+
+    public void Write()
+    {
+        if (Config.ToFile() is string text && text != _before)
+        {
+            SetupFiles.WriteText(_place.ConfigPath, text);
+        }
+    }
+}

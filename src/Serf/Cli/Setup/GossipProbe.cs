@@ -1,0 +1,103 @@
+using System;
+using System.Net;
+using System.Net.Sockets;
+using Serf.Host;
+using Serf.Net.Sockets;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Swim;
+using Serf.Wire.Codec;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
+
+namespace Serf.Cli.Setup;
+
+/// <summary>Pings members with a cluster's keys, from a port of its own.</summary>
+/// <param name="bind">The gossip address of this node. Only its IP is used.</param>
+internal sealed class GossipProbe(Keyring keyring, string label, NodeAddress bind) : IDisposable
+{
+    public const int PingCount = 8;
+    private const int AckSizeMax = 4096;
+
+    private readonly Encryption _encryption = new(keyring, new SystemEntropy(), SwimOptions.Lan.EncryptionVersion);
+
+    public static TimeSpan PingInterval { get; } = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Receives the acks.</summary>
+    public Socket Socket { get; } = Open(bind);
+
+    /// <summary>Whether a member at this address accepts the primary key, and responds with one of the keys.</summary>
+    public bool IsAcked(in NodeAddress member)
+    {
+        byte[] packet = new byte[AckSizeMax];
+        using ByteBuffer plain = new();
+        for (int count = 0; count < PingCount; count++)
+        {
+            Ping(member, back: default);
+            if (Socket.Poll(PingInterval, SelectMode.SelectRead)
+                && Socket.Receive(packet, SocketFlags.None, out _) is > 0 and int size
+                && Label.Strip(packet.AsSpan(0, size), out ReadOnlySpan<byte> sent, out ReadOnlySpan<byte> sealedPart)
+                    == ReadStatus.Ok
+                && _encryption.Decrypt(sealedPart, sent, plain, 0) == DecryptError.None)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <param name="back">An address that the member is asked to ping in turn; none for no such request.</param>
+    public void Ping(in NodeAddress member, in NodeAddress back)
+    {
+        PacketWriter writer = new(ByteText.ToBytes(label), compress: false, _encryption);
+        writer.Begin();
+        writer.Add(Encode(new Ping { SequenceNumber = 1 }));
+        if (!back.IsNone)
+        {
+            writer.Add(Encode(new IndirectPing { SequenceNumber = 2, Target = IpOf(back), Port = back.Port }));
+        }
+
+        NodeAddress target = Socket.AddressFamily == AddressFamily.InterNetworkV6 ? member.Mapped() : member;
+        try
+        {
+            Socket.SendTo(writer.Finish(checksum: false), new IPEndPoint(new IPAddress(IpOf(target)), member.Port));
+        }
+        catch (SocketException)
+        {
+            // A local firewall refuses the packet at once. No ack comes then.
+        }
+    }
+
+    public void Dispose() => Socket.Dispose();
+
+    private static Socket Open(in NodeAddress bind)
+    {
+        try
+        {
+            return GossipSockets.Bind(bind.WithPort(0));
+        }
+        catch (SocketException exception)
+        {
+            throw new SerfException(
+                $"cannot send from {bind.IpText()}: {SocketText.Reason(exception.SocketErrorCode)}. "
+                + "Choose another address with -bind");
+        }
+    }
+
+    private static byte[] IpOf(in NodeAddress address)
+    {
+        byte[] ip = new byte[address.IpSize];
+        address.WriteIp(ip);
+        return ip;
+    }
+
+    private static byte[] Encode<TMessage>(scoped in TMessage message)
+        where TMessage : struct, IRecord, allows ref struct
+    {
+        byte[] bytes = new byte[WireCodec.SizeOf(message)];
+        WireCodec.Write(message, bytes);
+        return bytes;
+    }
+}

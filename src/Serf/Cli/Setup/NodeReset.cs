@@ -1,0 +1,254 @@
+using System;
+using System.Collections.Generic;
+using System.Threading;
+using Serf.Agent.Configuration;
+using Serf.Agent.State;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Queues;
+using Serf.Cli.Setup.Service;
+using Serf.Cluster.WorkQueue;
+using Serf.Linux.Interop;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Setup;
+
+/// <summary>The steps of <c>serf reset</c>, which undoes <see cref="NodeSetup"/>.</summary>
+internal sealed class NodeReset(NodePlace place, CliContext context)
+{
+    private const int StopMillisecondsMax = 60_000;
+    private const int PollMilliseconds = 50;
+
+    private AgentOptions? _options;
+
+    // The files of the machine's service outlast 'serf install -remove'.
+    private bool HasUnit => place.IsUserUnit || (place.IsService && ServiceUnit.OfMachine.IsUsable);
+
+    /// <summary>Finds the node that the user means. A service must be stopped also if -dir names its files.</summary>
+    /// <param name="directory">From <c>-dir</c>.</param>
+    public static NodePlace PlaceOf(string directory, CliContext context)
+    {
+        NodePlace place = NodePlace.Choose(directory, context);
+        if (directory.Length > 0)
+        {
+            return Array.Find(
+                [NodePlace.Service, ServiceUnit.Of(context) is { IsUsable: true } unit ? unit.Place : place],
+                one => NodePlace.IsSameFile(one.ConfigDirectory, place.ConfigDirectory)) ?? place;
+        }
+
+        NodePlace?[] places = [place, NodePlace.Home(context), NodePlace.Service];
+        return Array.Find(places, static one => one is not null && ResetFiles.Exists(one.ConfigPath))
+            ?? (UserAccounts.PlaceOfCaller(context) is { } other && ResetFiles.Exists(other.ConfigPath)
+                ? throw new SerfException($"the node is in {other.ConfigDirectory}. Run this command without sudo")
+                : place);
+    }
+
+    /// <param name="confirm">Is called when the plan is printed, and before anything is changed. It may throw.</param>
+    public void Run(Action confirm)
+    {
+        if (!IsSetUp())
+        {
+            context.Output.Write($"No node is set up in {place.ConfigDirectory}. Nothing was changed.\n");
+            return;
+        }
+
+        int directory = SetupFiles.Lock(place);
+        try
+        {
+            Reset(confirm);
+        }
+        finally
+        {
+            Descriptors.Close(ref directory);
+        }
+    }
+
+    private bool IsSetUp()
+    {
+        bool isSetUp = ResetFiles.Exists(place.ConfigPath) || ResetFiles.Exists(SetupFiles.PendingPathOf(place));
+        if (ResetFiles.Exists(place.ConfigDirectory)
+            && Libc.CheckAccess(place.ConfigDirectory, Libc.AccessDirectory) is not 0 and int error)
+        {
+            throw new SerfException(
+                $"cannot write to {place.ConfigDirectory}: {Errno.Text(error)}. Run this command with sudo");
+        }
+
+        return isSetUp;
+    }
+
+    private void Reset(Action confirm)
+    {
+        // A join that has failed leaves only keys, and no agent of its own.
+        bool hasNode = ResetFiles.Exists(place.ConfigPath);
+        _options = hasNode ? TryLoad() : null;
+        ResetFiles files = new(place, _options?.Config ?? new AgentConfig());
+        string? advice = hasNode ? Announce(files) : null;
+        context.Output.Write("This removes:\n" + string.Concat(files.List().ConvertAll(static path => $"  {path}\n")));
+        confirm();
+        if (hasNode)
+        {
+            Stop(files);
+            LeaveRoot();
+        }
+
+        files.Remove();
+        if (!place.IsService)
+        {
+            // It stays if the operator has files in it.
+            _ = Libc.RemoveDirectory(place.ConfigDirectory);
+        }
+
+        context.Output.Write("This node is reset. 'serf init' or 'serf join' sets it up again.\n");
+        if (files.KeptStore is { } store)
+        {
+            Warn($"the event store {store} is in a place of your choice, and was kept. Delete it before a new setup");
+        }
+
+        if (advice is not null)
+        {
+            Hint.Write(context, advice);
+        }
+    }
+
+    /// <returns>Null, or what remains to be done on another member.</returns>
+    private string? Announce(ResetFiles files)
+    {
+        using RpcClient? agent = Connect();
+        string name = agent?.OwnName() ?? _options?.Get(Settings.NodeName) ?? "NAME";
+        if (context.Environment("SERF_SELF_NAME") == name || (HasUnit && NodePlace.Manager(context).IsInside))
+        {
+            throw new SerfException("the agent has started this command, and would wait for it. Run it over SSH");
+        }
+
+        string stop = HasUnit ? ", and stops and disables its service" : ", and stops its agent";
+        if (agent is not null)
+        {
+            context.Output.Write(VisibleText.Of($"This retires the node {name}{stop}.") + "\n");
+            WarnOfJobs(agent, name);
+            return MissingHints.OfUnheardLeave(MemberHints.MembersOrNull(agent) ?? []);
+        }
+
+        if (!HasUnit && files.IsInUse)
+        {
+            throw InUse(files);
+        }
+
+        if (ResetFiles.Exists(files.Store))
+        {
+            Warn("the agent is not running, so its jobs cannot be counted. Any that only this node has will be lost");
+        }
+
+        return _options is not null && new RetirementFile(_options.Config).Refusal is not null ? null : VisibleText.Of(
+            "the agent was not running, so other members, if any, still expect this node. On one of them, run: "
+            + $"serf force-leave -prune {ShellWord.Of(name)}");
+    }
+
+    private void WarnOfJobs(RpcClient agent, string name)
+    {
+        bool isAlone = LocalAgent.LiveMembers(agent).Count <= 1;
+        foreach (QueueSummary queue in agent.Queues().Summaries)
+        {
+            int count = queue.WaitingCount + queue.FailedCount + queue.OverflowCount;
+            if (count > 0 && (isAlone || queue.Workers.TrueForAll(worker => worker.Node.ToString() == name)))
+            {
+                Warn($"the queue {queue.Name} has {QueueText.Count(count)} waiting or failed. " + (isAlone
+                    ? "No other member is up, so any that only this node has will be lost"
+                    : "No other member works on it"));
+            }
+        }
+    }
+
+    // A service without its files would start unencrypted, so it is disabled first, and stopped before they go.
+    private void Stop(ResetFiles files)
+    {
+        Control("disable");
+        int process = -1;
+        try
+        {
+            using (RpcClient? agent = Connect())
+            {
+                process = agent is not null && LocalAgent.ProcessOf(agent) is > 0 and int id ? Libc.PidfdOpen(id) : -1;
+                agent?.Leave(Responds);
+            }
+
+            Control("stop");
+            for (long end = Environment.TickCount64 + StopMillisecondsMax; IsRunning(process) || files.IsInUse;)
+            {
+                Thread.Sleep(Environment.TickCount64 < end ? PollMilliseconds : throw InUse(files));
+            }
+        }
+        finally
+        {
+            Descriptors.Close(ref process);
+        }
+    }
+
+    private void LeaveRoot()
+    {
+        if (place.IsService && HasUnit && RootMode.IsOn)
+        {
+            using ServiceInstaller installer = new(context);
+            installer.LeaveRoot();
+            context.Output.Write("Turned -root off.\n");
+        }
+    }
+
+    private static unsafe bool IsRunning(int process)
+    {
+        PollEntry entry = new() { Descriptor = process, Events = Libc.PollIn };
+        return process >= 0 && Libc.Poll(&entry, 1, 0) != 1;
+    }
+
+    private static SerfException InUse(ResetFiles files) =>
+        new($"an agent still uses {files.Store}. Stop it, and repeat this command. No file was removed");
+
+    private bool Responds()
+    {
+        using RpcClient? agent = Connect();
+        return agent is not null;
+    }
+
+    // Any agent may listen on a port that the operator has configured.
+    private RpcClient? Connect()
+    {
+        RpcClient? agent = LocalAgent.TryConnect(place.RpcAddress, _options?.Get(Settings.RpcAuth) ?? "");
+        if (agent is not null || _options is null || LocalAgent.TryConnect(_options) is not { } other)
+        {
+            return agent;
+        }
+
+        if (other.OwnName() == _options.Get(Settings.NodeName) && LocalAgent.IsEncrypted(other))
+        {
+            return other;
+        }
+
+        other.Dispose();
+        return null;
+    }
+
+    // A broken configuration is one reason to start over.
+    private AgentOptions? TryLoad()
+    {
+        try
+        {
+            return AgentOptions.Load(new AgentArguments(new(), [place.ConfigDirectory]), SetupFiles.Machine);
+        }
+        catch (SerfException exception)
+        {
+            Warn(exception.Message);
+            return null;
+        }
+    }
+
+    private void Control(string verb)
+    {
+        if (HasUnit && NodePlace.Control(verb, context) is { } error)
+        {
+            throw new SerfException($"{error}. No file was removed");
+        }
+    }
+
+    private void Warn(string text) => context.Error.Write($"Warning: {VisibleText.Of(text)}\n");
+}

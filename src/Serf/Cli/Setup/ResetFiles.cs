@@ -1,0 +1,103 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Agent.Files;
+using Serf.Agent.Invites;
+using Serf.Agent.Signing;
+using Serf.Agent.State;
+using Serf.Linux.Interop;
+using Serf.Primitives;
+
+namespace Serf.Cli.Setup;
+
+/// <summary>The files that the setup and the agent have made for a node, as opposed to those of its operator.</summary>
+/// <param name="config">The node's settings; empty if they cannot be read.</param>
+internal sealed class ResetFiles(NodePlace place, AgentConfig config)
+{
+    private string DefaultStore => place.StateDirectory + "/events";
+
+    /// <summary>The event store, which the operator may have moved.</summary>
+    public string Store => config.Get(Settings.EventStore) is ['/', ..] path ? path : DefaultStore;
+
+    /// <summary>A directory that the operator has chosen may hold other files, so it stays. Null for none.</summary>
+    public string? KeptStore => Store != DefaultStore && Exists(Store) ? Store : null;
+
+    /// <summary>Whether an agent holds the event store.</summary>
+    public bool IsInUse
+    {
+        get
+        {
+            int file = Libc.OpenFile(Store + "/lock", Libc.OpenReadOnly);
+            bool isLocked = file >= 0 && Libc.Lock(file) == Libc.ErrorTryAgain;
+            Descriptors.Close(ref file);
+            return isLocked;
+        }
+    }
+
+    public static bool Exists(string path) => Libc.TryStat(path, followsLinks: false, out _);
+
+    /// <summary>
+    /// The paths that exist, in the order of their removal. The keyring is first and the configuration last, so no
+    /// agent starts from what an interrupted reset leaves, and the command can be repeated.
+    /// </summary>
+    public List<string> List()
+    {
+        List<string> files = [place.KeyringPath, place.KeyringPath + InviteFile.Suffix];
+        if (Exists(place.ConfigPath))
+        {
+            string snapshot = config.Get(Settings.SnapshotPath) is ['/', ..] path
+                ? path
+                : place.StateDirectory + "/snapshot";
+            files.AddRange(
+                [snapshot, snapshot + SnapshotDisk.FreshSuffix, snapshot + ".members", snapshot + ".retired"]);
+            files.AddRange([DefaultStore, place.SocketPath, .. SignerFiles()]);
+            files.AddRange(place.IsService ? [$"{place.ConfigDirectory}/{RootReview.FileName}"] : []);
+        }
+
+        files.AddRange([SetupFiles.PendingPathOf(place), place.ConfigPath]);
+        List<string> paths = [];
+        files.ForEach(path => paths.AddRange([path + SetupFiles.FreshSuffix, path]));
+        return paths.FindAll(path => Exists(path) && (path == DefaultStore || !ConfigFile.IsDirectory(path)));
+    }
+
+    /// <exception cref="SerfException">A file remains.</exception>
+    public void Remove()
+    {
+        foreach (string path in List())
+        {
+            DirectoryTree.Remove(path);
+            if (Exists(path))
+            {
+                throw new SerfException($"cannot remove {path}. Remove it yourself, and repeat this command");
+            }
+
+            Libc.SyncDirectoryOf(path);
+        }
+    }
+
+    private static bool HasOnlySigners(string path)
+    {
+        try
+        {
+            AgentConfig file = ConfigFile.Load(path, new ConfigWarnings(isCheck: false))[0];
+            return Settings.All.TrueForAll(
+                setting => !file.Has(setting) || setting == Settings.RunSigners || setting == Settings.Signers);
+        }
+        catch (SerfException)
+        {
+            return false;
+        }
+    }
+
+    private List<string> SignerFiles()
+    {
+        List<string> names = [];
+        _ = Libc.ListDirectory(place.ConfigDirectory, names);
+        names.Sort(StringComparer.Ordinal);
+        return names
+            .FindAll(static name => name.StartsWith("run-signer-", StringComparison.Ordinal)
+                && name.EndsWith(".json", StringComparison.Ordinal))
+            .ConvertAll(name => $"{place.ConfigDirectory}/{name}")
+            .FindAll(static path => !ConfigFile.IsDirectory(path) && HasOnlySigners(path));
+    }
+}

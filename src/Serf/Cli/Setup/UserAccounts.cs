@@ -1,0 +1,43 @@
+using Serf.Agent.Files;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Setup;
+
+/// <summary>Reads <c>/etc/passwd</c>. The static C library cannot load the modules for other user databases.</summary>
+internal static class UserAccounts
+{
+    private const int FileSizeMax = 16 * 1024 * 1024;
+
+    /// <summary>The default place of the user who has called sudo; null for none.</summary>
+    public static NodePlace? PlaceOfCaller(CliContext context) =>
+        context.Environment("SUDO_UID") is { } user && HomeOf(user) is { } home ? NodePlace.In(home + "/.serf") : null;
+
+    /// <param name="user">The number of the user.</param>
+    /// <returns>Null if the file names no home directory.</returns>
+    public static string? HomeOf(string user)
+    {
+        try
+        {
+            return HomeIn(ByteText.FromBytes(TextFile.ReadBytes("/etc/passwd", "", FileSizeMax)), user);
+        }
+        catch (SerfException)
+        {
+            return null;
+        }
+    }
+
+    /// <inheritdoc cref="HomeOf"/>
+    internal static string? HomeIn(string file, string user)
+    {
+        foreach (string line in file.Split('\n'))
+        {
+            if (line.Split(':') is [_, _, string number, _, _, string home, _] && number == user)
+            {
+                return home.StartsWith('/') ? home : null;
+            }
+        }
+
+        return null;
+    }
+}
