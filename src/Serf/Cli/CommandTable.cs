@@ -33,7 +33,18 @@ internal static class CommandTable
         """;
 
     // The general help lists these commands first, in this order.
-    private static readonly string[] _common = ["agent", "members", "event", "query", "join", "leave"];
+    private static readonly string[] _common =
+        ["init", "invite", "join", "members", "run", "event", "query", "top", "history", "agent", "leave"];
+
+    // Commands of other programs, and what to use for them. By its spelling, "stop" would suggest "top".
+    private static readonly (string Word, string Advice)[] _foreign =
+    [
+        ("stop", "to stop the agent, end its process or run \"systemctl stop serf\"; "
+            + "to remove the node from its cluster, run \"serf leave\""),
+        ("start", "did you mean \"agent\"?"),
+        ("status", "did you mean \"top\"?"),
+        ("exec", "did you mean \"run\"?"),
+    ];
 
     private static readonly string[] _topFlags = ["help", "version"];
 
@@ -56,7 +67,7 @@ internal static class CommandTable
         if (name == "help")
         {
             name = Array.Find(words[(index + 1)..], IsName) ?? "";
-            wantsHelp |= name.Length > 0;
+            wantsHelp = true;
         }
 
         CommandEntry? entry = Find(table, name);
@@ -150,7 +161,9 @@ internal static class CommandTable
     {
         if (name.Length > 0)
         {
-            string question = Hint.Meant(name, Array.ConvertAll(table, static entry => entry.Name));
+            string question = Array.Find(_foreign, known => known.Word == name).Advice is { } advice
+                ? "; " + advice
+                : Hint.Meant(name, Array.ConvertAll(table, static entry => entry.Name));
             return $"unknown command {GoText.Quote(name)}{question}";
         }
 

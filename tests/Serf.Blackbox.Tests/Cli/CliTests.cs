@@ -13,7 +13,6 @@ public sealed class CliTests : BlackboxTest
     [Theory]
     [InlineData("a command is missing")]
     [InlineData("unknown command \"bogus\"", "bogus")]
-    [InlineData("a command is missing", "help")]
     [InlineData("a command is missing", "")]
     [InlineData("a command is missing", "-version")]
     [InlineData("unknown flag \"-x\"", "-x")]
@@ -33,6 +32,7 @@ public sealed class CliTests : BlackboxTest
     }
 
     [Theory]
+    [InlineData("help")]
     [InlineData("-h")]
     [InlineData("-help")]
     [InlineData("--help")]
@@ -217,9 +217,9 @@ public sealed class CliTests : BlackboxTest
     {
         string[] commands =
         [
-            "agent", "members", "event", "query", "join", "leave",
-            "completion", "decode", "force-leave", "handlers", "history", "info", "init", "invite", "keygen", "keys",
-            "monitor", "once", "queue", "reachability", "reload", "reset", "rtt", "run", "settings", "tags", "top", "version", "wait",
+            "init", "invite", "join", "members", "run", "event", "query", "top", "history", "agent", "leave",
+            "completion", "decode", "dial-stdio", "force-leave", "handlers", "info", "install", "keygen", "keys",
+            "monitor", "once", "queue", "reachability", "reload", "reset", "rtt", "settings", "tags", "version", "wait",
             "watch",
         ];
         string[] listed = text.Split('\n')

@@ -24,7 +24,11 @@ public sealed class CommandTableTests : IDisposable
     [Theory]
     [InlineData("", "a command is missing")]
     [InlineData("bogus", "unknown command \"bogus\"")]
-    [InlineData("help", "a command is missing")]
+    [InlineData("start", "unknown command \"start\"; did you mean \"agent\"?")]
+    [InlineData(
+        "stop",
+        "unknown command \"stop\"; to stop the agent, end its process or run \"systemctl stop serf\"; "
+        + "to remove the node from its cluster, run \"serf leave\"")]
     [InlineData("help|even", "unknown command \"even\"; did you mean \"event\"?")]
     [InlineData("-version", "a command is missing")]
     [InlineData("-x", "unknown flag \"-x\"")]
@@ -52,6 +56,7 @@ public sealed class CommandTableTests : IDisposable
     }
 
     [Theory]
+    [InlineData("help")]
     [InlineData("-h")]
     [InlineData("-help")]
     [InlineData("--help")]

@@ -19,7 +19,7 @@ public sealed class CrossArgumentTests : CrossTest
 
     private static readonly string[][] _topLevel =
     [
-        [], ["bogus"], ["help"], [""], ["-version"], ["-x"], ["--", "members"], ["bogus", "-h"],
+        [], ["bogus"], [""], ["-version"], ["-x"], ["--", "members"], ["bogus", "-h"],
         ["-h", "bogus"],
         ["-h"], ["-help"], ["--help"], ["-v"], ["--version"], ["version"], ["version", "-h"], ["-h", "-v"],
         ["version", "more", "-words"], ["event", "-v"], ["event", "--", "-v"], ["-version", "version"],
