@@ -92,8 +92,16 @@ internal static class Program
             Output = output,
             Error = error,
             IsTerminal = isTerminal,
+            IsErrorApart = IsErrorApart(isTerminal),
             Environment = Environment.GetEnvironmentVariable,
         };
         return CommandTable.Run(ProgramArguments.Restore(arguments), context, Commands);
     }
+
+    // One terminal can be open under two names, such as /dev/tty and /dev/pts/0.
+    private static bool IsErrorApart(bool isTerminal) =>
+        !(isTerminal && Libc.IsTerminal(DescriptorStream.StandardError))
+        && !(Libc.TryStat(DescriptorStream.StandardOutput, out FileStat output)
+            && Libc.TryStat(DescriptorStream.StandardError, out FileStat error)
+            && (output.Device, output.Inode) == (error.Device, error.Inode));
 }

@@ -14,6 +14,8 @@ namespace Serf.Hosts;
 /// join.</param>
 internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, bool isOptional) : ILoopTimer
 {
+    public const string LimitText = "maximum retry join attempts made";
+
     private int _attemptCount;
     private bool _hasMetItself;
 
@@ -46,8 +48,12 @@ internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, 
 
     public Instant NextDeadline { get; private set; }
 
-    /// <summary>The level for the error of the attempt that is ending.</summary>
-    public LogLevel ErrorLevel => !IsSpare ? LogLevel.Warn : _attemptCount == 0 ? LogLevel.Info : LogLevel.Debug;
+    /// <summary>The level for the host's own line about the error of the attempt that is ending.</summary>
+    public LogLevel ErrorLevel => options.IsBrief && !IsLastAttempt ? LogLevel.Debug : FailureLevel;
+
+    private bool IsLastAttempt => options.CountMax > 0 && _attemptCount >= options.CountMax;
+
+    private LogLevel FailureLevel => !IsSpare ? LogLevel.Warn : _attemptCount == 0 ? LogLevel.Info : LogLevel.Debug;
 
     // The first node of a cluster may stay alone for years. Only its first attempt is logged at INFO.
     private LogLevel Level => _hasMetItself || (IsSpare && _attemptCount > 0) ? LogLevel.Debug : LogLevel.Info;
@@ -122,13 +128,10 @@ internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, 
             return;
         }
 
-        LogLevel level = ErrorLevel;
-        _attemptCount++;
-        if (options.CountMax is > 0 and int countMax && _attemptCount > countMax)
+        if (IsLastAttempt)
         {
             IsActive = false;
-            host.Log.Write(
-                LogLevel.Err, "agent: maximum retry join attempts made" + (isOptional ? "" : ", exiting"));
+            host.Log.Write(LogLevel.Err, "agent: " + LimitText + (isOptional ? "" : ", exiting"));
             if (!isOptional)
             {
                 host.GiveUp();
@@ -138,13 +141,23 @@ internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, 
         }
 
         NextDeadline = now + interval;
-        host.Log.WriteLines(level, $"agent: Join failed: {error}, retrying in {pause}");
+        host.Log.WriteLines(
+            FailureLevel, $"agent: Join failed: {(options.IsBrief ? OneLine(error) : error)}, retrying in {pause}");
+        _attemptCount++;
     }
+
+    // The error has a heading, and then a line for each address.
+    private static string OneLine(string error) =>
+        error.TrimEnd().Split("\n\t* ") is { Length: > 1 } lines ? string.Join("; ", lines[1..]) : error;
 }
 
 /// <param name="Replays">The join delivers the cluster's recent events.</param>
 /// <param name="CountMax">Failed attempts that are retried; 0 or less for no limit.</param>
-internal sealed record RetryJoinOptions(IReadOnlyList<string> Addresses, bool Replays, TimeSpan Interval, int CountMax);
+internal sealed record RetryJoinOptions(IReadOnlyList<string> Addresses, bool Replays, TimeSpan Interval, int CountMax)
+{
+    /// <summary>A failed attempt is logged on one line. HashiCorp Serf logs its list of errors twice.</summary>
+    public bool IsBrief { get; init; }
+}
 
 /// <summary>Separates join addresses.</summary>
 internal static class JoinList

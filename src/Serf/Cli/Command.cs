@@ -26,10 +26,29 @@ internal sealed class CliContext
 
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public required Func<string, string?> Environment { get; init; }
+
+    /// <summary>Whether stderr goes to another place than stdout.</summary>
+    public bool IsErrorApart { get; init; }
+
+    /// <summary>Prints a fatal error: to stdout, as HashiCorp Serf does, and to stderr if that is elsewhere.</summary>
+    public void Fail(string text)
+    {
+        Output.Write(text);
+        CopyToError(text);
+    }
+
+    /// <summary>Repeats a fatal error that is on stdout, which may be a file that nobody reads.</summary>
+    public void CopyToError(string text)
+    {
+        if (IsErrorApart)
+        {
+            Error.Write(text);
+        }
+    }
 }
 
 /// <summary>Ends a command with exit code 1 and prints a message.</summary>
-/// <param name="isUsage">Prints the help and the message to stderr, instead of the message to stdout.</param>
+/// <param name="isUsage">Prints the help and the message to stderr, instead of only the message.</param>
 internal sealed class CommandException(string text, bool isUsage = false) : Exception(text)
 {
     public bool IsUsage { get; } = isUsage;
@@ -59,6 +78,9 @@ internal abstract class Command(FlagSet flags)
     /// <summary>Flags that the command refuses after an argument, with an error of its own.</summary>
     protected virtual string[] RefusedArguments => [];
 
+    /// <summary>The output is usually saved as a key, so errors go only to stderr.</summary>
+    protected virtual bool PrintsKey => false;
+
     /// <summary>Override this method to parse the arguments differently.</summary>
     /// <returns>The exit code.</returns>
     public virtual int Run(ReadOnlySpan<string> arguments, CliContext context)
@@ -71,6 +93,7 @@ internal abstract class Command(FlagSet flags)
             Hint.Write(context, $"-{misplaced} is taken as an argument; put flags before the arguments");
         }
 
+        Action<string> fail = PrintsKey ? context.Error.Write : context.Fail;
         try
         {
             // As an argument, the value would be printed, logged or sent to the cluster.
@@ -90,11 +113,11 @@ internal abstract class Command(FlagSet flags)
         }
         catch (CommandException failure)
         {
-            context.Output.Write(failure.Message + "\n");
+            fail(failure.Message + "\n");
         }
         catch (Exception exception) when (exception is SerfException or RpcClientException)
         {
-            context.Output.Write(Failure + exception.Message + "\n");
+            fail(Failure + exception.Message + "\n");
         }
 
         return 1;

@@ -21,8 +21,6 @@ public sealed class UnixSocketTests : BlackboxTest
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(SocketPath));
         Assert.Contains($"                       RPC addr: '{Address}'\n", agent.Process.Output, StringComparison.Ordinal);
         Assert.StartsWith("n1 ", Cli("members", $"-rpc-addr={Address}").Output, StringComparison.Ordinal);
-        agent.Process.WaitForOutput("[INFO] agent.ipc: Accepted client: unix:pid=");
-        Assert.Matches(@"\[INFO\] agent\.ipc: Accepted client: unix:pid=\d+,uid=\d+\n", agent.Process.Output);
         Assert.Equal(0, InEnvironment("event", "deploy").ExitCode);
         Assert.Equal("Graceful leave complete\n", InEnvironment("leave").Output);
         Assert.Equal(0, agent.Process.WaitForExit());

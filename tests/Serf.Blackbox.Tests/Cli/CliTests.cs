@@ -156,7 +156,7 @@ public sealed class CliTests : BlackboxTest
     {
         CliResult result = CliResult.Of(Binaries.Ours, arguments);
 
-        Assert.Equal((1, expected, string.Empty), (result.ExitCode, result.Output, result.Error));
+        Assert.Equal((1, expected, expected), (result.ExitCode, result.Output, result.Error));
     }
 
     [Theory]
@@ -188,7 +188,7 @@ public sealed class CliTests : BlackboxTest
 
         string expected = $"Error connecting to Serf agent: dial tcp {address}: connect: connection refused\n";
         Assert.EndsWith(expected, result.Output, StringComparison.Ordinal);
-        Assert.Empty(result.Error);
+        Assert.Equal(expected, result.Error);
         Assert.Equal(1, result.ExitCode);
     }
 
@@ -482,6 +482,6 @@ public sealed class CommandTests : BlackboxTest
     private static void AssertCli(Agent agent, int exitCode, string output, params string[] arguments)
     {
         CliResult result = agent.Cli(arguments);
-        Assert.Equal((exitCode, output, string.Empty), (result.ExitCode, result.Output, result.Error));
+        Assert.Equal((exitCode, output, string.Empty), (result.ExitCode, result.Output, result.ErrorWithoutCopy));
     }
 }

@@ -7,8 +7,30 @@ namespace Serf.Blackbox.Harness;
 /// <summary>The output and the exit code of one command.</summary>
 public sealed partial record CliResult(string Output, string Error, int ExitCode)
 {
-    /// <summary>The error of an agent that failed to start, without the log lines printed before it.</summary>
-    public string ErrorWithoutLog => LogLine().Replace(Error, string.Empty);
+    /// <summary>The error of an agent that failed to start, without log lines and without the copy of stdout's error.</summary>
+    public string ErrorWithoutLog => LogLine().Replace(ErrorWithoutCopy, string.Empty);
+
+    /// <summary>Stderr without the fatal error that ends stdout, which HashiCorp Serf prints only there.</summary>
+    public string ErrorWithoutCopy
+    {
+        get
+        {
+            const string GivenUp = "maximum retry join attempts made, exiting\n";
+            string[] lines = Output.Split('\n');
+            for (int first = Math.Max(lines.Length - 1000, 0); ExitCode != 0 && first < lines.Length - 1; first++)
+            {
+                string end = string.Join('\n', lines[first..]);
+                if (end.Trim().Length > 0 && ("\n" + Error).IndexOf("\n" + end, StringComparison.Ordinal) is >= 0 and int at)
+                {
+                    return Error.Remove(at, end.Length);
+                }
+            }
+
+            return Output.Contains(GivenUp, StringComparison.Ordinal)
+                ? Error.Replace("==> Error: " + GivenUp, string.Empty, StringComparison.Ordinal)
+                : Error;
+        }
+    }
 
     public static CliResult Of(string binary, params string[] arguments) => Of(binary, null, arguments);
 

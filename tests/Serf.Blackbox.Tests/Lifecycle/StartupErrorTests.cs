@@ -199,7 +199,7 @@ public sealed class StartupErrorTests : BlackboxTest
             "==> Starting Serf agent...\n==> Error starting RPC listener: "
             + $"listen tcp {address}:17373: bind: address already in use\n",
             result.Output);
-        string[] lines = result.Error.Split('\n');
+        string[] lines = result.ErrorWithoutCopy.Split('\n');
         Assert.Matches("^    [0-9/]{10} [0-9:]{8} \\[INFO\\] agent: Serf agent starting$", lines[0]);
         Assert.EndsWith($"[INFO] serf: EventMemberJoin: x {address}", lines[1], StringComparison.Ordinal);
         Assert.EndsWith("[INFO] agent: shutdown complete", lines[^2], StringComparison.Ordinal);
@@ -208,7 +208,7 @@ public sealed class StartupErrorTests : BlackboxTest
         // The log level applies to these lines, too. A script can get the error alone.
         CliResult quiet = RunAgent("-protocol=9", "-log-level=err");
         Assert.Equal(2, quiet.Output.Count(letter => letter == '\n'));
-        Assert.Empty(quiet.Error);
+        Assert.Equal(quiet.Output.Split('\n')[1] + "\n", quiet.Error);
     }
 
     private static CliResult RunAgent(params string[] flags)

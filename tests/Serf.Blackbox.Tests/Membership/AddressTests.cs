@@ -80,7 +80,7 @@ public sealed class AddressTests : BlackboxTest
         agent.WaitForOutput(Running, _patience);
         Assert.Contains("late 10.9.8.7:7946 alive", Members(network), StringComparison.Ordinal);
         CliResult mistake = network.TryRun(1, Binaries.Ours, "agent", "-iface=late2");
-        Assert.Equal((1, ""), (mistake.ExitCode, mistake.Error));
+        Assert.Equal((1, mistake.Output), (mistake.ExitCode, mistake.Error));
         Assert.Contains("==> Invalid network interface: ", mistake.Output, StringComparison.Ordinal);
     }
 

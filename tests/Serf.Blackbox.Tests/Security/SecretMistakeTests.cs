@@ -103,7 +103,9 @@ public sealed class SecretMistakeTests : BlackboxTest
     [InlineData("event")]
     [InlineData("query")]
     public void No_private_key_is_shown_in_place_of_its_file(string command) => Assert.All(_files, secret => Assert.Equal(
-        new CliResult($"Error reading signing key '{Hidden}': no such file or directory\n", "", 1),
+        new CliResult(
+            $"Error reading signing key '{Hidden}': no such file or directory\n",
+            $"Error reading signing key '{Hidden}': no such file or directory\n", 1),
         CliResult.Of(Binaries.Ours, command, "-rpc-addr=unix:///no/such", "-sign=" + secret, "deploy")));
 
     [Theory]
@@ -113,7 +115,7 @@ public sealed class SecretMistakeTests : BlackboxTest
     [InlineData("anna.key")]
     public void A_mistyped_path_is_shown(string path) => Assert.Equal(
         $"Error reading signing key '{path}': no such file or directory\n",
-        CliResult.Of(Binaries.Ours, "keygen", "-public=" + path).Output);
+        CliResult.Of(Binaries.Ours, "keygen", "-public=" + path).Error);
 
     [Theory]
     [InlineData("agent -check -bind=127.0.0.1 -keyring-file=", $"[\"{Keys.First}\"]")]

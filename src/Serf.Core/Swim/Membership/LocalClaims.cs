@@ -112,8 +112,9 @@ internal sealed class LocalClaims(
             return;
         }
 
-        node.ThrottledLog.Write(
-            now, LogLevel.Warn, $"memberlist: Refuting a {kind} message (from: {SwimContext.Shown(from)})");
+        // A dead message from this node itself is the leave before its restart.
+        LogLevel level = kind == "dead" && from.SequenceEqual(node.Self.Name.Span) ? LogLevel.Debug : LogLevel.Warn;
+        node.ThrottledLog.Write(now, level, $"memberlist: Refuting a {kind} message (from: {SwimContext.Shown(from)})");
         Refute(incarnation);
         RepeatRefutation();
         exchanges.CatchUp(now);

@@ -148,7 +148,11 @@ internal sealed record AgentOptions
     }
 
     public RetryJoinOptions ToRetryJoinOptions() =>
-        new(RetryJoin, Get(Settings.ReplayOnJoin), Get(Settings.RetryInterval), Get(Settings.RetryCountMax));
+        new(RetryJoin, Get(Settings.ReplayOnJoin), Get(Settings.RetryInterval), Get(Settings.RetryCountMax))
+        {
+            // A node with a lifetime has a configuration that HashiCorp Serf cannot run, so its log may differ.
+            IsBrief = Lifetime != NodeLifetime.Unspecified,
+        };
 
     /// <summary>The settings of the cluster layer.</summary>
     public SerfOptions ToSerfOptions() => new()

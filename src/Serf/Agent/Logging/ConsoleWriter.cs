@@ -71,6 +71,10 @@ internal sealed class ConsoleWriter : IDisposable
     /// <summary>Writes an output line with the level ERR, which only JSON shows.</summary>
     public void Error(string text) => Enqueue(OutputPrefix, LogLevel.Err, text);
 
+    /// <summary>Formats an output line for stderr, with its newline.</summary>
+    public string Format(LogLevel level, string text) =>
+        LineOf(OutputPrefix, level, text) is { } line ? line.ToString() + "\n" : "";
+
     /// <summary>Writes an information line: four spaces and the text.</summary>
     public void Information(string text) => Enqueue(InformationPrefix, LogLevel.Info, text);
 

@@ -15,7 +15,7 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
     private string? _found;
 
     /// <param name="connect">Connects to an address, or throws <see cref="RpcClientException"/>.</param>
-    /// <param name="warnings">Is told if an agent was passed over because the user may not reach it.</param>
+    /// <param name="warnings">Is told if an agent was passed over that is closed to the user, or stopped.</param>
     public T Connect<T>(Func<string, T> connect, TextWriter warnings)
     {
         if (_found is not null)
@@ -24,12 +24,13 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
         }
 
         RpcClientException? failure = null;
-        string? denied = null;
-        bool isSetupDenied = false;
-        foreach ((string address, SocketOrigin origin) in Candidates())
+        string? reason = null;
+        string advice = "";
+        bool hasSetup = false;
+        foreach ((string address, SocketOrigin origin, string start) in Candidates())
         {
-            // Somebody who has forgotten sudo does not mean whatever listens on the port.
-            if (isSetupDenied && origin != SocketOrigin.Setup)
+            // Somebody who has forgotten sudo, or to start the agent, does not mean whatever listens on the port.
+            if (hasSetup && origin != SocketOrigin.Setup)
             {
                 continue;
             }
@@ -38,10 +39,10 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
             {
                 T client = connect(address);
                 _found = address;
-                if (denied is not null)
+                if (reason is not null)
                 {
                     warnings.Write(VisibleText.Of(
-                        $"Warning: using the agent at {address}, because you may not open {denied}. "
+                        $"Warning: using the agent at {address}, because {reason}. "
                         + "To choose one, use -rpc-addr or SERF_RPC_ADDR") + "\n");
                 }
 
@@ -49,47 +50,46 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
             }
             catch (RpcClientException exception) when (exception.IsAway)
             {
-                if (exception.IsDenied && denied is null)
+                hasSetup |= origin == SocketOrigin.Setup;
+                if (reason is null && exception.IsDenied)
                 {
-                    (failure, denied) = (exception, address);
+                    (failure, reason) = (exception, $"you may not open {address}");
+                    advice = "; run this command with sudo, or name another agent with -rpc-addr";
                 }
-                else if (failure is null)
+                else if (reason is null && origin == SocketOrigin.Setup)
                 {
-                    failure = exception;
+                    (failure, reason) = (exception, $"no agent answers at {address}");
+                    advice = VisibleText.Of($"; name another agent with -rpc-addr, or start this one: {start}");
                 }
 
-                isSetupDenied |= exception.IsDenied && origin == SocketOrigin.Setup;
+                failure ??= exception;
             }
         }
 
-        if (denied is null)
-        {
-            throw failure!;
-        }
-
-        string advice = "; run this command with sudo, or name another agent with -rpc-addr";
-        throw new RpcClientException(failure!.Message + advice, isAway: true) { IsDenied = true };
+        throw reason is null
+            ? failure!
+            : new RpcClientException(failure!.Message + advice, isAway: true) { IsDenied = failure.IsDenied };
     }
 
     // The sockets of a setup come first, because any local user can listen on the port. Other sockets come last,
     // because scripts for two agents on a host rely on the port being the default.
-    private List<(string Address, SocketOrigin Origin)> Candidates()
+    private List<(string Address, SocketOrigin Origin, string Start)> Candidates()
     {
-        List<(string, SocketOrigin)> first = [];
-        List<(string, SocketOrigin)> last = [];
+        List<(string, SocketOrigin, string)> first = [];
+        List<(string, SocketOrigin, string)> last = [];
         foreach (NodePlace place in places)
         {
             switch (place.FindSocket())
             {
                 case (SocketOrigin.Setup or SocketOrigin.Unknown) and SocketOrigin origin:
-                    first.Add((place.RpcAddress, origin));
+                    first.Add((place.RpcAddress, origin, place.StartCommand));
                     break;
                 case SocketOrigin.Operator:
-                    last.Add((place.RpcAddress, SocketOrigin.Operator));
+                    last.Add((place.RpcAddress, SocketOrigin.Operator, ""));
                     break;
             }
         }
 
-        return [.. first, (port, SocketOrigin.None), .. last];
+        return [.. first, (port, SocketOrigin.None, ""), .. last];
     }
 }

@@ -5,6 +5,7 @@ using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cli.Setup;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives;
@@ -91,9 +92,9 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
         // With fewer, the runtime would abort where it cannot open a descriptor of its own.
         if (Libc.DescriptorLimit() is < DescriptorCountMin and ulong limit)
         {
-            context.Output.WriteLine(
+            context.Fail(
                 $"==> The limit of open files is {limit}, and the agent needs at least {DescriptorCountMin}. "
-                + "Raise it with ulimit -n, or with LimitNOFILE= in systemd");
+                + "Raise it with ulimit -n, or with LimitNOFILE= in systemd\n");
             return ExitFailure;
         }
 
@@ -114,12 +115,9 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
             int hintStart = exception.Hint is null ? held.Length : held.TrimEnd('\n').LastIndexOf('\n') + 1;
             context.Error.Write(held[..hintStart]);
             log.Console.Error(exception.Message);
-            if (hintStart < held.Length)
-            {
-                log.Console.Flush(timeout);
-                context.Error.Write(held[hintStart..]);
-            }
-
+            log.Console.Flush(timeout);
+            context.CopyToError(log.Console.Format(LogLevel.Err, exception.Message));
+            context.Error.Write(held[hintStart..]);
             return ExitFailure;
         }
         finally
@@ -191,7 +189,8 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
     private static int Check(AgentArguments arguments, CliContext context)
     {
         AgentOptions options = AgentSetup.Check(arguments, AgentMachine.Local);
-        foreach (AgentWarning warning in options.Warnings)
+        AgentWarning[] warnings = [.. options.Warnings, .. StartWarnings.Of(arguments, options.Config, context)];
+        foreach (AgentWarning warning in warnings)
         {
             context.Error.Write($"==> {warning.Line}\n");
         }

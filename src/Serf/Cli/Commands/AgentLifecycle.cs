@@ -7,6 +7,7 @@ using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
 using Serf.Agent.State;
 using Serf.Agent.Telemetry;
+using Serf.Cli.Setup;
 using Serf.Host;
 using Serf.Hosts;
 using Serf.Linux.Processes;
@@ -82,6 +83,7 @@ internal sealed class AgentLifecycle(
         if (_retirement.Refusal is { } refusal)
         {
             log.Console.Error(refusal);
+            context.CopyToError(log.Console.Format(LogLevel.Err, refusal));
             _manager?.Status(refusal);
             return RetirementFile.ExitCode;
         }
@@ -151,6 +153,11 @@ internal sealed class AgentLifecycle(
         {
             log.Console.Warning(warning.Line);
         }
+
+        foreach (AgentWarning warning in StartWarnings.Of(arguments, options.Config, context))
+        {
+            context.Error.Write(log.Console.Format(LogLevel.Warn, warning.Line));
+        }
     }
 
     private void Join(SerfAgent agent, AgentOptions options)
@@ -198,6 +205,7 @@ internal sealed class AgentLifecycle(
                     StopAndDrain(agent);
                     return 0;
                 case AgentNoticeKind.JoinGivenUp when !_isRetiring:
+                    context.CopyToError(log.Console.Format(LogLevel.Err, $"Error: {JoinRetry.LimitText}, exiting"));
                     return Failure;
                 case AgentNoticeKind.Hangup:
                 case AgentNoticeKind.Reload when !agent.ReloadRequests.IsEmpty:

@@ -54,6 +54,8 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
           $ serf keygen -sign anna.key > anna.pub
         """;
 
+    protected override bool PrintsKey => true;
+
     // Like HashiCorp Serf, the command ignores its arguments, unless one of them is a flag of its own.
     public override int Run(ReadOnlySpan<string> arguments, CliContext context)
     {

@@ -130,7 +130,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
         else
         {
             lines.ForEach(line => context.Output.Write($"==> {VisibleText.Of(line)}\n"));
-            context.Output.Write(error is null ? "" : $"Error rotating keys: {VisibleText.Of(error)}\n");
+            context.Fail(error is null ? "" : $"Error rotating keys: {VisibleText.Of(error)}\n");
         }
 
         if (error is not null && !_force.Value)
@@ -174,7 +174,9 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
             }
         }
 
-        context.Output.Write(isJson ? Json(operation, report, error) : Text(operation, report, error));
+        string result = isJson ? Json(operation, report, error) : Text(operation, report, error);
+        context.Output.Write(result);
+        context.CopyToError(isJson || error is null ? "" : result);
         if (!isJson && error is null && operation != KeyOperation.List && report.Messages.Count > 0)
         {
             string warnings = Warnings(report).TrimEnd('\n');

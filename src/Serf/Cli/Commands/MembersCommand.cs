@@ -86,7 +86,7 @@ internal sealed class MembersCommand(FlagSet flags) : ClientCommand(flags)
         catch (RpcClientException exception) when (exception.IsAway)
         {
             // HashiCorp Serf ends the connection for a bad expression.
-            context.Output.Write(Failure + exception.Message + "\n");
+            context.Fail(Failure + exception.Message + "\n");
             ByteString[] tagExpressions =
                 Array.ConvertAll(request.Tags.Entries.ToArray(), static tag => tag.Value);
             foreach (ByteString expression in (ByteString[])[request.Name, request.Status, .. tagExpressions])

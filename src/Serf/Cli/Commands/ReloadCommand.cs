@@ -1,3 +1,4 @@
+using System;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
@@ -51,10 +52,11 @@ internal sealed class ReloadCommand(FlagSet flags) : ClientCommand(flags)
             ReloadReply.Partial => (PartialStatus, "Reload incomplete. Everything is in effect, except:"),
             _ => (1, "Reload failed. The previous configuration stays in effect."),
         };
-        context.Output.Write(text + "\n");
+        Action<string> print = status == 0 ? context.Output.Write : context.Fail;
+        print(text + "\n");
         foreach (ByteString error in reply.Errors)
         {
-            context.Output.Write(VisibleText.Of(error.ToString(), hasLines: true) + "\n");
+            print(VisibleText.Of(error.ToString(), hasLines: true) + "\n");
         }
 
         return status;

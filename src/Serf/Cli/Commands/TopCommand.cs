@@ -34,9 +34,9 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
 
           Shows a live overview of the cluster: members that failed or left (with the
           time and reason), user events per second, work queues, event handlers and
-          their backlog, and live members. In a terminal, the display refreshes every
-          second and includes recent events with their results, except for jobs. In a
-          pipe or file, the command prints the overview once.
+          their backlog, recent events (except jobs) with their results, and live
+          members. In a terminal, the display refreshes every second. In a pipe or
+          file, the command prints the overview once.
 
           Scroll with the arrow keys, Page Up, Page Down, Home and End. Press / to
           filter, Esc to clear the filter, and q or Ctrl-C to quit. To turn colours off,
@@ -70,7 +70,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         // Poll twice, because the event rate is measured between two polls.
-        using AgentPoll<TopState> poll = new(connect, Poll);
+        using AgentPoll<TopState> poll = new(connect, PollWithEvents);
         _ = poll.Need();
         Thread.Sleep(_interval);
         TopState state = poll.Need();
@@ -173,6 +173,17 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
                 .Text("reason"u8, member.Reason);
             MemberJson.AddLifetime(member, json);
             json.EndObject();
+        }
+
+        json.EndArray().Key("events"u8).BeginArray();
+        foreach (TopEvent last in state.Events)
+        {
+            json.BeginObject()
+                .Text("id"u8, last.Entry.Id.ToString())
+                .Text("name"u8, last.Entry.Name)
+                .Text("time"u8, Timestamps.Text(last.Entry.At))
+                .Text("result"u8, last.Result)
+                .EndObject();
         }
 
         json.EndArray().Key("events_per_second"u8);

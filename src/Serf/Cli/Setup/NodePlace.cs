@@ -1,7 +1,10 @@
+using System;
+using System.Collections.Generic;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Json;
+using Serf.Cli.Formatting;
 using Serf.Cli.Setup.Service;
 using Serf.Linux.Interop;
 using Serf.Net.Sockets;
@@ -27,6 +30,17 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
     public string ConfigPath => ConfigDirectory + "/00-cluster.json";
 
     public string RpcAddress => "unix://" + SocketPath;
+
+    /// <summary>Whether <c>serf init</c> or <c>serf join TOKEN</c> has written its file here.</summary>
+    public bool IsSetUp => Libc.CheckAccess(ConfigPath) == 0;
+
+    /// <summary>The shell command that starts the agent of this place.</summary>
+    public string StartCommand =>
+        IsService ? "sudo systemctl start serf" : $"serf agent -config-dir={ShellWord.Of(ConfigDirectory)}";
+
+    /// <summary>The places that a setup uses without <c>-dir</c>, in the order in which commands try them.</summary>
+    public static List<NodePlace> Defaults(CliContext context) =>
+        Home(context) is { } home ? [Service, home] : [Service];
 
     /// <summary>The keyring's name does not end in ".json", because the agent would read it as configuration.</summary>
     public static NodePlace In(string directory)
@@ -54,14 +68,19 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
     /// <returns>Null, or the error.</returns>
     public static string? Control(string verb, CliContext context) => Manager(context).Control(verb);
 
-    /// <summary>Looks for the socket. The setup has made it if the setup's own file names it.</summary>
+    /// <summary>Whether an agent with this <c>-config-dir</c> or <c>-config-file</c> reads the setup's file.</summary>
+    public bool IsConfiguredBy(string path) => IsSameFile(path, ConfigDirectory) || IsSameFile(path, ConfigPath);
+
+    /// <summary>
+    /// Looks for the socket. It is the setup's if the setup's own file names it, also while the agent is stopped.
+    /// </summary>
     public SocketOrigin FindSocket()
     {
         // The service's directory can be closed to this user.
         bool isClosed = IsService && Libc.CheckAccess(SocketPath) == Libc.ErrorAccess;
         if (!isClosed && !(Libc.TryStat(SocketPath, out FileStat socket) && socket.IsSocket))
         {
-            return SocketOrigin.None;
+            return IsSetUp && ConfigNamesSocket() ? SocketOrigin.Setup : SocketOrigin.None;
         }
 
         switch (Libc.CheckAccess(ConfigPath))
@@ -80,25 +99,42 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
         || (Libc.TryStat(left, out FileStat one) && Libc.TryStat(right, out FileStat other)
             && (one.Device, one.Inode) == (other.Device, other.Inode));
 
-    // A file that is closed or being edited has at least the setup's name, so commands keep their agent.
+    /// <returns>Null if the file has none.</returns>
+    /// <exception cref="SerfException">The file cannot be read, or is no JSON.</exception>
+    private static string? RpcAddressIn(string path)
+    {
+        if (JsonParser.Parse(TextFile.Read(path, ""), out JsonValue file, out _) is not null)
+        {
+            throw new SerfException($"{path} is not JSON");
+        }
+
+        foreach (JsonValue item in file.Items)
+        {
+            if (item.Name == Settings.RpcAddress.Key)
+            {
+                return item.Text;
+            }
+        }
+
+        return null;
+    }
+
+    // The socket does not exist while the agent is stopped, so its directory is compared.
+    private bool IsSocket(string address) => UnixEndPoint.WithoutScheme(address) is { } path
+        && Path.GetFileName(path) == Path.GetFileName(SocketPath)
+        && IsSameFile(Path.GetDirectoryName(path) ?? "", Path.GetDirectoryName(SocketPath)!);
+
+    // A file that is closed or being edited has at least the setup's name, so commands keep their agent. Another
+    // file of the directory may override the address.
     private bool ConfigNamesSocket()
     {
         try
         {
-            if (JsonParser.Parse(TextFile.Read(ConfigPath, ""), out JsonValue file, out _) is not null)
-            {
-                return true;
-            }
-
-            foreach (JsonValue item in file.Items)
-            {
-                if (item.Name == Settings.RpcAddress.Key)
-                {
-                    return IsSameFile(UnixEndPoint.WithoutScheme(item.Text), SocketPath);
-                }
-            }
-
-            return false;
+            List<string> names = [];
+            _ = Libc.ListDirectory(ConfigDirectory, names);
+            return RpcAddressIn(ConfigPath) is { } own && IsSocket(own) && !names.Exists(name =>
+                name.EndsWith(".json", StringComparison.Ordinal)
+                && RpcAddressIn($"{ConfigDirectory}/{name}") is { Length: > 0 } other && !IsSocket(other));
         }
         catch (SerfException)
         {

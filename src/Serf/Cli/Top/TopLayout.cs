@@ -20,7 +20,7 @@ namespace Serf.Cli.Top;
 internal sealed record TopState(
     string Node, List<RpcMember> Members, IReadOnlyList<HandlerState>? Handlers, double? EventRate)
 {
-    /// <summary>The last user events, the newest first. Only a terminal shows them.</summary>
+    /// <summary>The last user events, the newest first.</summary>
     public List<TopEvent> Events { get; init; } = [];
 
     /// <summary>Why the node is not ready; null if it is, or if the agent does not report it.</summary>

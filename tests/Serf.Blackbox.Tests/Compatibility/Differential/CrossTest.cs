@@ -119,7 +119,7 @@ public abstract class CrossTest : BlackboxTest
     private static string Shown(Corner corner, CrossCase step, CliResult result)
     {
         string shown = $"status {result.ExitCode}\n{corner.Masked(result.Output)}"
-            + $"--- standard error\n{corner.Masked(result.Error)}";
+            + $"--- standard error\n{corner.Masked(result.ErrorWithoutCopy)}";
         return step.IsUnordered ? Masks.Sorted(shown) : shown;
     }
 

@@ -37,9 +37,34 @@ public sealed class AgentSearchTests : IDisposable
         NodePlace place = Place("a", config);
         Assert.Equal(wins ? place.RpcAddress : Port, Connect(new([place], Port)));
 
-        _down.Add(wins ? place.RpcAddress : Port);
-        Assert.Equal(wins ? Port : place.RpcAddress, Connect(new([place], Port)));
+        _down.Add(Port);
+        Assert.Equal(place.RpcAddress, Connect(new([place], Port)));
         Assert.Empty(_warnings.ToString());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_stopped_agent_of_a_setup_is_named_and_only_another_setup_replaces_it(bool hasCrashed)
+    {
+        NodePlace place = SetUp("a");
+        NodePlace other = SetUp("b");
+        _down.Add(place.RpcAddress);
+        if (!hasCrashed)
+        {
+            File.Delete(place.SocketPath);
+        }
+
+        RpcClientException error = Assert.Throws<RpcClientException>(() => Connect(new([place], Port)));
+        Assert.True(error.IsAway);
+        Assert.StartsWith(place.RpcAddress, error.Message, StringComparison.Ordinal);
+        Assert.EndsWith($"serf agent -config-dir={place.ConfigDirectory}", error.Message, StringComparison.Ordinal);
+
+        Assert.Equal(other.RpcAddress, Connect(new([place, other], Port)));
+        Assert.Contains($"no agent answers at {place.RpcAddress}", _warnings.ToString(), StringComparison.Ordinal);
+
+        File.WriteAllText(place.ConfigDirectory + "/own.json", $$"""{ "rpc_addr": "{{Port}}" }""");
+        Assert.Equal(Port, Connect(new([place], Port)));
     }
 
     [Fact]

@@ -171,7 +171,7 @@ public sealed class SigningKeyTests : IDisposable
         Assert.True(Libc.TryStat(KeyPath, out FileStat facts));
         Assert.Equal(0b110_000_000u, facts.Permissions);
         Assert.Equal(kind, File.ReadAllText(KeyPath).Split(' ')[2]);
-        Assert.Equal((1, $"Error creating signing key '{KeyPath}': file exists\n"), Keygen("--sign=" + KeyPath).Result);
+        Assert.Equal(new(1, "", $"Error creating signing key '{KeyPath}': file exists\n"), Keygen("--sign=" + KeyPath));
         Assert.Equal(made, Keygen("-public=" + KeyPath));
     }
 

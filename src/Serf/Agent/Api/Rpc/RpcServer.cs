@@ -1,3 +1,4 @@
+using System;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -26,8 +27,11 @@ internal sealed class RpcServer(ClientListener listener, IClientAgent agent, Nod
         {
             IsForReload = IsForReload,
 
-            // Health checks connect every few seconds, and would fill the log.
-            FirstUse = () => agent.Log.Write(LogLevel.Info, LogPrefix + "Accepted client: " + connection.ClientText),
+            // Health checks connect every few seconds, and would fill the log. So would each command of the
+            // operator on a Unix socket. For TCP, the level is that of HashiCorp Serf.
+            FirstUse = () => agent.Log.Write(
+                connection.ClientText.StartsWith("unix", StringComparison.Ordinal) ? LogLevel.Debug : LogLevel.Info,
+                LogPrefix + "Accepted client: " + connection.ClientText),
         };
 
     protected override void Accepted(ClientConnection connection) => agent.Metrics.Add(Metric.RpcAccepted, 1);

@@ -449,7 +449,7 @@ public sealed class RpcServerTests : IDisposable
         client.Calls.Send(RpcCommands.Members);
         client.Flush();
         Assert.Equal("", client.Next().Error);
-        Assert.Equal($"Info agent.ipc: Accepted client: unix:pid={Environment.ProcessId},uid={UserId()}", _agent.NextLog());
+        Assert.Equal($"Debug agent.ipc: Accepted client: unix:pid={Environment.ProcessId},uid={UserId()}", _agent.NextLog());
 
         OnNode(_ => server.Stop());
         Assert.True(client.IsClosed());
