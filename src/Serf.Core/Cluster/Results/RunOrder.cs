@@ -6,7 +6,7 @@ namespace Serf.Cluster.Results;
 
 /// <summary>
 /// Finds events of one name that this node's handlers receive out of order
-/// (<c>docs/commands.md#simultaneous-events</c>). Events are ordered by Lamport time and then by hash, so if
+/// (<c>docs/protocol/commands.md#simultaneous-events</c>). Events are ordered by Lamport time and then by hash, so if
 /// two nodes run two events in different orders, one of the nodes notices. Node thread only.
 /// </summary>
 internal sealed class RunOrder
