@@ -42,14 +42,17 @@ public sealed class DocumentTests
     [Fact]
     public void Every_log_line_that_the_manual_explains_is_in_the_source()
     {
-        string page = File.ReadAllText(Path.Combine(SourceFile.RepositoryRoot, "docs", "troubleshooting.md"));
-        page = page[page.IndexOf("\n## Log messages\n", StringComparison.Ordinal)..];
+        string page = Section("troubleshooting.md", "## Log messages")
+            + Section("protocol/agent.md", "### Rare log messages");
         string source = string.Concat(SourceFile.Under("src").Select(file => _joint.Replace(file.Text, string.Empty)));
         string[] lines = [.. _explained.Matches(page).Select(match => match.Groups["text"].Value)];
 
         Assert.True(lines.Length > 20, $"{lines.Length} lines");
         Assert.All(lines, line => Assert.Contains(LongestPart(line), source, StringComparison.Ordinal));
     }
+
+    private static string Section(string page, string heading) =>
+        File.ReadAllText(Path.Combine(SourceFile.RepositoryRoot, "docs", page)).Split($"\n{heading}\n")[1].Split("\n#")[0];
 
     private static string LongestPart(string line) => _value.Split(line).MaxBy(part => part.Length)!;
 
