@@ -1,4 +1,4 @@
-"""scenario.py PROGRAM: runs the HAProxy recipes of docs/recipes.md under load; see docs/development.md#load-balancer."""
+"""scenario.py PROGRAM: runs the HAProxy recipes of docs/recipes.md under load; see tests/README.md#load-balancer."""
 import base64
 import contextlib
 import http.client

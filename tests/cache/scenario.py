@@ -1,4 +1,4 @@
-"""scenario.py SERF PEER CACHE_DLL MINUTES SEED: runs the cache sample under faults. See docs/development.md.
+"""scenario.py SERF PEER CACHE_DLL MINUTES SEED: runs the cache sample under faults. See tests/README.md.
 
 Five instances, two agents and one HashiCorp Serf form an encrypted cluster. Entries live for a day, so only an
 eviction removes one.

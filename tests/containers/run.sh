@@ -1,5 +1,5 @@
 #!/bin/sh
-# run.sh PROGRAM [TEST...]: runs scenario.py with a podman of its own; see docs/development.md#containers.
+# run.sh PROGRAM [TEST...]: runs scenario.py with a podman of its own; see tests/README.md#containers.
 set -eu
 
 export PATH="$PATH:/usr/sbin:/sbin"

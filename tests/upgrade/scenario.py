@@ -1,6 +1,6 @@
 """scenario.py OLD NEW: upgrades a busy cluster node by node, and rolls it back: most of it first, then all of it.
 
-See docs/development.md#upgrades.
+See tests/README.md#upgrades.
 """
 import contextlib
 import sys

@@ -14,7 +14,7 @@ public sealed record Trouble(
 
 /// <summary>
 /// Compares the runs of all handlers with the events that agents have confirmed. The rules are in
-/// docs/development.md#event-store-under-faults.
+/// tests/README.md#event-store-under-faults.
 /// </summary>
 public sealed class EnduranceJudge(
     EnduranceNode[] nodes, EnduranceLedger[] ledgers, IReadOnlyList<SentEvent>[] sent)
