@@ -36,11 +36,15 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
 
     /// <summary>The shell command that starts the agent of this place.</summary>
     public string StartCommand =>
-        IsService ? "sudo systemctl start serf" : $"serf agent -config-dir={ShellWord.Of(ConfigDirectory)}";
+        IsService ? "sudo systemctl start serf"
+        : IsUserUnit ? "systemctl --user start serf"
+        : $"serf agent -config-dir={ShellWord.Of(ConfigDirectory)}";
 
     /// <summary>The places that a setup uses without <c>-dir</c>, in the order in which commands try them.</summary>
     public static List<NodePlace> Defaults(CliContext context) =>
-        Home(context) is { } home ? [Service, home] : [Service];
+        ServiceUnit.Of(context) is { IsUser: true, IsUsable: true } unit ? [Service, unit.Place]
+        : Home(context) is { } home ? [Service, home]
+        : [Service];
 
     /// <summary>The keyring's name does not end in ".json", because the agent would read it as configuration.</summary>
     public static NodePlace In(string directory)
