@@ -53,8 +53,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
         ],
         static given => given.Length > 0);
 
-    public static AgentSearch NewSearch(CliContext context) =>
-        new(NodePlace.Home(context) is { } home ? [NodePlace.Service, home] : [NodePlace.Service], DefaultPort);
+    public static AgentSearch NewSearch(CliContext context) => new(NodePlace.Defaults(context), DefaultPort);
 
     /// <summary>For a command that changes the agent's own node, which the user may take for this machine.</summary>
     protected static void NameRemoteNode(CliContext context, RpcClient client)
