@@ -218,7 +218,6 @@ public sealed class CliTests : BlackboxTest
         string[] commands =
         [
             "init", "invite", "join", "members", "run", "event", "query", "top", "history", "agent", "leave",
-            "init", "invite", "join", "members", "run", "event", "query", "top", "history", "agent", "leave",
             "completion", "decode", "dial-stdio", "force-leave", "handlers", "info", "install", "keygen", "keys",
             "monitor", "once", "queue", "reachability", "reload", "reset", "rtt", "settings", "tags", "version", "wait",
             "watch",
