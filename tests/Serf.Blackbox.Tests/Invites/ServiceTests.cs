@@ -1,0 +1,172 @@
+using System;
+using System.IO;
+using System.Linq;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Invites;
+
+/// <summary>`-service`, `-root` and `serf install`.</summary>
+public sealed class ServiceTests : InviteTest
+{
+    private const string Program = "/usr/local/bin/serf";
+    private const string Unit = "/usr/local/lib/systemd/system/serf.service";
+    private const string RootDropIn = "/etc/systemd/system/serf.service.d/10-root.conf";
+    private const string Signer = "-signer=anna:$(./serf keygen -sign=key 2>/dev/null)";
+
+    [Fact]
+    public void Without_a_service_the_setup_says_that_nothing_starts_at_boot()
+    {
+        CliResult joined = Blank("web2").Join(First().Invite());
+
+        Assert.All(
+            (CliResult[])[joined, Blank("other").Init()],
+            result => Assert.Contains("Nothing starts the agent at boot", result.Error, StringComparison.Ordinal));
+        Machine.Fail(Blank("web3").Init("-service"), "cannot be combined with -dir");
+    }
+
+    [Fact]
+    public void Init_installs_the_program_and_the_unit_of_the_package_and_can_be_repeated()
+    {
+        ServiceMachine machine = Bare();
+        string init = $"./serf init -service {Node("web1")}";
+
+        Assert.Contains("The agent is running", machine.Run(init), StringComparison.Ordinal);
+        string keys = machine.Run("cat /var/lib/serf/keyring.json");
+        machine.Run(init);
+
+        string packaged = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "dist/serf.service"));
+        Assert.Equal(packaged.Replace("/usr/bin/serf", Program, StringComparison.Ordinal), machine.Run($"sed 1d {Unit}"));
+        Assert.Equal("755\n755\n755\n644\n", machine.Run($"stat -c %a /etc/serf /usr/local/bin {Program} {Unit}"));
+        Assert.Equal(keys, machine.Run("cat /var/lib/serf/keyring.json"));
+        machine.Run($"cmp serf {Program}; grep -x 'enable serf' calls; test -e /etc/user; test ! -e {RootDropIn}");
+        machine.Run("grep -rx ConditionPathExists=/etc/serf/00-cluster.json /etc/systemd/system/serf.service.d");
+    }
+
+    [Fact]
+    public void A_root_node_runs_no_unsigned_handler_even_without_its_last_signer()
+    {
+        ServiceMachine machine = Bare();
+        machine.Run($"./serf init -service -root {Node("web1")} {Signer} -event-handler=user=true -event-handler=member-join=id");
+
+        Machine.Fail(machine.Try("serf event -wait deploy"), "not signed");
+        machine.Run("serf event -wait -sign=key deploy");
+        string warnings = machine.Try("serf agent -check -config-dir=/etc/serf").Error;
+        machine.Run("rm /etc/serf/run-signer-anna.json; serf install");
+
+        Machine.Fail(machine.Try("serf event -wait deploy"), "refused");
+        Machine.Fail(machine.Try("serf event -wait -sign=key deploy"), "refused");
+        Assert.Contains("\"member-join=id\" runs as root", warnings, StringComparison.Ordinal);
+        Assert.DoesNotContain("user=true", warnings, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Root_is_chosen_on_each_machine_and_can_be_undone()
+    {
+        ServiceMachine first = Bare();
+        ServiceMachine second = Bare("web2");
+        first.Run($"./serf init -service -root {Node("web1")} {Signer}");
+        second.Run($"./serf join -service {Node("web2")} {first.Run("serf invite")}");
+        string before = second.Run("tail /etc/serf/*");
+        Assert.False(second.Has(RootDropIn));
+
+        Assert.Contains("anna may run any command here, as root", second.Run("serf install -root"), StringComparison.Ordinal);
+        second.Run($"newer/serf install; test -e {RootDropIn}; grep -F '\"*\"' /etc/serf/run-signer-anna.json");
+        second.Run("serf install -root=false");
+
+        Assert.False(second.Has(RootDropIn));
+        Assert.Equal(before, second.Run("tail /etc/serf/*"));
+    }
+
+    [Fact]
+    public void The_drop_in_for_root_undoes_each_restriction_of_the_unit()
+    {
+        ServiceMachine machine = Bare();
+        machine.Run($"./serf init -service -root {Node("web1")} {Signer}");
+        string[] sandbox = machine.Run($"sed -n '/^CapabilityBoundingSet/,/^$/p' {Unit}").Trim().Split('\n');
+        string[] undone = machine.Run($"cat {RootDropIn}").Split('\n');
+
+        Assert.Equal(
+            ["AmbientCapabilities", "KeyringMode", "SystemCallErrorNumber"],
+            sandbox.Select(KeyOf).Except(undone.Except(sandbox).Select(KeyOf)));
+
+        static string KeyOf(string line) => line.Split('=')[0];
+    }
+
+    [Fact]
+    public void Root_needs_full_encryption_and_a_signer()
+    {
+        ServiceMachine machine = Bare();
+        Machine.Fail(machine.Try($"./serf init -service -root {Node("web1")}"), "needs a signer");
+        Machine.Fail(machine.Try("./serf install -root"), "needs full encryption");
+        Assert.False(machine.Has(Program));
+
+        machine.Run($"./serf init -service {Node("web1")}");
+        Machine.Fail(machine.Try("serf install -root"), "needs a signer");
+        machine.Run("echo '{\"encrypt_verify_incoming\": false}' >/etc/serf/open.json");
+        Machine.Fail(machine.Try("serf install -root"), "needs full encryption");
+        Assert.False(machine.Has(RootDropIn));
+    }
+
+    [Fact]
+    public void An_upgrade_checks_first_and_does_not_wait_for_the_restart_inside_a_command()
+    {
+        ServiceMachine machine = Bare();
+        machine.Run($"./serf init -service -root {Node("web1")} {Signer}");
+        machine.Run("mkdir /etc/default; echo \"SERF_ARGS=\\\"-tag='a=b c' -log-level=loud\\\"\" >/etc/default/serf");
+        Machine.Fail(machine.Try("newer/serf install"), "rejects the configuration", "Nothing was changed");
+        machine.Run($"cmp serf {Program}; sed -i s/loud/info/ /etc/default/serf");
+
+        machine.Run("serf run -n -sign=key -batch=1 -file=newer/serf -- ./serf install");
+
+        Assert.Equal("--no-block restart serf\n", machine.Run($"cmp newer/serf {Program}; tail -n 1 calls"));
+    }
+
+    [Theory]
+    [InlineData("/etc/systemd/system", "ExecStart=/usr/bin/serf agent", "-dir")]
+    [InlineData("/usr/local/lib/systemd/system", "RuntimeDirectory=serf", "leaves it")]
+    [InlineData("/usr/lib/systemd/system", "RuntimeDirectory=serf", "apt")]
+    public void A_unit_of_somebody_else_is_neither_replaced_nor_removed(string folder, string line, string advice)
+    {
+        ServiceMachine machine = Bare();
+        Assert.SkipUnless(Directory.Exists("/usr/lib/systemd"), "The test has nowhere to mount the units of packages.");
+        machine.Run($"mkdir -p {folder}; echo {line} >{folder}/serf.service");
+
+        Machine.Fail(machine.Try("./serf install"), advice);
+        Machine.Fail(machine.Try("./serf install -remove"), advice);
+
+        Assert.Equal(line + "\n", machine.Run($"cat {folder}/serf.service"));
+        Assert.False(machine.Has(Program));
+    }
+
+    [Fact]
+    public void A_failing_tool_is_named()
+    {
+        ServiceMachine machine = Bare();
+        machine.WriteTool("useradd", "echo no free ID >&2; exit 4");
+        Machine.Fail(machine.Try("./serf install"), "useradd", "no free ID", "-dir");
+        Machine.Fail(machine.Try("rm -r /run/systemd; ./serf install"), "does not run systemd");
+        Assert.False(machine.Has(Unit));
+    }
+
+    [Fact]
+    public void Removing_stops_the_agent_and_keeps_configuration_and_state()
+    {
+        ServiceMachine machine = Bare();
+        machine.Run($"./serf init -service -root {Node("web1")} {Signer}");
+
+        machine.Run("serf install -remove; ./serf install -remove");
+
+        Assert.DoesNotContain((string[])[Program, Unit, RootDropIn, "/run/pid"], machine.Has);
+        Assert.All((string[])["/etc/serf/00-cluster.json", "/var/lib/serf/keyring.json"], path => Assert.True(machine.Has(path)));
+    }
+
+    private string Node(string name) => $"-node={name} -bind={NextAddress()}:{Agent.GossipPort}";
+
+    private ServiceMachine Bare(string name = "web1")
+    {
+        Require.Superuser();
+        Require.MountNamespaces();
+        return Keep(new ServiceMachine(PathOf(name)));
+    }
+}
