@@ -43,8 +43,9 @@ internal sealed class InstallCommand(FlagSet flags) : Command(flags)
     {
         if (!Flags.Arguments.IsEmpty || (_remove.Value && _root.IsSet))
         {
-            throw Misuse(
-                Flags.Arguments.IsEmpty ? "-remove cannot be combined with -root." : "This command takes no arguments.");
+            throw Misuse(Flags.Arguments.IsEmpty
+                ? "-remove cannot be combined with -root."
+                : "This command takes no arguments.");
         }
 
         Failure = _remove.Value ? "Error removing the service: " : "Error installing the service: ";

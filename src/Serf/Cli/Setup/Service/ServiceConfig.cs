@@ -5,6 +5,7 @@ using System.Text;
 using Serf.Agent.Configuration;
 using Serf.Agent.Lifecycle;
 using Serf.Cli.Commands;
+using Serf.Linux.Interop;
 using Serf.Primitives;
 
 namespace Serf.Cli.Setup.Service;
@@ -13,6 +14,7 @@ namespace Serf.Cli.Setup.Service;
 internal static class ServiceConfig
 {
     private const string DefaultsPath = "/etc/default/serf";
+    private const uint PrivateDirectory = 0b111_000_000;
 
     /// <exception cref="SerfException">The agent of this release would not start.</exception>
     public static AgentOptions Check(ServiceUnit unit, ServiceManager manager)
@@ -27,9 +29,10 @@ internal static class ServiceConfig
             throw new SerfException($"SERF_ARGS in {DefaultsPath}: {error}");
         }
 
-        // systemd makes the socket's directory only at the first start.
+        // systemd makes these directories only at the first start, and then gives them to the unit's user.
         if (!unit.IsUser)
         {
+            _ = Libc.MakeDirectory(place.StateDirectory, PrivateDirectory);
             ServiceFiles.MakeDirectory(Path.GetDirectoryName(place.SocketPath)!);
         }
 

@@ -8,7 +8,7 @@ using Serf.Primitives.Text;
 
 namespace Serf.Cli.Setup.Service;
 
-/// <summary>Changes the files of an installation. Each is whole after a crash, and its mode ignores the umask.</summary>
+/// <summary>Changes the files of an installation. Each is whole after a crash, and ignores the umask.</summary>
 internal static class ServiceFiles
 {
     public const uint Readable = 0b110_100_100;

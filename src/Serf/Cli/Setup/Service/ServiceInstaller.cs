@@ -118,6 +118,11 @@ internal sealed class ServiceInstaller : IDisposable
                 ServiceFiles.MakeDirectory(Unit.Place.ConfigDirectory);
             }
 
+            if (!Unit.IsUser && ServiceFiles.Exists(Unit.Place.ConfigPath))
+            {
+                RequireCluster();
+            }
+
             ServiceFiles.Write(Unit.OwnPath, Unit.Text);
             Manager.Require("daemon-reload");
             _context.Output.Write(
@@ -125,7 +130,7 @@ internal sealed class ServiceInstaller : IDisposable
         }
     }
 
-    /// <summary>Takes effect at the next start. A root node stays one unless <paramref name="root"/> is false.</summary>
+    /// <summary>Takes effect at the next start. Only false ends the mode of a root node.</summary>
     public void SetMode(bool? root)
     {
         if (Unit.IsUser)

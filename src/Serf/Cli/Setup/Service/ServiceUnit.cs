@@ -60,7 +60,8 @@ internal sealed class ServiceUnit(string? home)
 
     public bool IsUser => home is not null;
 
-    public NodePlace Place => home is null ? NodePlace.Service : NodePlace.In(home + "/.serf") with { IsUserUnit = true };
+    public NodePlace Place =>
+        home is null ? NodePlace.Service : NodePlace.In(home + "/.serf") with { IsUserUnit = true };
 
     /// <summary>Where the installer puts the program.</summary>
     public string ProgramPath => home is null ? "/usr/local/bin/serf" : home + "/.local/bin/serf";
