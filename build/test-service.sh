@@ -25,6 +25,8 @@ bare() {
     cp "$directory/serf" "$directory/key" "$directory/newer.deb" "$directory/web$1/opt"
     cp "$directory/newer/usr/bin/serf" "$directory/web$1/opt/newer"
     cp "$package" "$directory/web$1/opt/serf.deb"
+    # The commands of these tests have no /usr/local/bin in their PATH.
+    ln -s /usr/local/bin/serf "$directory/web$1/usr/sbin/serf"
     boot "web$1" "10.0.0.$1"
 }
 
@@ -126,7 +128,7 @@ crash() {
         grep -e "read-only file system.*-dir" /root/out && userdel serf'
     check 'a missing useradd is named' 'unshare -m sh -c "mount --bind /dev/null /usr/sbin/useradd; ! /opt/serf install" >/root/out 2>&1 &&
         grep -e "useradd.*-dir" /root/out'
-    check 'after a failed join, the service does not start' "! /opt/serf init -service -bind=10.9.9.9:x && systemctl start serf &&
+    check 'after a failed setup, the service does not start' "! /opt/serf init -service -bind=10.9.9.9:x && systemctl start serf &&
         ! systemctl is-active serf"
 
     say "Crashes"
