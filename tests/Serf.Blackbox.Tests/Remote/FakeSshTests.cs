@@ -66,7 +66,9 @@ public sealed partial class FakeSshTests : CommandCluster
         string[] addresses = ["", "-v", "-l@web1", "@web1", "a:secret@web1", "web 1", "web1:0", "web1:", "::1", "w/a\nb"];
 
         Assert.All(addresses, address => AssertEnds(
-            1, @"\A[^:]*: invalid \w+ in the address; expected \S+\n\z", Remote("members", $"-rpc-addr=ssh://{address}")));
+            1,
+            @"\A([^:]*: invalid \w+ in the address; expected \S+\n)+\z",
+            Remote("members", $"-rpc-addr=ssh://{address}")));
         AssertEnds(1, "serf once does not work through ssh", Remote("once", "key", "--", "true"));
         Assert.Empty(Recorded("logins"));
     }

@@ -104,7 +104,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
     }
 
     // It goes to stderr and before the token, so that the output and the last line of a terminal stay the token.
-    private static void Introduce(InviteReply reply, CliContext context)
+    private static void Introduce(InviteReply reply, CliContext context, bool isRemote)
     {
         if (InviteToken.Parse(reply.Token) is not { } token)
         {
@@ -116,7 +116,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
             && JoinAddress.TryParseLiteral(host, port, out NodeAddress address) && AgentNetwork.IsLoopback(address))
         {
             context.Error.Write("Warning: other hosts cannot reach a loopback address. To correct it, run "
-                + "'serf init -advertise=ADDRESS'\n");
+                + $"'serf init -advertise=ADDRESS'{(isRemote ? " on that server" : "")}\n");
         }
     }
 
@@ -167,7 +167,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
             return string.Concat(invites.ConvertAll(static invite => Describe(invite) + "\n"));
         }
 
-        Introduce(reply, context);
+        Introduce(reply, context, isRemote: client.Ssh is not null);
         bool needsRoot = client.Ssh is { } ssh
             ? ssh.AgentAddress == NodePlace.Service.RpcAddress
             : context.Environment("SUDO_USER") is not null;
