@@ -70,10 +70,10 @@ public sealed class JobCostTests(ITestOutputHelper output)
     public void Long_jobs_that_follow_short_ones_do_not_wait_at_one_worker()
     {
         JobScript script = Found(workerCount: 3);
-        SendAll(script, count: 300, interval: 0.0001);
-        script.Run(1);
+        SendAll(script, count: 300, interval: 0);
         List<SimJob> jobs = [script.Send(0), script.Send(0), script.Send(0)];
         jobs.ForEach(static job => job.RunTime = TimeSpan.FromSeconds(2));
+        script.RunUntil(() => jobs[0].Turns is [.., { IsRunning: true }]);
 
         script.Run(0.4);
 
