@@ -19,7 +19,7 @@ PEER ?= /usr/bin/serf
 PEERS ?= 100
 
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
-  balancer eviction containers bench compare crowd ssh restart links
+  fleet-test balancer eviction containers bench compare crowd ssh restart links
 
 ##@ Simulator and fuzzer
 
@@ -103,6 +103,9 @@ outcomes: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/se
 	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
 	@SERF_BINARY="$(abspath $(or $(SERF_BINARY),out/serf))" SERF_COUNT="$(COUNT)" SERF_SEED="$(SEED)" \
 	  sh build/endure.sh OutcomeReport "$(CURDIR)/artifacts/outcomes.md"
+
+fleet-test: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## follow the README on Debian systems with systemd and sshd, through reboots and upgrades; needs debootstrap
+	sh build/test-fleet.sh '$(or $(SERF_BINARY),out/serf)' $(ARGS)
 
 balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
 	sh build/isolated.sh python3 tests/balancer/scenario.py out/serf

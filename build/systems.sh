@@ -1,5 +1,5 @@
-# Sourced by test-deb.sh and test-setup.sh: boots Debian systems with systemd as PID 1. Each has its own namespaces and
-# control group, and reaches only the others. It needs root, debootstrap and a Debian mirror. Variables:
+# Sourced by test-deb.sh, test-setup.sh and test-fleet.sh: boots Debian systems with systemd as PID 1. Each has its own
+# namespaces and control group, and reaches only the others. It needs root, debootstrap and a Debian mirror. Variables:
 #
 #   SUITE=bookworm   the Debian release
 #   ROOT=            a directory that caches the base system between runs; the tests work on copies
@@ -62,9 +62,9 @@ await() {
 
 make_base() {
     # polkitd depends on the virtual package default-logind, which debootstrap cannot resolve to libpam-systemd.
-    debootstrap --variant=minbase \
-        --include=adduser,init-system-helpers,systemd,systemd-sysv,libpam-systemd,dbus,procps,sudo,polkitd \
-        "${SUITE:-bookworm}" "$base" >&2
+    packages=adduser,init-system-helpers,systemd,systemd-sysv,libpam-systemd,dbus,procps,sudo,polkitd
+    packages=$packages,openssh-server,openssh-client,curl,nginx-light,haproxy,python3
+    debootstrap --variant=minbase --include=$packages "${SUITE:-bookworm}" "$base" >&2
     chroot "$base" apt-get clean
     chroot "$base" apt-get install -y -qq --no-install-recommends --download-only serf >&2
 }
@@ -75,11 +75,12 @@ create() {
     echo "$1" >"$directory/$1/etc/hostname"
     echo "127.0.0.1 localhost $1" >"$directory/$1/etc/hosts"
     : >"$directory/$1/etc/apt/sources.list"
+    rm -f "$directory/$1"/etc/systemd/system/multi-user.target.wants/nginx.service \
+        "$directory/$1"/etc/systemd/system/multi-user.target.wants/haproxy.service
 }
 
-# boot NAME ADDRESS: starts a system, and makes it the current one.
-boot() {
-    host=$1
+# power_on NAME ADDRESS: starts a system without waiting for it. Its parent process is then $parent.
+power_on() {
     mkdir -p "$groups/$1"
     sh -c 'echo $$ >"$0/cgroup.procs" && exec "$@"' "$groups/$1" \
         unshare --pid --fork --kill-child --mount --uts --ipc --cgroup --net \
@@ -93,7 +94,17 @@ boot() {
     # The hardware address stays the same across boots, or the other systems would send to the old one for a while.
     nsenter -t "$hub" -n sh -ec "ip link add p$first type veth peer name eth0 address 02:00:00:00:01:0${2##*.} netns $first
         ip link set p$first master hub up"
+}
+
+booted() {
+    host=$1
     await 'the system is up' 'systemctl is-system-running | grep -Eq "running|degraded"'
+}
+
+# boot NAME ADDRESS: starts a system, and makes it the current one.
+boot() {
+    power_on "$@"
+    booted "$1"
 }
 
 # halted NAME: waits until a system that is shutting down has no processes left.
@@ -127,6 +138,8 @@ mount -t sysfs -o ro sysfs sys
 mount -t cgroup2 cgroup2 sys/fs/cgroup
 mount -t tmpfs tmpfs run
 mount -t tmpfs tmpfs tmp
+cat /proc/sys/kernel/random/uuid >run/boot_id
+mount --bind run/boot_id proc/sys/kernel/random/boot_id
 mount -t tmpfs -o mode=755 tmpfs dev
 for device in null zero full random urandom tty; do
     touch "dev/$device"
@@ -135,6 +148,7 @@ done
 mkdir dev/shm dev/pts
 mount -t devpts -o newinstance,ptmxmode=0666 devpts dev/pts
 ln -s pts/ptmx dev/ptmx
+ln -s /proc/self/fd dev/fd
 exec env -i container=other PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot . /lib/systemd/systemd
 BOOT
 

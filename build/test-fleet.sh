@@ -1,0 +1,30 @@
+#!/bin/sh
+# test-fleet.sh PROGRAM [PART...]: follows the README on bare Debian systems with systemd and sshd, from a workstation,
+# and then runs the parts in tests/fleet, by default all. systems.sh describes what it needs, and its variables.
+set -eu
+
+program=$(realpath "$1")
+shift
+here=$(dirname "$(realpath "$0")")
+parts=$here/../tests/fleet
+. "$here/systems.sh"
+. "$parts/fleet.sh"
+
+say "The README"
+add_workstation
+for number in 1 2 3; do add_server "$number"; done
+follow README.md servers
+follow_deploy
+
+[ $# -gt 0 ] || set -- lifetime
+for part; do . "$parts/$part.sh"; done
+
+say "The README's last step"
+follow README.md undo
+host=web3
+check 'nothing of Serf runs or can start' '! pgrep -x serf && ! systemctl cat serf && [ ! -e /usr/local/bin/serf ]'
+check 'the key is gone' '[ ! -e /var/lib/serf/keyring.json ] && [ ! -e /etc/serf/00-cluster.json ]'
+members=$(echo "$members" | sed 's/ web3//')
+deploy
+
+say "The fleet works"

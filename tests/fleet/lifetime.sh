@@ -1,0 +1,61 @@
+# What happens to a fleet over the years.
+
+say "The service"
+for host in $members; do
+    check 'the agent is encrypted, and starts at boot' 'serf info | grep "encrypted = true" && systemctl is-enabled serf'
+done
+locally 'commands run as root' '[ "$(serf run -- id -un | grep -c "| root$")" = 3 ]'
+host=laptop
+check 'no ssh client remains' '! pgrep -x ssh'
+host=web1
+await 'no helper remains' '! pgrep -f "[d]ial-stdio"'
+
+say "A reboot"
+host=web2
+before=$(inside 'cat /proc/sys/kernel/random/boot_id')
+inside 'systemctl reboot' || :
+await 'it has booted again' "[ \"\$(cat /proc/sys/kernel/random/boot_id)\" != $before ]"
+serves "v$version" web2
+deploy
+
+say "A power cut"
+for server in $members; do power_off "$server"; done
+locally 'a deploy fails meanwhile' '! serf run -- true'
+for server in web3 web2 web1; do switch_on "$server"; done
+for server in $members; do booted "$server"; done
+deploy
+
+say "The setup again"
+host=web1
+keys=$(inside 'cat /var/lib/serf/keyring.json')
+follow README.md servers
+[ "$keys" = "$(inside 'cat /var/lib/serf/keyring.json')" ] || fail 'the key has changed'
+deploy
+
+say "A new key"
+locally 'the key is rotated' 'serf keys -rotate'
+for host in $members; do
+    [ "$keys" != "$(inside 'cat /var/lib/serf/keyring.json')" ] || fail 'it has the old key'
+done
+deploy
+
+say "An upgrade"
+before=$(for server in $members; do property "$server" InvocationID; done)
+locally 'Serf installs another program' 'mkdir new; cp out/serf new; echo >>new/serf
+    serf run -batch=1 -file=new/serf -- ./serf install'
+for host in $members; do
+    await 'the new program runs' "cmp /proc/\$(systemctl show -P MainPID serf)/exe /usr/local/bin/serf &&
+        [ \$(wc -c </usr/local/bin/serf) = $(wc -c <"$home/new/serf") ] && serf wait -timeout=1s"
+    case $before in *"$(property "$host" InvocationID)"*) fail 'the agent has not restarted' ;; esac
+done
+deploy
+
+say "A reset"
+locally 'a node is reset' 'ssh web2 sudo serf reset -yes'
+host=web2
+check 'no agent runs there' '! pgrep -x serf'
+members=' web1 web3'
+deploy
+locally 'it joins again' 'serf invite | ssh web2 sudo serf join -service -root -'
+members=' web1 web2 web3'
+deploy
