@@ -158,13 +158,17 @@ public sealed class RunTests : CommandCluster
     {
         Require.Isolation("ip");
         Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), "README.md"));
+        Runbook setup = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "setup.md"));
         Servers servers = Keep(new Servers(Folder, 3));
-        string token = Regex.Match(servers.On(1, page["signer"]), @"serf1:\S+").Value;
-        string others = page["others"].Replace("TOKEN", token, StringComparison.Ordinal);
+        string token = Regex.Match(servers.On(1, setup["first"]), @"serf1:\S+").Value;
+        string others = setup["others"].Replace("TOKEN", token, StringComparison.Ordinal);
         Assert.All([2, 3], n => Assert.Matches(@"\bme\b", servers.On(n, others)));
-        servers.On(1, "serf wait -alive=3; echo 1.2.3 > VERSION; tar -czf app.tar.gz VERSION");
+        servers.On(1, "serf wait -alive=3; mkdir build; echo 1.2.3 > build/VERSION");
 
-        string output = servers.On(1, page["deploy"]);
+        // `make fleet-test` runs the page as written, with systemd.
+        string output = servers.On(1, "export SERF_SIGN=me.key\n" + page["deploy"]
+            .Replace("/srv/myapp", "~/app", StringComparison.Ordinal)
+            .Replace("systemctl restart myapp", "true", StringComparison.Ordinal));
 
         Assert.EndsWith("3 of 3 nodes succeeded\n", output, StringComparison.Ordinal);
         Assert.All([1, 2, 3], n => Assert.Equal("1.2.3\n", servers.On(n, "cat app/VERSION")));

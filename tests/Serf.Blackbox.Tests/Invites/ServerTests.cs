@@ -19,10 +19,10 @@ public sealed class ServerTests : BlackboxTest
     private const string Fill = "! cat /dev/zero > .serf/filler 2> /dev/null\n";
 
     [Fact]
-    public void The_trial_of_the_README_takes_five_commands_besides_the_agents()
+    public void The_setup_without_root_works_as_the_manual_says()
     {
         Require.Isolation("ip");
-        Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), "README.md"));
+        Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "setup.md"));
         Servers servers = Keep(new Servers(Folder, 3));
 
         string token = Regex.Match(servers.On(1, page["first"]), @"serf1:\S+").Value;
