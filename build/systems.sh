@@ -38,7 +38,7 @@ fail() {
 # inside COMMANDS: runs the commands on the system that $host names, and returns the exit code of the last one.
 inside() {
     nsenter -t "$(cat "$directory/$host.pid")" -m -p -u -i -C -n --root --wd \
-        env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -c "$1"
+        env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -c "$1"
 }
 
 check() {

@@ -50,7 +50,8 @@ add_workstation() {
     : >"$home/exports"
     chroot "$directory/laptop" chown -R anna: /home/anna
     boot laptop 10.0.0.7
-    check 'anna has a key in her agent' 'su - anna -c "set -e; ssh-keygen -q -t ed25519 -N \"\" -C anna -f .ssh/id_ed25519
+    check 'anna has a key in her agent' 'su - anna -c "set -e; mkdir .ssh
+        ssh-keygen -q -t ed25519 -N \"\" -C anna -f .ssh/id_ed25519
         echo StrictHostKeyChecking accept-new >.ssh/config
         ssh-agent -a agent.sock >/dev/null; SSH_AUTH_SOCK=agent.sock ssh-add"'
 }
