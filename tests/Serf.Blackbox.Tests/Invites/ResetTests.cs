@@ -28,6 +28,18 @@ public sealed class ResetTests : InviteTest
     }
 
     [Fact]
+    public void A_node_that_demands_signed_events_leaves_no_file()
+    {
+        Machine web1 = Blank("web1");
+        Succeed(web1.Init());
+        Write("web1/run-signer-anna.json", $$"""{ "signers": { "*": ["anna:{{Convert.ToBase64String(new byte[32])}}"] } }""");
+
+        web1.Start().Reset();
+
+        Assert.False(Directory.Exists(web1.Folder));
+    }
+
+    [Fact]
     public void The_files_of_the_operator_stay()
     {
         Machine web1 = First();

@@ -1,5 +1,4 @@
 using System;
-using System.Collections.Generic;
 using System.Threading;
 using Serf.Agent.Configuration;
 using Serf.Agent.State;
@@ -11,7 +10,6 @@ using Serf.Cluster.WorkQueue;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Setup;
 

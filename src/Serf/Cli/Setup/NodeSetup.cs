@@ -240,7 +240,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     /// <param name="agent">The agent that runs with the earlier files; null for none.</param>
     private string StartAdvice(RpcClient? agent)
     {
-        string start = $"  serf agent -config-dir={ShellWord.Of(_place.ConfigDirectory)}\n";
+        string start = $"  {_place.StartCommand}\n";
         if (agent is not null)
         {
             string stop = ProcessOf(agent) is > 0 and int process ? $"'kill {process}'" : "SIGTERM";

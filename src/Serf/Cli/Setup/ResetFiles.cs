@@ -14,6 +14,10 @@ namespace Serf.Cli.Setup;
 /// <param name="config">The node's settings; empty if they cannot be read.</param>
 internal sealed class ResetFiles(NodePlace place, AgentConfig config)
 {
+    // The snapshot, and what the agent keeps beside it.
+    private static readonly string[] _snapshotSuffixes =
+        ["", SnapshotDisk.FreshSuffix, ".members", ".protected", ".retired", ".signatures"];
+
     private string DefaultStore => place.StateDirectory + "/events";
 
     /// <summary>The event store, which the operator may have moved.</summary>
@@ -48,8 +52,7 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
             string snapshot = config.Get(Settings.SnapshotPath) is ['/', ..] path
                 ? path
                 : place.StateDirectory + "/snapshot";
-            files.AddRange(
-                [snapshot, snapshot + SnapshotDisk.FreshSuffix, snapshot + ".members", snapshot + ".retired"]);
+            files.AddRange(Array.ConvertAll(_snapshotSuffixes, suffix => snapshot + suffix));
             files.AddRange([DefaultStore, place.SocketPath, .. SignerFiles()]);
             files.AddRange(place.IsService ? [$"{place.ConfigDirectory}/{RootReview.FileName}"] : []);
         }
