@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Serf.Agent.Discovery;
 using Serf.Agent.Handlers;
+using Serf.Agent.Invites;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Cluster;
@@ -58,6 +59,9 @@ internal sealed record AgentOptions
     /// <summary>In the order of their output.</summary>
     public required IReadOnlyList<AgentWarning> Warnings { get; init; }
 
+    /// <summary>Null unless the agent still has to get its keys with a join token.</summary>
+    public TokenAdmission? Admission { get; private init; }
+
     /// <summary>There is a <c>one:</c> handler.</summary>
     public bool TakesJobs =>
         new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Filter.IsForJobs);
@@ -104,6 +108,18 @@ internal sealed record AgentOptions
     /// <exception cref="SerfException">The first start-up check that fails.</exception>
     public static AgentOptions Load(AgentArguments arguments, AgentMachine machine)
     {
+        try
+        {
+            return Read(arguments, machine);
+        }
+        catch (SerfException exception)
+        {
+            throw MisplacedTokens.Hide(exception);
+        }
+    }
+
+    private static AgentOptions Read(AgentArguments arguments, AgentMachine machine)
+    {
         AgentConfig given = new();
         ConfigWarnings warnings = new(arguments.IsCheck);
         List<SignerListing> listings = [];
@@ -120,6 +136,7 @@ internal sealed record AgentOptions
         AgentConfig config = ConfigVariables.Load(machine, given, warnings);
         listings.AddRange(SignerListing.In(config));
         config.Merge(given);
+        MisplacedTokens.Refuse(config);
         if (!config.Has(Settings.NodeName))
         {
             StartStep step = new("Error determining hostname: ");
@@ -245,7 +262,10 @@ internal sealed record AgentOptions
                 ConfigVariables.TextOf(EventStoreVariable, Settings.EventStore, machine, warnings));
         }
 
+        // Secret files and variables with names of their own have added more.
+        MisplacedTokens.Refuse(config);
         AgentSecrets.CheckPaths(config);
+        TokenAdmission? admission = TokenAdmission.Apply(config, machine, warnings);
         if (HandlerOverlap.Find(handlers, config.Has(Settings.EventStore)) is { } overlap)
         {
             warnings.Add(new(overlap));
@@ -258,6 +278,7 @@ internal sealed record AgentOptions
             EventHandlers = handlers,
             Mdns = mdns,
             Warnings = warnings,
+            Admission = admission,
         };
         options.CheckJobs();
         if (config.Has(Settings.RunSigners) && !config.Has(Settings.EventStore))

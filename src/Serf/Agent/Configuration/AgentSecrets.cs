@@ -81,7 +81,8 @@ internal static class AgentSecrets
         }
     }
 
-    private static string Read(string kind, string path, List<AgentWarning> warnings)
+    /// <param name="kind">The name of the secret in messages.</param>
+    public static string Read(string kind, string path, List<AgentWarning> warnings)
     {
         string error = $"Error reading the {kind} file: ";
         byte[] content = TextFile.Read(path, error, Limits.SecretFileSizeMax, SecretMask.PathOfSecret(path));

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Invites;
 using Serf.Agent.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -253,7 +254,7 @@ internal sealed class ConfigWarnings(bool isCheck = false)
     {
         if (_warnings.Count < Limits.ConfigErrorCountMax)
         {
-            _warnings.Add(new($"{Variable ?? $"'{Path}'"}: {text}"));
+            _warnings.Add(new(MisplacedTokens.Hide($"{Variable ?? $"'{Path}'"}: {text}")));
         }
         else
         {

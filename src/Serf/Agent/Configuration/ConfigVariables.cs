@@ -21,6 +21,7 @@ internal static class ConfigVariables
     private static readonly Setting[][] _alternatives =
     [
         [Settings.EncryptKey, Settings.EncryptKeyFile, Settings.KeyringFile],
+        [Settings.JoinToken, Settings.JoinTokenFile],
         [Settings.RpcAuth, Settings.RpcAuthFile],
         [Settings.RpcReadAuth, Settings.RpcReadAuthFile],
     ];

@@ -556,6 +556,23 @@ internal static class Settings
         IsReloaded = true,
     };
 
+    public static readonly TextSetting JoinToken = new("join_token", Joining)
+    {
+        Help = "Token from `serf invite`, for the first start of a [container](install.md#containers). You can also "
+            + "set `SERF_JOIN_TOKEN`.",
+        IsSecret = true,
+    };
+
+    public static readonly TextSetting JoinTokenFile = new("join_token_file", Joining)
+    {
+        Help = "File that contains only the join token. You can also set `SERF_JOIN_TOKEN_FILE`.",
+    };
+
+    public static readonly BoolSetting JoinNoSigners = new("join_no_signers", Joining)
+    {
+        Help = "With a join token, do not take over the inviter's `run_signers`.",
+    };
+
     public static readonly NumberSetting RetryCountMax = new("retry_max_attempts", Joining)
     {
         ComputedDefault = "no limit",

@@ -6,6 +6,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using Serf.Agent.Configuration;
+using Serf.Agent.Invites;
 using Serf.Agent.Json;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
@@ -39,6 +40,8 @@ internal sealed unsafe class HandlerEnvironment
 
         // Secrets of the agent.
         Encoding.ASCII.GetBytes(AgentSecrets.KeyVariable),
+        Encoding.ASCII.GetBytes(TokenAdmission.TokenVariable),
+        Encoding.ASCII.GetBytes(TokenAdmission.FileVariable),
         "SERF_SIGN_PASSPHRASE"u8.ToArray(),
     ];
 

@@ -7,6 +7,7 @@ using Serf.Agent.Api.Rpc;
 using Serf.Agent.Configuration;
 using Serf.Agent.Discovery;
 using Serf.Agent.Files;
+using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Logging;
 using Serf.Agent.Signing;
@@ -54,7 +55,10 @@ internal static class AgentSetup
         byte[] encryptKey = DecodeKey(options);
         _ = options.Profile;
         AgentOptions loaded = LoadTags(options, log);
-        GossipKeys keys = LoadKeys(loaded, encryptKey, log);
+
+        // Any key stands for those that the token will bring.
+        GossipKeys keys =
+            options.Admission is null ? LoadKeys(loaded, encryptKey, log) : new(BoxKey.NewSeed(), restored: null);
         StartStep.Node.Run(() =>
         {
             SerfAgent.Validate(loaded, loaded.ToSerfOptions(), keys);

@@ -1,6 +1,5 @@
 using System;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

@@ -1,5 +1,6 @@
 using System;
 using System.Threading;
+using Serf.Agent.Invites;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
@@ -73,7 +74,7 @@ internal sealed class AgentLog : ILog
             }
 
             DateTime time = _localTime();
-            History.Add(level, () => LogLine.Format(time, level, Shown(text(), hasLines: false)));
+            History.Add(level, () => LogLine.Format(time, level, Shown(MisplacedTokens.Hide(text()), hasLines: false)));
         }
     }
 
@@ -85,6 +86,8 @@ internal sealed class AgentLog : ILog
 
     private void Write(LogLevel level, string text, bool hasLines)
     {
+        text = MisplacedTokens.Hide(text);
+
         // One lock for everything, so that every reader sees the lines in the same order.
         lock (_lock)
         {

@@ -1,6 +1,7 @@
 using System;
 using System.Text;
 using Serf.Agent.Configuration;
+using Serf.Agent.Invites;
 using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
 using Serf.Cli.Formatting;
@@ -139,6 +140,9 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
         ZombieReaper? reaper = ZombieReaper.OfThisProcess();
         using Signals signals = new(isFirst: reaper is { IsFirst: true });
         AgentFlags flags = new();
+
+        // No flag takes a token, and errors quote their arguments.
+        MisplacedTokens.Refuse(string.Join(' ', words), "command line");
         string? flagError = flags.Set.Parse(words);
 
         // The format also applies to errors in configuration files.

@@ -66,6 +66,14 @@ internal sealed class AgentLifecycle(
         AgentOptions options = AgentOptions.Load(arguments, machine);
         try
         {
+            if (options.Admission is { } admission)
+            {
+                // A start that would fail must not use up the token.
+                _ = AgentSetup.Check(arguments, machine);
+                TokenJoin.Run(admission, options, AgentNetwork.Resolve(options, wait), context.Error);
+                options = AgentOptions.Load(arguments, machine);
+            }
+
             return Run(options, wait);
         }
         catch (SerfException exception)

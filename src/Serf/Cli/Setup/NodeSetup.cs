@@ -17,8 +17,6 @@ namespace Serf.Cli.Setup;
 /// <summary>The steps of <c>serf init</c> and <c>serf join TOKEN</c> (<c>docs/setup.md</c>).</summary>
 internal sealed class NodeSetup(SetupFlags flags, CliContext context)
 {
-    // The key may have been rotated since the response, or packets were lost.
-    private const int PortCheckCountMax = 3;
     private const int StartMillisecondsMax = 30_000;
     private const int PollMilliseconds = 100;
 
@@ -116,28 +114,16 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         ByteString name = ByteString.FromText(options.Get(Settings.NodeName));
         using PortCheck port = new(network.Bind);
         NodeAddress own = network.Advertised(port.Bound).Canonical();
-        BoxKey key = files.Begin();
-        for (int attempt = 1; ; attempt++)
-        {
-            AdmissionResponse admission = client.Ask(key, name, own);
-            if (port.Run(admission, client.Inviter, own) is not { } error)
-            {
-                files.Adopt(Settings.Label, admission.ClusterLabel);
-                files.Adopt(Settings.Profile, admission.Profile);
-                files.Config.Add(Settings.Ephemeral, admission.IsEphemeral);
-                files.Config.Add(
-                    Settings.RetryJoin, [inviter, .. admission.Members.ConvertAll(static one => one.ToString())]);
+        AdmissionResponse admission = port.Admit(client, files.Begin(), name, own);
+        files.Adopt(Settings.Label, admission.ClusterLabel);
+        files.Adopt(Settings.Profile, admission.Profile);
+        files.Config.Add(Settings.Ephemeral, admission.IsEphemeral);
+        files.Config.Add(
+            Settings.RetryJoin, [inviter, .. admission.Members.ConvertAll(static one => one.ToString())]);
 
-                // The inviter may have sent what this release cannot start with.
-                _ = files.Check();
-                return admission;
-            }
-
-            if (attempt == PortCheckCountMax)
-            {
-                throw new SerfException(error + ". Then repeat this command, with the same token");
-            }
-        }
+        // The inviter may have sent what this release cannot start with.
+        _ = files.Check();
+        return admission;
     }
 
     private ConfigUpdate BeginUpdate(SetupFiles files)

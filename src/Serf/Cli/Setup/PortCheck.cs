@@ -30,6 +30,27 @@ internal sealed class PortCheck : IDisposable
 
     public NodeAddress Bound => _port.Address;
 
+    /// <returns>The response, once the cluster has admitted this node and can reach it.</returns>
+    /// <exception cref="SerfException">It has not, or cannot.</exception>
+    public AdmissionResponse Admit(InviteClient client, BoxKey key, ByteString name, in NodeAddress own)
+    {
+        // The key may have been rotated since the response, or packets were lost.
+        const int AttemptCountMax = 3;
+        for (int attempt = 1; ; attempt++)
+        {
+            AdmissionResponse admission = client.Ask(key, name, own);
+            if (Run(admission, client.Inviter, own) is not { } error)
+            {
+                return admission;
+            }
+
+            if (attempt == AttemptCountMax)
+            {
+                throw new SerfException(error + ". Then repeat this command, with the same token");
+            }
+        }
+    }
+
     /// <summary>
     /// Pings the inviter, and asks it to ping this node. It has dialed this node after the admission. The pings leave
     /// from another port, because firewalls let replies in, which would hide a missing rule.

@@ -65,7 +65,7 @@ public sealed class SettingsTests
         using JsonDocument actual = JsonDocument.Parse(printed);
         foreach (JsonProperty member in actual.RootElement.EnumerateObject())
         {
-            string wanted = member.Name is "encrypt_key" or "rpc_auth" or "rpc_read_auth"
+            string wanted = member.Name is "encrypt_key" or "rpc_auth" or "rpc_read_auth" or "join_token"
                 ? "\"***\""
                 : expected.RootElement.GetProperty(member.Name).GetRawText();
             Assert.Equal((member.Name, wanted), (member.Name, JsonSerializer.Serialize(member.Value)));

@@ -1,0 +1,60 @@
+using System;
+using System.Buffers;
+using Serf.Agent.Configuration;
+using Serf.Primitives;
+
+namespace Serf.Agent.Invites;
+
+/// <summary>Keeps a token of <c>serf invite</c> that was given as something else out of logs and replies.</summary>
+internal static class MisplacedTokens
+{
+    // A shorter text ends within the inviter's public key. A host may be named "serf1" too.
+    private const int SecretStart = 43;
+
+    private static readonly SearchValues<char> _letters =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
+
+    /// <returns>The same string if it has no token.</returns>
+    public static string Hide(string text)
+    {
+        for (int start = 0; (start = text.IndexOf(InviteToken.Prefix, start, StringComparison.Ordinal)) >= 0;)
+        {
+            start += InviteToken.Prefix.Length;
+            int length = text.AsSpan(start).IndexOfAnyExcept(_letters) is >= 0 and int end ? end : text.Length - start;
+            text = length < SecretStart ? text : $"{text[..start]}(not shown){text[(start + length)..]}";
+        }
+
+        return text;
+    }
+
+    /// <summary>An error may quote a value or a key that could not be decoded.</summary>
+    public static SerfException Hide(SerfException error) => IsIn(error.Message) || IsIn(error.Hint ?? "")
+        ? new(Hide(error.Message)) { Hint = error.Hint is null ? null : Hide(error.Hint), Setting = error.Setting }
+        : error;
+
+    /// <exception cref="SerfException">A setting other than <c>join_token</c> has a token.</exception>
+    public static void Refuse(AgentConfig config)
+    {
+        foreach (Setting setting in Settings.All)
+        {
+            if (setting != Settings.JoinToken && config.Has(setting))
+            {
+                Refuse(setting.TextOf(config), setting.Key + config.PlaceOf(setting));
+            }
+        }
+    }
+
+    /// <param name="place">Where the text is from.</param>
+    /// <exception cref="SerfException">The text has a token.</exception>
+    public static void Refuse(string text, string place)
+    {
+        if (IsIn(text))
+        {
+            throw new SerfException(
+                $"Invalid {place}: it has a token from 'serf invite'. Put the token into "
+                + $"{TokenAdmission.TokenVariable}, or into the file of join_token_file, or run 'serf join TOKEN'");
+        }
+    }
+
+    private static bool IsIn(string text) => !ReferenceEquals(Hide(text), text);
+}

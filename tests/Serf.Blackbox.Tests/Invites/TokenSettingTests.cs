@@ -1,0 +1,125 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Invites;
+
+/// <summary>Agents that get their token as containers do (<c>docs/protocol/invites.md#tokens-in-settings</c>).</summary>
+public sealed class TokenSettingTests : InviteTest
+{
+    private const string Running = "Log data will now stream";
+
+    private string Address => field ??= NextAddress();
+
+    [Theory]
+    [InlineData("SERF_JOIN_TOKEN")]
+    [InlineData("SERF_JOIN_TOKEN_FILE")]
+    [InlineData("SERF_AGENT_JOIN_TOKEN")]
+    public void A_token_is_used_once_after_a_wait_for_the_inviter_and_is_shown_nowhere(string variable)
+    {
+        Machine web = First();
+        string token = web.Invite();
+        File.WriteAllText(PathOf("token"), token + "\n");
+        Dictionary<string, string> variables =
+            new() { [variable] = variable.EndsWith("_FILE", StringComparison.Ordinal) ? PathOf("token") : token };
+        CliResult check = CliResult.Of(Binaries.Ours, variables, [.. Flags(), "-check"], Machine.Patience);
+        AssertHidden(token, Machine.Succeed(check) + check.Error);
+        web.Kill();
+
+        SerfProcess agent = Container(variables, $"-event-handler=member-join=env >> {PathOf("env")}; echo > {PathOf("ran")}");
+        Eventually.True("the wait", Machine.Patience, () => agent.Error.Contains("Waiting for the inviting node", StringComparison.Ordinal));
+        web.Start().AwaitAlive(2);
+        Eventually.True("the handler", Machine.Patience, () => File.Exists(PathOf("ran")));
+        string info = Machine.Succeed(CliResult.Of(Binaries.Ours, "info", $"-rpc-addr={Address}:{Agent.RpcPort}"));
+        AssertHidden(token, agent.Output + agent.Error + info + File.ReadAllText(PathOf("env")));
+        Assert.False(File.Exists(PathOf("snapshot.keyring.join")));
+
+        // The token is used up, its file is gone, and then the variable is gone too.
+        File.Delete(PathOf("token"));
+        foreach (Dictionary<string, string> later in (Dictionary<string, string>[])[variables, []])
+        {
+            agent.Send(Signal.Kill);
+            _ = agent.WaitForExit();
+            agent = Container(later);
+            agent.WaitForOutput(Running, Machine.Patience);
+            Assert.Contains("Encrypted: true", agent.Output, StringComparison.Ordinal);
+            Machine.Succeed(CliResult.Of(Binaries.Ours, "wait", $"-rpc-addr={Address}:{Agent.RpcPort}", "-alive=2"));
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_inviters_signers_may_run_commands_unless_that_is_turned_off(bool isOff)
+    {
+        string key = Machine.Succeed(CliResult.Of(Binaries.Ours, "keygen", $"-sign={PathOf("anna")}")).Trim();
+        Machine web = Blank("web1");
+        Machine.Succeed(web.Init($"-signer=anna:{key}"));
+        Container(new() { ["SERF_JOIN_TOKEN"] = web.Start().Invite(), ["SERF_AGENT_JOIN_NO_SIGNERS"] = isOff ? "true" : "" });
+        web.AwaitAlive(2);
+
+        CliResult result = web.Cli("run", $"-sign={PathOf("anna")}", "-node=app", "true");
+
+        Assert.True(result.ExitCode == (isOff ? 1 : 0), result.Error);
+    }
+
+    [Fact]
+    public void An_agent_does_not_start_with_a_token_that_is_empty_damaged_or_used()
+    {
+        Machine web = First();
+        string token = web.Invite();
+        Add("web2", web, token);
+
+        foreach ((string text, string error) in ((string, string)[])
+            [("", "SERF_JOIN_TOKEN is empty"), (token[..^5], "it is incomplete"), (token, "Error joining with the token")])
+        {
+            CliResult result = CliResult.Of(Binaries.Ours, new Dictionary<string, string> { ["SERF_JOIN_TOKEN"] = text }, Flags(), Machine.Patience);
+            Machine.Fail(result, error);
+            AssertHidden(token, result.Output + result.Error);
+            Assert.False(File.Exists(PathOf("snapshot.keyring")));
+        }
+    }
+
+    [Fact]
+    public void A_token_in_the_wrong_place_is_refused_and_not_shown()
+    {
+        string token = First().Invite();
+        File.WriteAllText(PathOf("token"), token);
+        File.WriteAllText(PathOf("tags.json"), $$$"""{"tags": {"a": "{{{token}}}"}}""");
+        File.WriteAllText(PathOf("key.json"), $$"""{"{{token}}": 1}""");
+        string[] variables =
+        [
+            "SERF_AGENT_RETRY_JOIN", "SERF_AGENT_START_JOIN", "SERF_ENCRYPT_KEY", "SERF_AGENT_LABEL", "SERF_AGENT_GRACE_PERIOD",
+            "SERF_AGENT_MIN_MEMBERS", "SERF_AGENT_EVENT_HANDLERS", "SERF_AGENT_ENCRYPT_KEY_FILE", "SERF_JOIN_TOKEN_FILE",
+        ];
+        string[] arguments =
+        [
+            token, $"-join={token}", $"-protocol={token}", $"-encrypt-file={PathOf("token")}",
+            $"-config-file={PathOf("tags.json")}", $"-config-file={PathOf("key.json")}",
+        ];
+
+        Assert.All(variables, name => AssertRefused(new() { [name] = token }));
+        Assert.All(arguments, argument => AssertRefused([], argument));
+
+        void AssertRefused(Dictionary<string, string> environment, params string[] more)
+        {
+            CliResult result = CliResult.Of(Binaries.Ours, environment, [.. Flags(), .. more], Machine.Patience);
+            Machine.Fail(result);
+            AssertHidden(token, result.Output + result.Error);
+        }
+    }
+
+    private static void AssertHidden(string token, string text) =>
+        Assert.DoesNotContain(token[50..90], text, StringComparison.Ordinal);
+
+    private string[] Flags() =>
+    [
+        "agent", "-node=app", $"-bind={Address}:{Agent.GossipPort}", $"-rpc-addr={Address}:{Agent.RpcPort}",
+        $"-snapshot={PathOf("snapshot")}", $"-event-store={PathOf("events")}", "-log-level=debug",
+    ];
+
+    private SerfProcess Container(Dictionary<string, string> variables, params string[] flags) =>
+        Keep(new SerfProcess(Binaries.Ours, [.. Flags(), .. flags], variables));
+}
