@@ -1,0 +1,182 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Results;
+using Serf.Cluster;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Rollouts;
+
+// Which nodes take part, and in which batches.
+internal sealed partial class Rollout
+{
+    // Encoding overhead per name in a message, in bytes.
+    private const int NameOverhead = 3;
+
+    // A command also lists each member that is down in its options.
+    private const int ExclusionSize = RemoteCommand.KeySize + 2;
+
+    private bool CanRun(RpcMember one) =>
+        ClusterSelection.IsAlive(one) && selection.MayHaveHandler(one);
+
+    private bool MayVanish(RpcMember one) => selection.MayVanish(one) && !flags.Also.Contains(NameOf(one));
+
+    private void Plan(List<RpcMember> members)
+    {
+        _size = flags.BatchSizeOf(members.FindAll(CanRun).Count);
+        if (flags.Also.Find(name => !members.Exists(one => NameOf(one) == name)) is { } unknown)
+        {
+            throw new CommandException(VisibleText.Of(
+                $"Error: '{unknown}' is not among the selected members; to skip it, remove it from -also"));
+        }
+
+        if (!_after.IsEmpty && !members.Exists(one => one.Name == _after))
+        {
+            Hint.Write(context, VisibleText.Of(
+                $"'{_after}' is not among the selected members; the rollout takes the names that sort after it"));
+        }
+
+        _rest = members.FindAll(member => member.Name > _after || flags.Also.Contains(NameOf(member)));
+        _rest.RemoveAll(member => selection.IsGoneForGood(member) && !flags.Also.Contains(NameOf(member)));
+        _rest.Sort(static (one, other) => one.Name.CompareTo(other.Name));
+        if (!_rest.Exists(ClusterSelection.IsAlive))
+        {
+            selection.ExplainMissing(_rest.FindAll(selection.IsRequired).ConvertAll(NameOf), remedy: null);
+            throw new CommandException("Error: no live member matches the filters");
+        }
+
+        selection.WarnOfPartialMatches(_rest);
+        List<RpcMember> down = _rest.FindAll(static member => !ClusterSelection.IsAlive(member));
+        List<RpcMember> left =
+            down.FindAll(member => !selection.IsRequired(member) && !flags.Also.Contains(NameOf(member)));
+        left.ForEach(member => _outcome.MakeOptional(NameOf(member)));
+        _ephemeral = _rest.FindAll(member => ClusterSelection.IsAlive(member) && MayVanish(member));
+        _ephemeral.ForEach(member => _outcome.MarkEphemeral(NameOf(member)));
+        _rest.FindAll(member => ClusterSelection.IsAlive(member) && !MayVanish(member))
+            .ForEach(member => _outcome.RecordAlive(NameOf(member)));
+        _downAtStart.UnionWith(down.ConvertAll(NameOf));
+        _nodes.UnionWith(_rest.ConvertAll(NameOf));
+        CheckDown(down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf), _rest.FindAll(CanRun).Count);
+        if ((sender.IsQuery || IsCommand) && down.Count > 0)
+        {
+            string what = sender.IsQuery ? "receive the query" : "run the command";
+            Warn($"unless they are back for their batch, these members will not {what}", down.ConvertAll(NameOf));
+            _rest.RemoveAll(left.Contains);
+        }
+        else if (down.Count > 0)
+        {
+            Warn("these members are down and may run the event on their return, all at once", down.ConvertAll(NameOf));
+        }
+
+        if (Divide(_size).Exists(batch => batch.IsCut))
+        {
+            string text = $"some batches have fewer than {_size} nodes";
+            Hint.Write(context, text + ": their names must fit into one message");
+        }
+    }
+
+    // Nodes that are cut off together would all run the event together when they are back.
+    private void CheckDown(List<string> down, int aliveCount)
+    {
+        int counted = aliveCount + (expectation.IsOfLiving ? 0 : down.Count);
+        int spare = aliveCount - expectation.NeededOf(counted);
+        _failureCountMax = flags.FailureCountMaxOf(aliveCount) ?? Math.Max(spare, 0);
+        if (down.Count > _size && spare < 0)
+        {
+            selection.ExplainMissing(down, ExpectFlag.RemedyOf(expectation) + ", or leave them out with -tag");
+            throw new CommandException(VisibleText.Of(
+                $"Error: {down.Count} of {counted} nodes are down, more than one batch: {NameList.Of(down)}. "
+                + "Nothing was sent"));
+        }
+    }
+
+    /// <summary>Stops counting nodes that retired before their batch, or vanished before they began.</summary>
+    /// <returns>All members.</returns>
+    private List<RpcMember> Survey()
+    {
+        List<RpcMember> current = selection.All();
+        HashSet<string> gone = [.. selection.GoneSince([.. _rest, .. _ephemeral], current).ConvertAll(NameOf)];
+        gone.ExceptWith(flags.Also);
+        List<string> dropped = _rest.ConvertAll(NameOf).FindAll(gone.Contains);
+        _rest.RemoveAll(member => gone.Contains(NameOf(member)));
+        foreach (string node in _ephemeral.ConvertAll(NameOf).FindAll(_outcome.Reports.ContainsKey))
+        {
+            RunState state = _outcome.Reports[node].State;
+            if (gone.Contains(node) && (state == RunState.Silent
+                || (state == RunState.Down && _outcome.Of(node) == NodeOutcome.Excused)))
+            {
+                dropped.Add(node);
+            }
+            else if (state == RunState.Down)
+            {
+                // It is back, or this node is alone and may itself be cut off.
+                _outcome.RecordAlive(node);
+            }
+        }
+
+        dropped.ForEach(_outcome.Remove);
+        if (dropped.Count > 0)
+        {
+            Warn("these members are gone for good, and are not counted", dropped);
+        }
+
+        return current;
+    }
+
+    // A rollout can take hours, during which members come back, change their tags or are removed. A member
+    // that has gone down keeps its old status, and with it its place in a batch, unless it would never run that.
+    private List<RpcMember> Update(List<RpcMember> current)
+    {
+        Dictionary<ByteString, RpcMember> byName = new(ByteString.Comparer);
+        current.FindAll(selection.Matches).ForEach(member => byName[member.Name] = member);
+        List<string> gone =
+            _rest.FindAll(one => CanRun(one) && !byName.ContainsKey(one.Name)).ConvertAll(NameOf);
+        if (gone.Count > 0)
+        {
+            Warn("these members no longer match, are skipped, and count as failed", gone);
+            gone.ForEach(node => _outcome.Add(node, new(RunState.NotRun, [])));
+            _skipped.UnionWith(gone);
+        }
+
+        List<string> down = _rest.FindAll(one => IsCommand && ClusterSelection.IsAlive(one)
+            && byName.TryGetValue(one.Name, out RpcMember now) && !ClusterSelection.IsAlive(now)).ConvertAll(NameOf);
+        if (down.Count > 0)
+        {
+            Warn("these members have failed or left, get no command, and count as failed", down);
+            down.ForEach(node => _outcome.Add(node, new(RunState.NotRun, [])));
+        }
+
+        _rest = _rest.FindAll(member => byName.ContainsKey(member.Name) && !down.Contains(NameOf(member)))
+            .ConvertAll(member => ClusterSelection.IsAlive(member) ? member : byName[member.Name]);
+        return current;
+    }
+
+    /// <summary>Members that are down do not count toward the batch size.</summary>
+    /// <returns>The batches. One is cut if it is smaller because its names fill a message.</returns>
+    private List<(List<RpcMember> Members, bool IsCut)> Divide(int size)
+    {
+        List<(List<RpcMember> Members, bool IsCut)> batches = [([], false)];
+        (int count, int bytes) = (0, 0);
+        foreach (RpcMember member in _rest)
+        {
+            bool isAlive = ClusterSelection.IsAlive(member);
+            int nameSize = member.Name.Length + NameOverhead + (IsCommand && !isAlive ? ExclusionSize : 0);
+            bytes += nameSize;
+            if (batches[^1].Members.Count > 0 && ((isAlive && count == size) || bytes > sender.NameRoom))
+            {
+                batches[^1] = (batches[^1].Members, count > 0 && count < size);
+                batches.Add(([], false));
+                (count, bytes) = (0, nameSize);
+            }
+
+            batches[^1].Members.Add(member);
+            count += isAlive ? 1 : 0;
+        }
+
+        return batches;
+    }
+}
