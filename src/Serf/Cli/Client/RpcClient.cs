@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
+using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Results;
@@ -55,6 +56,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
 
     public const string ConnectionEnded = "client closed";
 
+    private const int InterruptCheckMilliseconds = 100;
+
     private static readonly TimeSpan _responseTimeoutDefault = TimeSpan.FromSeconds(30);
 
     // For commands that wait for other nodes. The agent's own timeouts for them are shorter.
@@ -66,10 +69,10 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         RpcCommands.Upload, RpcCommands.UploadPiece,
     ];
 
-    private readonly RpcClientProtocol _calls = new();
     private readonly Queue<RpcResponse> _records = new();
     private readonly byte[] _buffer = new byte[64 * 1024];
 
+    private RpcClientProtocol _calls = new();
     private volatile bool _isInterrupted;
     private long _recordsEnd = long.MaxValue;
     private long _remindsAt;
@@ -81,10 +84,12 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public bool IsInterrupted => _isInterrupted;
 
     /// <summary>Carries the connection; null for a direct one.</summary>
-    public SshProcess? Ssh { get; private init; }
+    public SshProcess? Ssh { get; private set; }
 
     /// <summary>For <c>poll</c>. While no request is open, it is readable only if the connection has ended.</summary>
     public int Descriptor => (int)socket.Handle;
+
+    private (Socket, SshProcess?, RpcClientProtocol) Connection => (socket, Ssh, _calls);
 
     /// <summary>Connects, performs the handshake, and authenticates if there is a token.</summary>
     /// <exception cref="RpcClientException">Also thrown by the other calls of this class.</exception>
@@ -119,6 +124,35 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         socket.Dispose();
         Ssh?.Dispose();
         _calls.Dispose();
+    }
+
+    /// <summary>Goes on with the connection of another client, which is not used again. Ends all streams.</summary>
+    public void TakeOver(RpcClient other)
+    {
+        Dispose();
+        (socket, Ssh, _calls) = other.Connection;
+        (_reminder, _recordsEnd) = (null, long.MaxValue);
+        _records.Clear();
+        Interlocked.MemoryBarrier();
+        if (_isInterrupted)
+        {
+            Interrupt();
+        }
+    }
+
+    /// <exception cref="RpcClientException"><see cref="Interrupt"/> was called before or meanwhile.</exception>
+    public void Sleep(TimeSpan time)
+    {
+        long end = Environment.TickCount64 + (long)time.TotalMilliseconds;
+        while (!_isInterrupted && end - Environment.TickCount64 is > 0 and long left)
+        {
+            Thread.Sleep((int)Math.Min(left, InterruptCheckMilliseconds));
+        }
+
+        if (_isInterrupted)
+        {
+            throw new RpcClientException(ConnectionEnded, isAway: true);
+        }
     }
 
     /// <summary>Programs that this process starts keep the connection open, even if it is killed.</summary>

@@ -16,6 +16,9 @@ internal interface IBatchSender
     /// <summary>Bytes available for the names of nodes in one message.</summary>
     int NameRoom { get; }
 
+    /// <summary>The node that goes last and alone, as the client loses its connection there; null for none.</summary>
+    string? EntryNode => null;
+
     /// <summary>Has the nodes fetch the files of the event, if it has any.</summary>
     /// <returns>The reports of the nodes that could not, except those that were down before.</returns>
     List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members) => [];

@@ -23,6 +23,8 @@ internal sealed partial class Rollout
     private bool CanRun(RpcMember one) =>
         ClusterSelection.IsAlive(one) && selection.MayHaveHandler(one);
 
+    private bool IsEntry(RpcMember one) => NameOf(one) == sender.EntryNode;
+
     private bool MayVanish(RpcMember one) => selection.MayVanish(one) && !flags.Also.Contains(NameOf(one));
 
     private void Plan(List<RpcMember> members)
@@ -43,6 +45,7 @@ internal sealed partial class Rollout
         _rest = members.FindAll(member => member.Name > _after || flags.Also.Contains(NameOf(member)));
         _rest.RemoveAll(member => selection.IsGoneForGood(member) && !flags.Also.Contains(NameOf(member)));
         _rest.Sort(static (one, other) => one.Name.CompareTo(other.Name));
+        _rest = [.. _rest.FindAll(one => !IsEntry(one)), .. _rest.FindAll(IsEntry)];
         if (!_rest.Exists(ClusterSelection.IsAlive))
         {
             selection.ExplainMissing(_rest.FindAll(selection.IsRequired).ConvertAll(NameOf), remedy: null);
@@ -166,9 +169,10 @@ internal sealed partial class Rollout
             bool isAlive = ClusterSelection.IsAlive(member);
             int nameSize = member.Name.Length + NameOverhead + (IsCommand && !isAlive ? ExclusionSize : 0);
             bytes += nameSize;
-            if (batches[^1].Members.Count > 0 && ((isAlive && count == size) || bytes > sender.NameRoom))
+            bool isFull = isAlive && (count == size || (count > 0 && IsEntry(member)));
+            if (batches[^1].Members.Count > 0 && (isFull || bytes > sender.NameRoom))
             {
-                batches[^1] = (batches[^1].Members, count > 0 && count < size);
+                batches[^1] = (batches[^1].Members, count > 0 && count < size && !isFull);
                 batches.Add(([], false));
                 (count, bytes) = (0, nameSize);
             }

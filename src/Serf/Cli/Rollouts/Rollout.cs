@@ -48,7 +48,7 @@ internal sealed partial class Rollout(
         string? error;
         try
         {
-            error = SpreadFiles() ?? RunBatches();
+            error = SpreadFiles() ?? RunBatches(client);
         }
         catch (RpcClientException) when (client.IsInterrupted)
         {
@@ -118,7 +118,7 @@ internal sealed partial class Rollout(
     }
 
     /// <returns>Null if all batches have run; else why not, or nothing if the summary shows that.</returns>
-    private string? RunBatches()
+    private string? RunBatches(RpcClient client)
     {
         // A command excludes the members that are down at its signing, which a transfer may have delayed.
         List<RpcMember> current = Survey();
@@ -134,6 +134,15 @@ internal sealed partial class Rollout(
             if (busy.Count >= _size)
             {
                 return $"the batch size allows no more nodes while these may still run: {NameList.Of(busy)}";
+            }
+
+            if (number > 1 && flags.Pause.Wait(context, client))
+            {
+                current = Update(Survey());
+                if (_rest.Count == 0 || FailureCount() > _failureCountMax)
+                {
+                    continue;
+                }
             }
 
             if (number > 1 && FindConflict() is { } conflict)

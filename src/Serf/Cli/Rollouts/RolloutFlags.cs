@@ -18,6 +18,7 @@ internal sealed class RolloutFlags(FlagSet flags)
                                     once.
           -failures=NUMBER          Stop -batch when more than this number or percentage
                                     of nodes have failed. Default: what -expect allows.
+          -pause=TIME               Wait this long between batches. Default: 0s.
           -after=NODE               Resume -batch after this node name. Default: none.
           -also=NODE                Include this earlier node when resuming with -after.
                                     May be repeated. Default: none.
@@ -27,6 +28,8 @@ internal sealed class RolloutFlags(FlagSet flags)
     private readonly Flag<string> _failures = flags.AddText("failures");
     private readonly Flag<string> _after = flags.AddText("after");
     private readonly Flag<List<string>> _also = flags.AddList("also");
+
+    public BatchPause Pause { get; } = new(flags);
 
     /// <summary>Empty at the first start of a rollout.</summary>
     public ByteString After => ByteString.FromText(_after.Value);
@@ -42,6 +45,7 @@ internal sealed class RolloutFlags(FlagSet flags)
             throw new CommandException("-after needs a node name. Is a variable empty?", isUsage: true);
         }
 
+        Pause.Check(_batch.IsSet);
         bool needsBatch = _failures.IsSet || _after.IsSet || _also.IsSet;
         string? error = !_batch.IsSet ? (needsBatch ? "-failures, -after and -also need -batch." : null)
             : _also.IsSet && !_after.IsSet ? "-also needs -after."
