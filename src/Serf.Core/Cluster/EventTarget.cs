@@ -35,9 +35,11 @@ internal sealed class EventTarget
     {
         Files = EventFiles.Parse(tags[EventFiles.TagName.Span]);
         Command = RemoteCommand.Parse(tags[RemoteCommand.TagName.Span]);
+        Rollout = RolloutMark.Parse(tags[RolloutMark.TagName.Span].ToString());
         (WireTags, _wireNodes, _filters) = (tags, [.. nodes], [.. tags.Entries]);
         _filters.RemoveAll(tag => (tag.Key == EventFiles.TagName && Files is not null)
-            || (tag.Key == RemoteCommand.TagName && Command is not null));
+            || (tag.Key == RemoteCommand.TagName && Command is not null)
+            || (tag.Key == RolloutMark.TagName && Rollout != default));
         Tags = HasOptions ? Tags.From(_filters) : tags;
         _nodes = _wireNodes;
         if (tags[PackedFilters.TagName.Span] is { IsEmpty: false } packed)
@@ -90,8 +92,11 @@ internal sealed class EventTarget
     /// <summary>Null unless the event is a command.</summary>
     public RemoteCommand? Command { get; }
 
+    /// <summary>See <see cref="RolloutMark"/>; the default unless the event is a batch.</summary>
+    public EventId Rollout { get; }
+
     /// <summary>The target says more than which nodes are meant.</summary>
-    public bool HasOptions => Files is not null || Command is not null;
+    public bool HasOptions => Files is not null || Command is not null || Rollout != default;
 
     /// <summary>An event that runs no handler must not replace one that does.</summary>
     public bool MayCoalesce => Command is null && Files is not { IsFetchOnly: true };
@@ -151,10 +156,18 @@ internal sealed class EventTarget
 
     public EventTarget With(RemoteCommand command) => With(RemoteCommand.TagName, command.TagValue);
 
+    /// <summary>The same tag filters and options for one batch of a rollout.</summary>
+    /// <remarks>Earlier releases count the mark as a filter. The names make up for one that has no room.</remarks>
+    public EventTarget ForBatch(List<ByteString> nodes, EventId rollout) =>
+        WithOptions(Of(nodes, _filters.Count == TagCountMax ? _filters[..^1] : _filters))
+            .With(RolloutMark.TagName, RolloutMark.TagValue(rollout));
+
     /// <summary>The same tag filters and options for other nodes.</summary>
-    public EventTarget WithNodes(List<ByteString> nodes)
+    public EventTarget WithNodes(List<ByteString> nodes) => WithOptions(Of(nodes, _filters));
+
+    private EventTarget WithOptions(EventTarget target)
     {
-        EventTarget target = Of(nodes, _filters);
+        target = Rollout == default ? target : target.With(RolloutMark.TagName, RolloutMark.TagValue(Rollout));
         target = Files is null ? target : target.With(Files);
         return Command is null ? target : target.With(Command);
     }

@@ -98,6 +98,9 @@ internal sealed class UserEvent : SerfEvent
     /// <summary>Null unless the payload is a command of <c>serf run</c>. No handler receives such an event.</summary>
     public RemoteCommand? Command => _parts?.Command;
 
+    /// <summary>The rollout that the event is a batch of; the default for none.</summary>
+    public EventId Rollout => _parts is null ? default : RolloutMark.Resolve(_parts.Rollout, LamportTime);
+
     /// <summary>The name with the filters of the target. Events are merged by it.</summary>
     public ByteString MergeName => _parts?.MergeName ?? WireName;
 
@@ -207,11 +210,12 @@ internal sealed class UserEvent : SerfEvent
 
             (Name, Signature) = (EventTarget.NameIn(MergeName), signature);
             ReadOnlySpan<byte> rest = MergeName.Span[Name.Length..];
-            if ((rest.IndexOf(EventFiles.TagName.Span) >= 0 || rest.IndexOf(RemoteCommand.TagName.Span) >= 0)
+            if ((rest.IndexOf(EventFiles.TagName.Span) >= 0 || rest.IndexOf(RemoteCommand.TagName.Span) >= 0
+                    || rest.IndexOf(RolloutMark.TagName.Span) >= 0)
                 && EventTarget.In(MergeName) is { HasOptions: true } target)
             {
                 (Files, Command, MergeName) = (target.Files, target.Command, target.AddFiltersTo(Name));
-                MayCoalesce = target.MayCoalesce;
+                (MayCoalesce, Rollout) = (target.MayCoalesce, target.Rollout);
             }
         }
 
@@ -229,6 +233,8 @@ internal sealed class UserEvent : SerfEvent
         public EventFiles? Files { get; }
 
         public RemoteCommand? Command { get; }
+
+        public EventId Rollout { get; }
 
         /// <summary>Nothing here belongs to one event, or is filled in later.</summary>
         public bool HasOnlyMark => Name.Length == MergeName.Length && Signature is null && Files is null

@@ -48,6 +48,9 @@ internal sealed record HistoryEntry(
     /// <summary>The entry belongs to a command. A run that is read from the store does not know that.</summary>
     public bool IsCommand { get; init; }
 
+    /// <inheritdoc cref="UserEvent.Rollout"/>
+    public EventId Rollout { get; init; }
+
     /// <summary>The nodes that an event is for; empty for all.</summary>
     public string Target { get; init; } = "";
 
@@ -86,6 +89,7 @@ internal sealed record HistoryEntry(
         userEvent.Origin.Sender)
     {
         IsCommand = userEvent.Command is not null,
+        Rollout = userEvent.Rollout,
         Target = userEvent.Target?.ToString() ?? "",
         SenderName = userEvent.Sender.ToString(),
         Unchecked = userEvent.Signature is null ? null : userEvent,

@@ -99,7 +99,7 @@ internal sealed class JobMarker(
 
         // A node that has never met its cluster marks only what it knows to be a job.
         MarkSupport support = eventState.IsContacted ? Support : _lastSupport ?? MarkSupport.AsTarget;
-        bool isRoomy = sent.Target is not { Filters.Count: >= EventTarget.TagCountMax };
+        bool isRoomy = (sent.Target?.Filters.Count ?? 0) + (sent.Rollout == default ? 0 : 1) < EventTarget.TagCountMax;
         if (support >= (isJob && isRoomy ? MarkSupport.AsTarget : MarkSupport.Full) && IsWellFormed(sent))
         {
             _mark ??= new SenderMark(node.Random.NextUInt64());

@@ -547,6 +547,9 @@ internal record struct HistoryRecord(HistoryEntry Entry) : IRecord
                 fields.Includes(entry.QueryTime > 0) ? fields.Number(12, "LTime"u8, entry.QueryTime) : 0,
             Name = fields.Text(2, "Name"u8, entry.Name),
             Payload = fields.Bytes(4, "Payload"u8, entry.Payload),
+            Rollout = fields.Includes(entry.Rollout != default)
+                ? IdOf(fields.Text(15, "Rollout"u8, entry.Rollout == default ? "" : entry.Rollout.ToString()))
+                : default,
             Sender = fields.Number(5, "Sender"u8, entry.Sender),
             SenderName = fields.Includes(entry.SenderName.Length > 0)
                 ? fields.Text(11, "SenderName"u8, entry.SenderName)
@@ -556,6 +559,10 @@ internal record struct HistoryRecord(HistoryEntry Entry) : IRecord
             Target =
                 fields.Includes(entry.Target.Length > 0) ? fields.Text(10, "Target"u8, entry.Target) : "",
         };
+        if (RolloutMark.InText(Entry.Target, Entry.Id.Time) is { Hash: > 0 } rollout)
+        {
+            Entry = Entry with { Rollout = rollout };
+        }
     }
 
     private static EventId IdOf(string text) => EventId.TryParse(text, out EventId id) ? id : default;

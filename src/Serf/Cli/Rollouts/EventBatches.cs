@@ -32,6 +32,7 @@ internal sealed class EventBatches(
     private readonly EventTarget _filters = request.Target?.WithNodes([]) ?? new([], Tags.Empty);
     private readonly Dictionary<string, string> _idOfNode = [];
     private readonly List<string> _batchIds = [];
+    private EventId _rollout = new(0, (ulong)Random.Shared.Next(1, 0x10000));
     private string _id = "";
     private string? _disorder;
     private SentCommand? _command;
@@ -40,8 +41,8 @@ internal sealed class EventBatches(
 
     public bool IsQuery => false;
 
-    public int NameRoom =>
-        EventRoom - sign.Size - request.Name.Length - (request.Payload?.Length ?? 0) - _filters.Bytes.Length;
+    public int NameRoom => EventRoom - RolloutMark.Size
+        - sign.Size - request.Name.Length - (request.Payload?.Length ?? 0) - _filters.Bytes.Length;
 
     private List<string> Expected { get; set; } = [];
 
@@ -81,7 +82,7 @@ internal sealed class EventBatches(
     public void Send(List<RpcMember> batch)
     {
         // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
-        EventTarget target = _filters.WithNodes(batch.ConvertAll(static member => member.Name));
+        EventTarget target = _filters.ForBatch(batch.ConvertAll(static member => member.Name), _rollout);
         _id = Publish(target, batch);
         _batchIds.Add(_id);
         batch.ForEach(member => _idOfNode[member.Name.ToString()] = _id);
@@ -190,7 +191,9 @@ internal sealed class EventBatches(
             client.Remind(_silence, () => command.MentionSilent(context, alive, end));
         }
 
-        return _command?.Id ?? client.Publish(sign.Sign(sent));
+        string id = _command?.Id ?? client.Publish(sign.Sign(sent));
+        _rollout = EventId.TryParse(id, out EventId own) ? RolloutMark.Resolve(_rollout, own.Time) : _rollout;
+        return id;
     }
 
     // A batch is not coalesced, so the node cannot know that its order matters.
