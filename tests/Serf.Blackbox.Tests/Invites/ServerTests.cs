@@ -1,6 +1,7 @@
 using System;
 using System.Buffers.Text;
 using System.IO;
+using System.Linq;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
@@ -54,6 +55,44 @@ public sealed class ServerTests : BlackboxTest
         Assert.Contains("web2: down", output, StringComparison.Ordinal);
         Assert.Contains("\nfailed\n", output, StringComparison.Ordinal);
         Assert.Contains("so this node is still called web1", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Changed_tags_survive_a_crash_and_a_reload_beside_the_configured_ones()
+    {
+        Require.Isolation("ip");
+        const string Restart = $"kill -KILL $!; wait $! || :\n{StartAgent}\nserf wait | awk '{{ print $4 }}'\n";
+        Servers servers = Keep(new Servers(Folder, 1));
+        servers.On(1, "serf init -tag=role=web -tag=old=1 -tag=zone=a");
+
+        string output = servers.On(1, $$"""
+            {{StartAgent}}
+            serf wait > /dev/null
+            serf tags -set drain=yes -set zone=b -delete old > /dev/null
+            {{Restart}}
+            serf reload > /dev/null
+            {{Restart}}
+            echo '{ "tags": { "zone": "c" } }' > .serf/zone.json
+            {{Restart}}
+            rm .serf/zone.json
+            serf tags -delete drain > /dev/null
+            {{Restart}}
+            """);
+
+        Assert.Equal(
+            ["drain=yes,role=web,zone=b", "drain=yes,role=web,zone=b", "drain=yes,role=web,zone=c", "role=web,zone=a"],
+            Regex.Matches(output, @"(?m)^\S*role=\S*$").Select(static match => match.Value));
+    }
+
+    [Fact]
+    public void A_server_with_a_full_disk_can_be_drained_and_says_that_a_restart_would_undo_that()
+    {
+        Require.Isolation("ip");
+        Servers servers = Keep(new Servers(Folder, 1));
+
+        string output = servers.On(1, $"{SmallDisk}{First}{Fill}serf tags -set drain=yes || echo failed\nserf members");
+
+        Assert.Matches(@"(?s)a restart would undo that.*no space left.*\nfailed\n.*drain=yes", output);
     }
 
     [Fact]

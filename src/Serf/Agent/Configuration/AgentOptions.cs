@@ -52,6 +52,9 @@ internal sealed record AgentOptions
     /// <summary>All tags, with the deprecated role.</summary>
     public required Tags Tags { get; init; }
 
+    /// <summary>Null unless <see cref="Tags"/> includes the changes from this file.</summary>
+    public ChangedTagsFile? ChangedTags { get; init; }
+
     public required IReadOnlyList<HandlerRule> EventHandlers { get; init; }
 
     public required MdnsSettings Mdns { get; init; }

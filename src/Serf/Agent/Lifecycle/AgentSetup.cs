@@ -99,12 +99,17 @@ internal static class AgentSetup
             ? throw Settings.EncryptKey.Reject("Invalid encryption key: " + error)
             : key;
 
-    /// <returns>The options with the tags of the tags file, if there is one.</returns>
+    /// <returns>The options with the tags of the tags file, or with the saved changes.</returns>
     /// <exception cref="SerfException">
     /// The file cannot be read, or the configuration has tags, too.
     /// </exception>
     public static AgentOptions LoadTags(AgentOptions options, ILog log)
     {
+        if (ChangedTagsFile.Of(options.Config) is { } file)
+        {
+            return options with { Tags = StartStep.Tags.Run(() => file.Load(options.Tags, log)), ChangedTags = file };
+        }
+
         string path = options.Get(Settings.TagsFile);
         return path.Length == 0 ? options : options with
         {

@@ -18,7 +18,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
     private readonly string _file = options.Get(Settings.TagsFile);
 
     // Tags of the last configuration that was accepted. Not used with a tags file.
-    private Tags _configured = options.Tags;
+    private Tags _configured = AgentOptions.ToTags(options.Get(Settings.Tags));
     private TagChanges? _changes;
     private HeldTags _held = HeldTags.None;
 
@@ -51,14 +51,14 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
     /// </param>
     public void Set(Func<Tags> change, Instant now, CallCompleted onCompleted, Action? decided = null)
     {
-        if (_file.Length == 0)
+        if (_file.Length == 0 && options.ChangedTags is null)
         {
             Apply(change(), _held, onCompleted, now);
             decided?.Invoke();
             return;
         }
 
-        _changes ??= new TagChanges(Fits, new TagsFile(_file).Save, change => loop.Mailbox.PostAtOnce(change));
+        _changes ??= new TagChanges(Fits, Save, change => loop.Mailbox.PostAtOnce(change));
         _changes.Begin(
             change,
             (tags, error, end) =>
@@ -69,8 +69,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
                 }
                 else
                 {
-                    log.Write(LogLevel.Err, "agent: " + error);
-                    onCompleted(error, 0, end);
+                    RefuseOrApply(tags, error, onCompleted, end);
                 }
 
                 decided?.Invoke();
@@ -100,26 +99,50 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
         }
     }
 
-    /// <summary>The agent stops. Without a tags file, the next start has only the configured tags.</summary>
+    /// <summary>The agent stops. Without a file, the next start has only the configured tags.</summary>
     public void WarnOfUnsaved()
     {
-        Dictionary<ByteString, ByteString> configured = Map(_configured);
-        Dictionary<ByteString, ByteString> current = Map(Own);
-        HashSet<string> changed = [];
-        KeyValuePair<ByteString, ByteString>[] all = [.. Own.Entries, .. _configured.Entries];
+        if (_file.Length == 0 && options.ChangedTags is null && ChangedKeys(_configured, Own) is { Count: > 0 } changed)
+        {
+            string names = string.Join(", ", changed.ConvertAll(static key => GoText.Quote(key.Span)));
+            log.Write(LogLevel.Warn, "agent: No tags_file is set, so the changes to these tags are lost: " + names);
+        }
+    }
+
+    /// <summary>The tags that were added, changed or deleted.</summary>
+    internal static List<ByteString> ChangedKeys(Tags configured, Tags current)
+    {
+        (Dictionary<ByteString, ByteString> before, Dictionary<ByteString, ByteString> after) =
+            (Map(configured), Map(current));
+        List<ByteString> changed = [];
+        KeyValuePair<ByteString, ByteString>[] all = [.. current.Entries, .. configured.Entries];
         foreach ((ByteString key, _) in all)
         {
-            if (!AreSame(configured, current, key))
+            if (!AreSame(before, after, key) && !changed.Contains(key))
             {
-                changed.Add(GoText.Quote(key.Span));
+                changed.Add(key);
             }
         }
 
-        if (_file.Length == 0 && changed.Count > 0)
+        return changed;
+    }
+
+    // On the disk's thread. The next change, which may be a reload, waits for it.
+    private string? Save(Tags tags) =>
+        options.ChangedTags is { } file ? file.Save(_configured, tags) : new TagsFile(_file).Save(tags);
+
+    // A server with a full disk is one that people want to drain. A tags file refuses the change, as the original does.
+    private void RefuseOrApply(Tags tags, string error, CallCompleted onCompleted, Instant now)
+    {
+        log.Write(LogLevel.Err, "agent: " + error);
+        if (options.ChangedTags is null)
         {
-            string names = string.Join(", ", changed);
-            log.Write(LogLevel.Warn, "agent: No tags_file is set, so the changes to these tags are lost: " + names);
+            onCompleted(error, 0, now);
+            return;
         }
+
+        string unsaved = "The tags are changed, but a restart would undo that. " + error;
+        Apply(tags, _held, (other, count, end) => onCompleted(other ?? unsaved, count, end), now);
     }
 
     private void Apply(Tags own, HeldTags held, CallCompleted onCompleted, Instant now)

@@ -55,6 +55,7 @@ internal sealed class RetirementFile(AgentConfig config)
         {
             Libc.RemoveFile(MemberFile.PathOf(config));
             Libc.RemoveFile(config.Get(Settings.SnapshotPath));
+            Libc.RemoveFile(config.Get(Settings.SnapshotPath) + ChangedTagsFile.Suffix);
             Libc.RemoveFile(_path);
         }
     }

@@ -15,6 +15,7 @@ using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Commands;
 
@@ -111,10 +112,14 @@ internal sealed class AgentLifecycle(
         byte[] encryptKey = AgentSetup.DecodeKey(options);
         _ = options.Profile;
         log.Console.Output("Starting Serf agent...");
+        Tags configured = options.Tags;
         options = AgentSetup.LoadTags(options, log);
         GossipKeys keys = AgentSetup.LoadKeys(options, encryptKey, log);
         SerfAgent agent = StartStep.Node.Run(() =>
             new SerfAgent(options, network, keys, log, telemetry.Metrics, _notices));
+
+        // A change that the configuration has overridden must not return with an earlier configuration.
+        _ = options.ChangedTags?.Save(configured, options.Tags);
         agent.Start();
         _retirement.Remove();
         try

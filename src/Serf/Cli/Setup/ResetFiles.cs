@@ -16,7 +16,7 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
 {
     // The snapshot, and what the agent keeps beside it.
     private static readonly string[] _snapshotSuffixes =
-        ["", SnapshotDisk.FreshSuffix, ".members", ".protected", ".retired", ".signatures"];
+        ["", SnapshotDisk.FreshSuffix, ".members", ".protected", ".retired", ".signatures", ".tags"];
 
     private string DefaultStore => place.StateDirectory + "/events";
 
