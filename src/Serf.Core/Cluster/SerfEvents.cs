@@ -186,6 +186,24 @@ internal sealed class UserEvent : SerfEvent
     /// <summary>Compares the target with this node, before other threads get the event.</summary>
     public void CheckTarget(ByteString node, Tags tags) => _isSelected = Target?.Selects(node, tags) == true;
 
+    /// <summary>The order that all nodes agree on. A batch has the place of its rollout.</summary>
+    public bool IsBefore(UserEvent other)
+    {
+        (EventId own, EventId theirs) = (Rollout, other.Rollout);
+        return own == default && theirs == default && LamportTime != other.LamportTime
+            ? LamportTime < other.LamportTime
+            : EventId.Compare(own == default ? Id : own, theirs == default ? other.Id : theirs) < 0;
+    }
+
+    /// <summary>
+    /// The other event is a newer version of this one. The order of equal events makes no difference, but equal
+    /// commands may each install something else.
+    /// </summary>
+    public bool IsOutdatedBy(UserEvent other) => IsBefore(other) && Name == other.Name
+        && (Command is null) == (other.Command is null)
+        && (Command is not null || (Files?.Id ?? default) != (other.Files?.Id ?? default)
+            || !Payload.AsSpan().SequenceEqual(other.Payload));
+
     /// <summary>An early event as other nodes receive it.</summary>
     internal UserEvent At(ulong time) => new(time, WireName, Payload, Coalesce)
     {

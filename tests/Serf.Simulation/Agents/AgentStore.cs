@@ -77,6 +77,12 @@ internal sealed class AgentStore : IStoreRunner, IStoredResults
         return _ => found(userEvent, results);
     });
 
+    public void FindNewerRun(UserEvent userEvent, Action<EventId?> found) => Run((store, _) =>
+    {
+        EventId? newer = store.FindNewerRun(userEvent);
+        return _ => found(newer);
+    });
+
     // On a full disk the result is lost.
     public void Add(EventId id, HandlerResult result) => _thread.Post(() =>
     {

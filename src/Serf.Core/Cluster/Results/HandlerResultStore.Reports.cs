@@ -89,7 +89,12 @@ internal sealed partial class HandlerResultStore
     {
         if (entry.Results.Count > 0)
         {
-            return new(RunState.Ended, [.. entry.Results]);
+            EventId? disorder = entry.Place?.OutOfOrderWith;
+            return new(RunState.Ended, [.. entry.Results])
+            {
+                OutOfOrderWith = disorder,
+                AllowsAnyOrder = disorder is not null,
+            };
         }
 
         if (entry.Refusal is { } reason)

@@ -47,10 +47,22 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         {
             found(Rejected(ReportOfCommand(entry), FailureText.Refusal("a command is never repeated")));
         }
+        else if (stored is not null && IsVersion(entry.Event) && retry.Number != entry.LastRetry
+            && entry.OutdatedBy is null && entry.Results.Exists(static result => !result.IsSuccess))
+        {
+            // The memory has neither the events before the agent's start, nor those long ago.
+            stored.FindNewerRun(entry.Event, newer =>
+            {
+                entry.OutdatedBy = newer;
+                Begin();
+            });
+        }
         else
         {
-            handlers.Describe(entry.Event, handling => RetryHandlers(entry, handling, retry, found));
+            Begin();
         }
+
+        void Begin() => handlers.Describe(entry.Event, handling => RetryHandlers(entry, handling, retry, found));
     });
 
     public void Stop(EventId id, Signature signature)
@@ -74,6 +86,9 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         Results = report.LastResults.ConvertAll(
             result => result.IsSuccess ? result : result with { Failure = rejection, Output = [] }),
     };
+
+    // Other events are each a task of their own.
+    private static bool IsVersion(UserEvent userEvent) => userEvent.Coalesce || userEvent.Rollout != default;
 
     private static int SecondsOf(Instant at) => (int)(at.Nanoseconds / 1_000_000_000);
 
@@ -134,7 +149,7 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         }
 
         Admission? admission = gate?.AdmitRetry(entry.Event, retry.Signature, clock.WallTime);
-        if ((admission?.Rejection ?? Outdated(entry.Event)) is { } rejection)
+        if ((admission?.Rejection ?? Outdated(entry)) is { } rejection)
         {
             found(Rejected(report, FailureText.Refusal(rejection)));
             return;
@@ -168,8 +183,8 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
     }
 
     // The retry would undo the newer event on this node alone.
-    private string? Outdated(UserEvent userEvent) =>
-        userEvent.Coalesce && _order.NewerThan(userEvent) is [.., { } newest]
-            ? $"the newer event {newest.Event.Id} has run here; to go back, send this one again"
+    private string? Outdated(EventRuns entry) => IsVersion(entry.Event)
+        && (_order.NewerThan(entry.Event) is [.., { } newest] ? newest.Event.Id : entry.OutdatedBy) is { } newer
+            ? $"the newer event {newer} has run here; to go back, send this one again"
             : null;
 }

@@ -99,6 +99,12 @@ internal sealed partial class HandlerResultStore(
         EventRuns entry = Add(userEvent);
         entry.RepeatCount -= isRepeat ? 1 : 0;
 
+        // Commands run side by side, so one that began first may still have had the last word.
+        if (userEvent.Command is not null && entry.Place is { } place && !result.Kind.IsRefusal)
+        {
+            place.OutOfOrderWith ??= _order.MarkNewer(userEvent);
+        }
+
         // One slow handler can keep the results of many events here that other handlers have finished.
         bool dropsOutput = _entries.Count > 2 * Limits.HistoryCountMax && !IsAwaited(entry);
         entry.Add(dropsOutput ? result with { Output = [] } : result);
@@ -119,7 +125,8 @@ internal sealed partial class HandlerResultStore(
     }
 
     private bool MayRun(UserEvent userEvent) =>
-        userEvent.Delivery == DeliveryKind.Handlers
+        (userEvent.Delivery == DeliveryKind.Handlers
+            || (userEvent.Delivery == DeliveryKind.Command && userEvent.Rollout != default))
         && (userEvent.ExpiresAt == long.MaxValue || clock.WallTime <= userEvent.ExpiresAt);
 
     private bool EndMerging(EventRuns entry, List<EventRuns> same)

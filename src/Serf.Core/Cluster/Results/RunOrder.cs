@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
@@ -6,7 +5,7 @@ namespace Serf.Cluster.Results;
 
 /// <summary>
 /// Finds events of one name that this node's handlers receive out of order
-/// (<c>docs/protocol/commands.md#simultaneous-events</c>). Events are ordered by Lamport time and then by hash, so if
+/// (<c>docs/protocol/commands.md#simultaneous-events</c>). All nodes order events in the same way, so if
 /// two nodes run two events in different orders, one of the nodes notices. Node thread only.
 /// </summary>
 internal sealed class RunOrder
@@ -27,7 +26,7 @@ internal sealed class RunOrder
 
         Place place = new(userEvent);
         int index = places.Count;
-        while (index > 0 && IsBefore(userEvent, places[index - 1].Event))
+        while (index > 0 && userEvent.IsBefore(places[index - 1].Event))
         {
             index--;
         }
@@ -51,10 +50,9 @@ internal sealed class RunOrder
         return newer.Count > 0 ? newer[^1].Event.Id : null;
     }
 
-    /// <summary>The newer events with another payload. The order of equal ones makes no difference.</summary>
+    /// <summary>See <see cref="UserEvent.IsOutdatedBy"/>.</summary>
     public List<Place> NewerThan(UserEvent userEvent) =>
-        _byName.GetValueOrDefault(userEvent.Name, []).FindAll(other => IsBefore(userEvent, other.Event)
-            && !userEvent.Payload.AsSpan().SequenceEqual(other.Event.Payload));
+        _byName.GetValueOrDefault(userEvent.Name, []).FindAll(other => userEvent.IsOutdatedBy(other.Event));
 
     public void Forget(Place? place)
     {
@@ -64,10 +62,6 @@ internal sealed class RunOrder
             _byName.Remove(place.Event.Name);
         }
     }
-
-    private static bool IsBefore(UserEvent left, UserEvent right) => left.LamportTime == right.LamportTime
-        ? left.Id.Hash < right.Id.Hash
-        : left.LamportTime < right.LamportTime;
 
     /// <summary>One event in the order of its name.</summary>
     public sealed class Place(UserEvent userEvent)

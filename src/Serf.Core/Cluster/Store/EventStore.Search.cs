@@ -33,6 +33,29 @@ internal sealed partial class EventStore
         return found;
     }
 
+    /// <returns>The last event that outdates this one and that a handler has run for; null for none.</returns>
+    public EventId? FindNewerRun(UserEvent userEvent)
+    {
+        EventId? found = null;
+        HashSet<EventId> newer = [];
+        ulong time = userEvent.Rollout == default ? userEvent.LamportTime : userEvent.Rollout.Time;
+        _chunks.Visit(BlockChecksums.BlockOf(time), ulong.MaxValue, (in StoreRecord record, ulong position) =>
+        {
+            if (EventRecord.TryRead(record, out EventRecord eventRecord))
+            {
+                _ = eventRecord.Name.StartsWith(userEvent.Name.Span) && eventRecord.ToEvent(position) is { } other
+                    && userEvent.IsOutdatedBy(other) && newer.Add(other.Id);
+            }
+            else if (AuxiliaryRecords.TryRead(record, out EventId id, out VarintReader parts) && newer.Remove(id)
+                && HandlerResult.Read(ref parts) is { IsFetchOnly: false } result)
+            {
+                // A refusal may be followed by a run.
+                found = result.Kind.IsRefusal && newer.Add(id) ? found : id;
+            }
+        });
+        return found;
+    }
+
     /// <summary>Lists the events of a range of Lamport times. It ends with the block that exceeds a count.</summary>
     /// <param name="to">Exclusive.</param>
     public List<EventId> ListIds(ulong from, ulong to, int enoughCount)

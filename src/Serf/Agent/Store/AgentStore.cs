@@ -147,6 +147,12 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         return _ => found(userEvent, results);
     });
 
+    public void FindNewerRun(UserEvent userEvent, Action<EventId?> found) => Run((store, _) =>
+    {
+        EventId? newer = store.FindNewerRun(userEvent);
+        return _ => found(newer);
+    });
+
     public void ReadHistory(
         HistoryCursor place, long since, Action<List<HistoryEntry>?, HistoryCursor, Instant> read) =>
         Run((store, _) =>

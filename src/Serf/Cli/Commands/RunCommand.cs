@@ -207,7 +207,10 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         {
             AllowsLateStarts = _expires.IsSet,
         };
-        EventBatches batches = new(context, client, newer: null, request, Follow(), _sign, isJson)
+        using NewerEvents? newer = _rollout.IsWanted()
+            ? new(() => Connect(context, SendFailure), request.Name.ToString(), isCommand: true)
+            : null;
+        EventBatches batches = new(context, client, newer, request, Follow(), _sign, isJson)
         {
             Upload = upload,
             Output = output,

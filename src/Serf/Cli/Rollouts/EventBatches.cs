@@ -6,7 +6,6 @@ using Serf.Cli.Results;
 using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster;
-using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
@@ -14,7 +13,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cli.Rollouts;
 
 /// <summary>Sends one event for each batch.</summary>
-/// <param name="newer">Null for commands, which do not replace each other.</param>
+/// <param name="newer">Null unless the events belong to a rollout.</param>
 /// <param name="request">Its target has the tag filters of the rollout.</param>
 /// <param name="follow">The request for a batch's results, without the ID.</param>
 internal sealed class EventBatches(
@@ -32,9 +31,8 @@ internal sealed class EventBatches(
     private readonly EventTarget _filters = request.Target?.WithNodes([]) ?? new([], Tags.Empty);
     private readonly Dictionary<string, string> _idOfNode = [];
     private readonly List<string> _batchIds = [];
-    private EventId _rollout = new(0, (ulong)Random.Shared.Next(1, 0x10000));
+    private readonly RolloutConflicts? _conflicts = newer is null ? null : new(newer);
     private string _id = "";
-    private string? _disorder;
     private SentCommand? _command;
 
     public string Name => request.Name.ToString();
@@ -74,7 +72,7 @@ internal sealed class EventBatches(
         string Announce(EventTarget target)
         {
             string id = Publish(target, members);
-            newer?.RecordOwn(id);
+            _conflicts?.RecordOwn(id);
             return id;
         }
     }
@@ -82,7 +80,8 @@ internal sealed class EventBatches(
     public void Send(List<RpcMember> batch)
     {
         // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
-        EventTarget target = _filters.ForBatch(batch.ConvertAll(static member => member.Name), _rollout);
+        EventTarget target =
+            _filters.ForBatch(batch.ConvertAll(static member => member.Name), _conflicts!.Rollout);
         _id = Publish(target, batch);
         _batchIds.Add(_id);
         batch.ForEach(member => _idOfNode[member.Name.ToString()] = _id);
@@ -105,10 +104,10 @@ internal sealed class EventBatches(
 
     public void Follow(EventOutcome outcome)
     {
-        newer?.RecordOwn(_id);
+        _conflicts?.RecordOwn(_id);
         PrinterFor(outcome).Follow(client, follow with { Id = _id }, (node, report) =>
         {
-            RecordOrder(node, report);
+            _conflicts?.RecordRun(node, report);
             outcome.Add(node, report);
         });
     }
@@ -126,7 +125,7 @@ internal sealed class EventBatches(
                 {
                     outcome.Add(node, report);
                     printer.Print(node, report);
-                    RecordOrder(node, report);
+                    _conflicts?.RecordRun(node, report);
                 }
             });
         }
@@ -144,32 +143,26 @@ internal sealed class EventBatches(
     public void ReportKept(OutcomeVerdict verdict) =>
         KeptEvents.Report(context, client, Commands is null ? _batchIds : [], verdict);
 
-    public string? FindConflict(HashSet<string> nodes)
+    public void AwaitOlder(List<RpcMember> batch)
     {
-        if (newer is null)
+        if (Commands is not null && _conflicts is not null)
         {
-            return null;
+            TimeSpan timeout = TimeSpan.FromTicks(follow.Timeout / TimeSpan.NanosecondsPerTick);
+            _conflicts.AwaitOlder(context, client, batch, timeout, Announce);
         }
 
-        if (!newer.TryTake(out List<HistoryEntry> events))
+        // A batch that does nothing. Without it, the older rollout could always be one batch ahead.
+        void Announce(List<RpcMember> busy)
         {
-            return $"cannot tell whether a newer '{Name}' event was sent";
+            EventTarget target = EventTarget.Of([], []).With(request.Target!.Command!)
+                .ForBatch(busy.ConvertAll(static member => member.Name), _conflicts.Rollout);
+            SentCommand sent = Commands.Send(request with { Payload = [(byte)':'], Target = target }, busy);
+            sent.IsOver = true;
+            _conflicts.RecordOwn(sent.Id);
         }
-
-        foreach (HistoryEntry other in events)
-        {
-            (bool overlaps, bool isNewer) = (false, newer.IsNewer(other));
-            client.ReadReports(new FollowRunsRequest { Id = other.Id.ToString() }, (node, report) =>
-                overlaps |= nodes.Contains(node) && MayRun(report) && (isNewer || RunsLate(report)));
-            if (overlaps && (isNewer || _disorder is null))
-            {
-                string sender = other.SenderName.Length > 0 ? $" from {other.SenderName}" : "";
-                return $"stopped by a {(isNewer ? "newer" : "delayed")} '{Name}' event{sender} ({other.Id})";
-            }
-        }
-
-        return _disorder;
     }
+
+    public string? FindConflict(HashSet<string> nodes) => _conflicts?.Find(client, nodes);
 
     private ResultPrinter PrinterFor(EventOutcome outcome) =>
         new(context, isJson, isRetry: false, Expectation.All)
@@ -191,21 +184,6 @@ internal sealed class EventBatches(
             client.Remind(_silence, () => command.MentionSilent(context, alive, end));
         }
 
-        string id = _command?.Id ?? client.Publish(sign.Sign(sent));
-        _rollout = EventId.TryParse(id, out EventId own) ? RolloutMark.Resolve(_rollout, own.Time) : _rollout;
-        return id;
+        return _command?.Id ?? client.Publish(sign.Sign(sent));
     }
-
-    // A batch is not coalesced, so the node cannot know that its order matters.
-    private void RecordOrder(string node, EventReport report) =>
-        _disorder ??= report.OutOfOrderWith is { } other
-            ? $"{node} ran it out of order with another '{Name}' event ({other})"
-            : null;
-
-    private static bool RunsLate(EventReport report) =>
-        report.OutOfOrderWith is not null || report.State is RunState.Waiting or RunState.Unknown;
-
-    // An event that its signature does not allow changes nothing.
-    private static bool MayRun(EventReport report) => report.IsCounted
-        && !(report.Results.Count > 0 && report.LastResults.TrueForAll(static result => result.Kind.IsRefusal));
 }

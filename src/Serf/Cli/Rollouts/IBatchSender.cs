@@ -43,6 +43,12 @@ internal interface IBatchSender
     {
     }
 
+    /// <summary>Waits until no older rollout is at work on these nodes, if the nodes do not see to that.</summary>
+    /// <exception cref="CommandException">The wait has timed out.</exception>
+    void AwaitOlder(List<RpcMember> batch)
+    {
+    }
+
     /// <param name="nodes">All nodes of the rollout.</param>
     /// <returns>Null, or why the rollout must not go on: somebody else has sent something newer.</returns>
     string? FindConflict(HashSet<string> nodes);

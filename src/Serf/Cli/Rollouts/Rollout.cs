@@ -145,7 +145,8 @@ internal sealed partial class Rollout(
                 }
             }
 
-            if (number > 1 && FindConflict() is { } conflict)
+            sender.AwaitOlder(Divide(_size - busy.Count)[0].Members);
+            if (FindConflict() is { } conflict)
             {
                 return conflict;
             }
