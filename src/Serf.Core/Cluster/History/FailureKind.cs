@@ -6,11 +6,14 @@ internal enum FailureKind : byte
     /// <summary>The run has succeeded.</summary>
     None,
 
-    /// <summary>A signal, a timeout, a missing file, or a failure of a later release.</summary>
+    /// <summary>Another signal, a timeout, a missing file, or a failure of a later release.</summary>
     Other,
 
     /// <summary>The process has exited by itself, with a status other than 0.</summary>
     Exited,
+
+    /// <summary>The process has died of a SIGTERM that the agent has not sent, as in a shutdown.</summary>
+    Terminated,
 
     /// <summary>The node has not started the process.</summary>
     Refused,

@@ -38,6 +38,7 @@ internal static class FailureText
     private static readonly (string Prefix, FailureKind Kind)[] _kinds =
     [
         (ExitPrefix, FailureKind.Exited),
+        ("signal: terminated", FailureKind.Terminated),
         (StoppedBeforeStart, FailureKind.StoppedBeforeStart),
         (RefusalPrefix + SignedBeforeStart, FailureKind.RefusedByNewAgent),
         (RefusalPrefix + PerhapsSignedBeforeStart, FailureKind.RefusedByNewAgent),

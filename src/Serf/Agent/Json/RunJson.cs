@@ -15,7 +15,8 @@ internal static class RunJson
 
     /// <summary>One JSON object on a single line.</summary>
     /// <param name="kept">Says that the event may still run as a job; null if it does not.</param>
-    public static string Line(string node, EventOutcome outcome, string? kept = null)
+    /// <param name="isCutOff">The exit code of a command was lost in a restart that the client expected.</param>
+    public static string Line(string node, EventOutcome outcome, string? kept = null, bool isCutOff = false)
     {
         EventReport report = outcome.Reports[node];
         using JsonWriter json = new();
@@ -30,6 +31,7 @@ internal static class RunJson
         _ = report is { IsJob: true, State: RunState.Ended } ? json.Key("job"u8).Bool(true) : json;
         _ = report.Fetched is { } fetched ? json.Number("fetched_percent"u8, fetched / 10) : json;
         _ = kept is null ? json : json.Text("kept"u8, kept);
+        _ = isCutOff ? json.Key("cut_off"u8).Bool(true) : json;
         if (report.Holder is { } holder)
         {
             json.Key("held_by"u8).BeginObject();

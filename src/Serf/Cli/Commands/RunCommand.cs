@@ -36,6 +36,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly Flag<bool> _group = flags.AddBool("group");
+    private readonly HealthFlags _health = new(flags);
     private readonly InputFlags _input = new(flags);
     private readonly TargetFlags _target = new(flags);
     private readonly RolloutFlags _rollout = new(flags);
@@ -72,6 +73,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
                                     anywhere in the value. May be repeated; all must
                                     match. Default: all nodes.
         {{RolloutFlags.Help}}
+        {{HealthFlags.Help}}
           -sign=KEY                 Sign with this key: a file from "serf keygen -sign",
                                     fd:NUMBER or ssh-agent.
                                     Default: $SERF_SIGN, or ssh-agent.
@@ -93,6 +95,9 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
 
           Deploy to one node at a time, stopping if one fails:
             $ serf run -batch=1 -file=deploy.sh -file=app.tar.gz -- sh deploy.sh
+
+          Upgrade Serf, and go on only when the agents are back:
+            $ serf run -batch=10% -restart -file=serf -- ./serf install
         """;
 
     public override bool TakesProgram => true;
@@ -207,6 +212,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         {
             AllowsLateStarts = _expires.IsSet,
         };
+        CheckSender checks = new(client, _sign, _health, request.Lifetime);
         using NewerEvents? newer = _rollout.IsWanted()
             ? new(() => Connect(context, SendFailure), request.Name.ToString(), isCommand: true)
             : null;
@@ -215,22 +221,28 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
             Upload = upload,
             Output = output,
             Commands = sender,
+            Check = _health.IsWanted
+                ? new(context, client, () => Connect(context, SendFailure), _health, checks, output, isJson)
+                : null,
         };
         Rollout? rollout = _rollout.IsWanted()
             ? new(context, ["run", .. input.ResumeFlags, .. Words], _rollout, expectation, selection, batches)
             : null;
+        checks.RequireRoom();
         if (_dryRun.Value)
         {
             return new DryRun(context, isJson, request, _sign.Size)
             {
                 Files = upload?.Manifest,
                 Label = ("Command", "command"),
+                Health = _health,
             }.Print(selection, rollout);
         }
 
         bool isCutShort = true;
         try
         {
+            checks.RequireOtherMachines(request.Target!);
             int status = rollout is not null
                 ? output.Conclude(rollout.Run(client))
                 : RunEverywhere(context, selection, members, batches, expectation);
@@ -278,6 +290,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
     private void CheckFlags(EventTarget target, bool isJson)
     {
         bool isRollout = _rollout.IsWanted();
+        _health.Validate(isRollout);
         bool hasCommand = string.Concat(Flags.Arguments).Trim().Length > 0;
         if (_stop.IsSet)
         {

@@ -29,6 +29,9 @@ internal sealed class LostOutput
         _size += Math.Clamp(size, 0, long.MaxValue - _size);
     }
 
+    /// <summary>The node's agent was meant to end, and may have taken the last output with it.</summary>
+    public void Excuse(string node) => _ = _size == 0 && _nodes.Remove(node);
+
     /// <summary>Names the nodes on stderr.</summary>
     /// <returns>Whether the command must fail: only a person at a terminal is sure to notice.</returns>
     public bool Report(CliContext context)

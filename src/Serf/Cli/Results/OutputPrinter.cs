@@ -44,6 +44,9 @@ internal sealed class OutputPrinter : ILineSink
     /// <summary>The node is in no group, although other nodes are.</summary>
     public bool IsLeftOut(string node) => _groups is { Printers.Count: > 0 } && !_groups.Printers.Contains(node);
 
+    /// <inheritdoc cref="LostOutput.Excuse"/>
+    public void ExcuseLoss(string node) => _lost.Excuse(node);
+
     /// <inheritdoc cref="OutputLines.Add"/>
     public void Add(string node, long skipped, ReadOnlySpan<byte> bytes)
     {

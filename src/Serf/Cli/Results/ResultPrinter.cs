@@ -55,6 +55,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <summary>The outcome of the rollout that this event is a batch of. It decides who counts.</summary>
     public EventOutcome? Rollout { get; init; }
 
+    /// <summary>Tells the nodes whose results somebody else prints later; null for none.</summary>
+    public Predicate<string>? IsHeld { get; init; }
+
     /// <summary>The nodes that should have succeeded.</summary>
     public List<string> Counted => _outcome.Nodes(static outcome => outcome != NodeOutcome.Excused);
 
@@ -245,6 +248,11 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         if (report.IsFinal)
         {
             Output?.EndLate(node, report);
+        }
+
+        if (IsHeld?.Invoke(node) == true)
+        {
+            return;
         }
 
         if (isJson)

@@ -2,11 +2,13 @@ using System;
 using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
+using Serf.Cli.Formatting;
 using Serf.Cli.Results;
 using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Results;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
@@ -40,7 +42,10 @@ internal sealed class EventBatches(
     public bool IsQuery => false;
 
     public int NameRoom => EventRoom - RolloutMark.Size
-        - sign.Size - request.Name.Length - (request.Payload?.Length ?? 0) - _filters.Bytes.Length;
+        - sign.Size - request.Name.Length - _filters.Bytes.Length
+        - Math.Max(request.Payload?.Length ?? 0, Check?.PayloadSize ?? 0);
+
+    public string? EntryNode => Check?.EntryNode;
 
     private List<string> Expected { get; set; } = [];
 
@@ -52,6 +57,9 @@ internal sealed class EventBatches(
 
     /// <summary>Null unless the events are commands.</summary>
     public CommandSender? Commands { get; init; }
+
+    /// <summary>Null unless nodes must be back and healthy after their commands.</summary>
+    public BatchCheck? Check { get; init; }
 
     public List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members)
     {
@@ -79,6 +87,12 @@ internal sealed class EventBatches(
 
     public void Send(List<RpcMember> batch)
     {
+        (batch, _id) = (Check?.Begin(batch) ?? batch, "");
+        if (batch.Count == 0)
+        {
+            return;
+        }
+
         // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
         EventTarget target =
             _filters.ForBatch(batch.ConvertAll(static member => member.Name), _conflicts!.Rollout);
@@ -104,17 +118,30 @@ internal sealed class EventBatches(
 
     public void Follow(EventOutcome outcome)
     {
-        _conflicts?.RecordOwn(_id);
-        PrinterFor(outcome).Follow(client, follow with { Id = _id }, (node, report) =>
+        try
         {
-            _conflicts?.RecordRun(node, report);
-            outcome.Add(node, report);
-        });
+            if (_id.Length > 0)
+            {
+                FollowBatch(outcome);
+            }
+        }
+        catch (RpcClientException exception) when (Check?.Survives(exception) == true)
+        {
+            // The check asks for the result again.
+        }
+
+        Check?.Await(outcome);
     }
 
     public void Refresh(List<string> nodes, bool waits, EventOutcome outcome)
     {
         HashSet<string> open = [.. nodes.FindAll(_idOfNode.ContainsKey)];
+        if (waits && open.Count > 0)
+        {
+            string names = NameList.Of(nodes.FindAll(open.Contains));
+            context.Error.Write(VisibleText.Of("Waiting for nodes of earlier batches to finish: " + names) + "\n");
+        }
+
         ResultPrinter printer = PrinterFor(outcome);
         foreach (string id in new SortedSet<string>(new List<string>(open).ConvertAll(one => _idOfNode[one])))
         {
@@ -123,17 +150,20 @@ internal sealed class EventBatches(
             {
                 if (report.IsFinal && open.Remove(node))
                 {
-                    outcome.Add(node, report);
+                    Take(node, id, report, outcome);
                     printer.Print(node, report);
                     _conflicts?.RecordRun(node, report);
                 }
             });
         }
+
+        Check?.Await(outcome);
     }
 
     public void AwaitStops(EventOutcome outcome) => Commands?.AwaitStops(isJson, (node, report) =>
     {
-        if (report.State == RunState.Ended && outcome.Reports.GetValueOrDefault(node) is { IsFinal: false })
+        if (report.State == RunState.Ended && outcome.Reports.GetValueOrDefault(node) is { IsFinal: false }
+            && (Check is null || !(report.IsSuccess || Check.Holds(node))))
         {
             outcome.Add(node, report);
         }
@@ -164,11 +194,40 @@ internal sealed class EventBatches(
 
     public string? FindConflict(HashSet<string> nodes) => _conflicts?.Find(client, nodes);
 
+    private void FollowBatch(EventOutcome outcome)
+    {
+        // The connection may end before the first report.
+        if (EntryNode is { } entry && Expected.Contains(entry))
+        {
+            Take(entry, _id, new(RunState.Silent, []), outcome);
+        }
+
+        _conflicts?.RecordOwn(_id);
+        PrinterFor(outcome).Follow(client, follow with { Id = _id }, (node, report) =>
+        {
+            _conflicts?.RecordRun(node, report);
+            Take(node, _id, report, outcome);
+        });
+    }
+
+    private void Take(string node, string id, EventReport report, EventOutcome outcome)
+    {
+        if (Check is null)
+        {
+            outcome.Add(node, report);
+        }
+        else
+        {
+            Check.Take(node, id, report, _command!.HasBegun(node), outcome);
+        }
+    }
+
     private ResultPrinter PrinterFor(EventOutcome outcome) =>
         new(context, isJson, isRetry: false, Expectation.All)
         {
             Expected = Expected,
             Rollout = outcome,
+            IsHeld = Check is null ? null : Check.Holds,
             Output = Output,
             Style = _command ?? ResultStyle.OfEvents,
         };

@@ -45,6 +45,9 @@ internal sealed class SentCommand(string id, EventTarget target, DateTime starts
     /// <summary>The node was down, and refuses the command if it ever receives it.</summary>
     public bool Excludes(string node) => target.Command!.Excludes(ByteString.FromText(node));
 
+    /// <summary>The node has reported the command as running.</summary>
+    public bool HasBegun(string node) => _begun.Contains(node);
+
     public override void PrintId(CliContext context, string id, bool isJson, bool isBatch) =>
         context.Error.Write(isBatch ? $"Command {Id}\n" : "");
 

@@ -9,6 +9,7 @@ public sealed class FailureTextTests
     [Theory]
     [InlineData("", nameof(FailureKind.None))]
     [InlineData("exit status 3", nameof(FailureKind.Exited))]
+    [InlineData("signal: terminated", nameof(FailureKind.Terminated))]
     [InlineData("signal: killed", nameof(FailureKind.Other))]
     [InlineData("refused: the signature has expired", nameof(FailureKind.Refused))]
     [InlineData("refused: it was signed before this agent started", nameof(FailureKind.RefusedByNewAgent))]
