@@ -71,12 +71,13 @@ public sealed partial class OutcomeCall
 
     public string? EventId => EventLine().Match(Output) is { Success: true } match ? match.Groups[1].Value : null;
 
-    public string? ResumeCommand => ResumeLines().Match(Error) is { Success: true } match ? match.Groups[1].Value : null;
+    /// <summary>With exec, so that sh takes neither the lines after it for commands, nor their exit code.</summary>
+    public string? ResumeCommand => ResumeLines().Match(Error) is { Success: true } match ? $"exec {match.Groups[1].Value}" : null;
 
     public string Label => Kind switch
     {
         CallKind.First => Request.Label,
-        CallKind.Resume => Request.Kind == RequestKind.Query ? "query -batch, resumed" : "event -batch, resumed",
+        CallKind.Resume => $"{Request.Label.Split(' ')[0]} -batch, resumed",
         _ => Request.Kind == RequestKind.Job ? "job -retry" : "event -retry",
     };
 

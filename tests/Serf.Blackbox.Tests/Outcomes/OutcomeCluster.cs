@@ -27,6 +27,8 @@ public sealed class OutcomeCluster : IDisposable
         Home = Directory.CreateTempSubdirectory("serf-outcomes-").FullName;
         Ledger = new OutcomeLedger(Home, Path.Combine(_logs, "ledger"));
         File.CreateSymbolicLink(Path.Combine(Home, "serf"), Path.GetFullPath(Binaries.Ours));
+        string key = CliResult.Of(Binaries.Ours, "keygen", $"-sign={Home}/key").Output.Trim();
+        File.WriteAllText(Path.Combine(Home, "run.json"), $$"""{ "run_signers": ["ops:{{key}}"] }""");
         File.WriteAllText(Path.Combine(Home, "agent.json"), """
             { "reconnect_interval": "1s", "retry_interval": "1s", "broadcast_timeout": "1s", "rejoin_after_leave": true }
             """);
@@ -73,6 +75,7 @@ public sealed class OutcomeCluster : IDisposable
         {
             string[] filters = ["user:deploy", "query:check", "one:job"];
             flags.AddRange(filters.Select(filter => $"-event-handler={filter}={Ledger.Handler} {filter[..3]}"));
+            flags.Add($"-config-file={Home}/run.json");
             flags.AddRange(Number % 3 == 0 ? ["-event-handler=user=true"] : []);
         }
 

@@ -22,6 +22,7 @@ public sealed partial class OutcomeJudge(OutcomeRound round, IReadOnlyList<Handl
         HandlerRun? changed = runs.FirstOrDefault(run => run.Start >= round.Start && !inputs.Contains(run.Payload));
         return findings
             .Append(MixedVersions())
+            .Append(Overwritten())
             .Append(changed is null ? null : $"PAYLOAD: {changed.Node} received {changed.Payload}, which nobody meant to send")
             .OfType<string>();
     }
@@ -151,6 +152,21 @@ public sealed partial class OutcomeJudge(OutcomeRound round, IReadOnlyList<Handl
         return Summary().IsMatch(call.Output + call.Error) && (isComplete || call.ResumeCommand is not null)
             ? null
             : $"RESUME: no summary or no resume command after the signal {call.Signal}";
+    }
+
+    /// <summary>The rollout that ends last, resumed or not, vouches for its version on all nodes that have run it.</summary>
+    private string? Overwritten()
+    {
+        OutcomeCall last = round.Calls.MaxBy(call => call.End)!;
+        if (round.Rival is null || round.Faults.Count > 0 || last is not { ExitCode: 0, Request.Kind: RequestKind.Rollout })
+        {
+            return null;
+        }
+
+        OutcomeMachine[] stale = [.. Machines.Where(machine => Runs(last.Request, machine).Any(run => run.SucceededBy(last.End))
+            && runs.Where(run => run.Node == machine.Name && run.SucceededBy(last.End))
+                .OrderBy(run => run.End).Last().Payload != last.Request.Input)];
+        return stale.Length == 0 ? null : $"MIXED: the last command exits with 0, and another version ran last on {Names(stale)}";
     }
 
     private string? MixedVersions()

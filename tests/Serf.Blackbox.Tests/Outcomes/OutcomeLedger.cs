@@ -43,6 +43,7 @@ public sealed class OutcomeLedger
             }
             payload=
             for byte in $(od -An -v -tx1); do payload=$payload$byte; done
+            [ "$1" != run ] || trap 'record 143; exit 143' TERM
             record start
             plan=$(cat "{{_plans}}/$SERF_SELF_NAME.$payload" 2>/dev/null) || plan='0 0 keep'
             set -- $plan
@@ -75,9 +76,8 @@ public sealed class OutcomeLedger
             {
                 runs.Add(new HandlerRun(words[1], words[4][1..], process, at, double.PositiveInfinity, 0));
             }
-            else
+            else if (runs.FindLastIndex(run => run.Process == process) is >= 0 and int index)
             {
-                int index = runs.FindLastIndex(run => run.Process == process);
                 runs[index] = runs[index] with { End = at, ExitCode = int.Parse(words[3], CultureInfo.InvariantCulture) };
             }
         }

@@ -20,6 +20,9 @@ public sealed record OutcomeRequest(RequestKind Kind, string Payload)
     /// <summary>A timeout in seconds that a whole cluster keeps even on a busy machine.</summary>
     public const int LongTimeout = 30;
 
+    /// <summary>For a rollout of <c>serf run</c>, the directory with the key and the handler; otherwise null.</summary>
+    public string? CommandHome { get; init; }
+
     public string? Role { get; init; }
 
     public IReadOnlyList<string> Nodes { get; init; } = [];
@@ -43,12 +46,19 @@ public sealed record OutcomeRequest(RequestKind Kind, string Payload)
     {
         get
         {
-            List<string> words = [Kind == RequestKind.Query ? $"query -timeout={Timeout}s" : $"event -wait={Timeout}s"];
+            List<string> words = CommandHome is not null
+                ? [$"run -n -sign={CommandHome}/key -timeout={LongTimeout}s -expires={Timeout}s -tag='role=^(web|db)$'"]
+                : [Kind == RequestKind.Query ? $"query -timeout={Timeout}s" : $"event -wait={Timeout}s"];
             words.AddRange(Role is null ? [] : [$"-tag='role=^{Role}$'"]);
             words.AddRange(Nodes.Select(node => $"-node={node}"));
             words.AddRange(Expect is null ? [] : [$"-expect={Expect}"]);
             words.AddRange(Batch is null ? [] : [$"-batch={Batch}"]);
             words.AddRange(Failures == 0 ? [] : [$"-failures={Failures}"]);
+            if (CommandHome is not null)
+            {
+                return $"exec serf {string.Join(' ', words)} -- 'echo {Payload} | sh {CommandHome}/handler run'";
+            }
+
             words.AddRange(Coalesces ? [] : ["-coalesce=false"]);
             string name = Kind switch { RequestKind.Query => "check", RequestKind.Job => "job", _ => "deploy" };
             string escaped = string.Concat(Payload.Select(
@@ -61,7 +71,7 @@ public sealed record OutcomeRequest(RequestKind Kind, string Payload)
     public string Label => Kind switch
     {
         RequestKind.Event => $"event -wait{(Role is not null ? " -tag" : Nodes.Count > 0 ? " -node" : "")}",
-        RequestKind.Rollout => "event -batch",
+        RequestKind.Rollout => CommandHome is null ? "event -batch" : "run -batch",
         RequestKind.Query => "query -batch",
         _ => "job -wait",
     } + (Expect is null ? "" : Expect == "alive" ? " -expect=alive" : Expect.EndsWith('%') ? " -expect=N%" : " -expect=N");
@@ -100,6 +110,6 @@ public sealed record OutcomeRequest(RequestKind Kind, string Payload)
         (text.EndsWith('%'), int.Parse(text.TrimEnd('%'), CultureInfo.InvariantCulture));
 
     /// <summary>Tags count as they were before the first command.</summary>
-    public bool Selects(OutcomeMachine machine) =>
-        (Role is null || machine.Role == Role) && (Nodes.Count == 0 || Nodes.Contains(machine.Name));
+    public bool Selects(OutcomeMachine machine) => (CommandHome is null || machine.HasHandlers)
+        && (Role is null || machine.Role == Role) && (Nodes.Count == 0 || Nodes.Contains(machine.Name));
 }

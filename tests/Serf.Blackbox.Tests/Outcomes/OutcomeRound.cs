@@ -21,6 +21,7 @@ public sealed class OutcomeRound
     private readonly OutcomeFaults _faults;
     private bool _hasBadPlan;
     private bool _changesTags;
+    private bool _isCommand;
 
     public OutcomeRound(OutcomeCluster cluster, int number, int seed)
     {
@@ -55,6 +56,7 @@ public sealed class OutcomeRound
     {
         OutcomeScenario scenario = IsOpening ? OutcomeScenario.Openings[Cluster.Number] : OutcomeScenario.Draw(_chance);
         ILookup<Moment, FaultKind> moments = scenario.Faults.ToLookup(fault => fault.Moment, fault => fault.Kind);
+        _isCommand = scenario.IsCommand;
         OutcomeRequest request = Draw(
             scenario.Kind, "a", isShort: moments.Count > 0, mayChangeTags: !scenario.HasRival, moments.Contains(Moment.After));
         OutcomeRequest? rival = scenario.HasRival ? DrawRival(request) : null;
@@ -104,6 +106,7 @@ public sealed class OutcomeRound
     {
         OutcomeRequest request = OutcomeRequest.Draw(_chance, Cluster, kind, $"{letter}{Number}");
         request = IsOpening ? new OutcomeRequest(kind, request.Payload) { Batch = request.Batch is null ? null : "1" } : request;
+        request = _isCommand ? request with { Payload = $"{letter}{Number}", CommandHome = Cluster.Home } : request;
         bool isLate = !IsOpening && _chance.Next(12) == 0;
         bool fails = mustFail || (!IsOpening && _chance.Next(4) == 0);
         bool changesTags = mayChangeTags && _chance.Next(4) == 0;
@@ -123,18 +126,22 @@ public sealed class OutcomeRound
 
     private OutcomeRequest DrawRival(OutcomeRequest first)
     {
-        RequestKind kind = first.Kind == RequestKind.Rollout && _chance.Next(3) == 0 ? RequestKind.Event : first.Kind;
+        RequestKind kind = first.Kind == RequestKind.Rollout && !_isCommand && _chance.Next(3) == 0 ? RequestKind.Event : first.Kind;
         OutcomeRequest rival = Draw(kind, "b", first.Timeout != OutcomeRequest.LongTimeout, mayChangeTags: false, mustFail: false);
 
         // With larger batches, it overtakes the first rollout.
         return rival.Batch is not null && (IsOpening || _chance.Next(2) == 0) ? rival with { Batch = "100%" } : rival;
     }
 
-    /// <summary>An event follows within the time of coalescing. A rollout is overtaken after its first run has begun.</summary>
+    /// <summary>An event follows within the time of coalescing. A rollout is mostly overtaken after its first run has begun.</summary>
     private void StartRival(OutcomeCall first, OutcomeRequest request)
     {
-        Await(10, () => first.Request.Batch is null || first.HasEnded || HasBegun(first.Request));
-        _chance.Pause(0, 0.5);
+        if (IsOpening || first.Request.Batch is null || _chance.Next(4) > 0)
+        {
+            Await(10, () => first.Request.Batch is null || first.HasEnded || HasBegun(first.Request));
+            _chance.Pause(0, 0.5);
+        }
+
         Rival = Call(request, CallKind.First, null, request.Script);
     }
 
@@ -163,14 +170,14 @@ public sealed class OutcomeRound
     private void FollowUp(OutcomeCall call, FaultKind[] faults)
     {
         string? id = call.EventId;
-        string? Next() => call.ExitCode == 0 || Rival is not null ? null
+        string? Next() => call.ExitCode == 0 ? null
             : call.Request.Batch is not null ? call.ResumeCommand
-            : id is null ? null
+            : id is null || Rival is not null ? null
             : $"exec serf event -wait={call.Request.Timeout}s -retry={id}";
 
         void Again(string script)
         {
-            bool isCalm = IsCalm && call.Request.Timeout == OutcomeRequest.LongTimeout && call.Request.Expect is null;
+            bool isCalm = IsCalm && Rival is null && call.Request.Timeout == OutcomeRequest.LongTimeout && call.Request.Expect is null;
             CallKind kind = call.Request.Batch is null ? CallKind.Retry : CallKind.Resume;
 
             // After a signal, a retry may have nothing to run.

@@ -13,7 +13,8 @@ public enum Moment
 
 /// <summary>The outline of a round.</summary>
 public sealed record OutcomeScenario(
-    RequestKind Kind, (FaultKind Kind, Moment Moment)[] Faults, bool HasRival = false, bool HasSignal = false)
+    RequestKind Kind, (FaultKind Kind, Moment Moment)[] Faults, bool HasRival = false, bool HasSignal = false,
+    bool IsCommand = false)
 {
     /// <summary>The first round of each cluster, so that even a short run meets the likeliest false successes.</summary>
     public static OutcomeScenario[] Openings { get; } =
@@ -23,6 +24,8 @@ public sealed record OutcomeScenario(
         new(RequestKind.Rollout, [], HasRival: true),
         new(RequestKind.Rollout, [], HasSignal: true),
         new(RequestKind.Rollout, [(FaultKind.Crash, Moment.Before), (FaultKind.OperatorRestart, Moment.Before)]),
+        new(RequestKind.Rollout, [], HasRival: true, IsCommand: true),
+        new(RequestKind.Rollout, [], HasSignal: true, IsCommand: true),
         new(RequestKind.Query, [(FaultKind.Crash, Moment.Before)]),
         new(RequestKind.Event, [(FaultKind.Leave, Moment.After)]),
         new(RequestKind.Event, [(FaultKind.Newcomer, Moment.Before)]),
@@ -41,6 +44,6 @@ public sealed record OutcomeScenario(
         };
         bool hasRival = kind != RequestKind.Query && chance.Next(faults.Length == 0 ? 2 : 5) == 0;
         bool hasSignal = !hasRival && chance.Next(kind is RequestKind.Rollout or RequestKind.Query ? 4 : 12) == 0;
-        return new OutcomeScenario(kind, faults, hasRival, hasSignal);
+        return new OutcomeScenario(kind, faults, hasRival, hasSignal, kind == RequestKind.Rollout && chance.Next(2) == 0);
     }
 }
