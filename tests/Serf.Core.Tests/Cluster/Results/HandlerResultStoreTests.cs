@@ -203,6 +203,33 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
         Assert.Empty(_repeated);
     }
 
+    [Theory]
+    [InlineData(false, 1, 2, false)]
+    [InlineData(false, 2, 1, true)]
+    [InlineData(true, 1, 2, true)]
+    public void Batches_are_ordered_by_their_rollouts_and_commands_must_not_overlap(
+        bool isCommand, ulong firstRollout, ulong secondRollout, bool isOutOfOrder)
+    {
+        UserEvent Batch(ulong rollout)
+        {
+            EventTarget target = EventTarget.Of([], []).ForBatch([ByteString.FromText("n0")], new EventId(rollout, 7));
+            target = isCommand ? target.With(new RemoteCommand(60)) : target;
+            UserEvent batch = new(10 + ++_time, target.AddTo(RemoteCommand.EventName), [(byte)rollout], coalesce: false)
+            {
+                Delivery = isCommand ? DeliveryKind.Command : DeliveryKind.Handlers,
+            };
+            _store.Delivered(batch, runCount: 1);
+            return batch;
+        }
+
+        (UserEvent first, UserEvent second) = (Batch(firstRollout), Batch(secondRollout));
+        End(first, "script");
+        End(second, "script");
+
+        Assert.Equal(isOutOfOrder ? second.Id : null, Report(first).OutOfOrderWith);
+        Assert.Equal(isOutOfOrder ? first.Id : null, Report(second).OutOfOrderWith);
+    }
+
     [Fact]
     public void The_report_and_the_retry_of_a_replaced_event_are_those_of_the_newer_one()
     {
