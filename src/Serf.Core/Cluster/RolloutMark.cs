@@ -1,3 +1,5 @@
+using System;
+using System.Collections.Generic;
 using System.Globalization;
 using Serf.Primitives;
 
@@ -14,6 +16,10 @@ internal static class RolloutMark
 {
     /// <summary>The bytes that a mark takes while Lamport times have up to ten digits.</summary>
     public const int Size = 25;
+
+    /// <summary>A filter that every node matches. It tells a try of <c>-check</c> from other commands.</summary>
+    public static KeyValuePair<ByteString, ByteString> CheckFilter { get; } =
+        new(ByteString.FromText("serf-check"), ByteString.FromText(".*"));
 
     public static ByteString TagName { get; } = ByteString.FromText("\0batch");
 
@@ -33,6 +39,9 @@ internal static class RolloutMark
     /// <summary>The rollout of an event with this mark and this Lamport time; the default for none.</summary>
     public static EventId Resolve(EventId mark, ulong time) =>
         mark is { Time: 0, Hash: > 0 } ? new(time, mark.Hash) : mark;
+
+    /// <param name="target">A command's target, as text.</param>
+    public static bool IsCheck(string target) => target.EndsWith(" serf-check=.*", StringComparison.Ordinal);
 
     /// <summary>Finds the mark in the history of an agent before 1.19, which shows it as a filter.</summary>
     public static EventId InText(string target, ulong time) =>

@@ -108,7 +108,7 @@ public sealed class RolloutTests : MixedTest
 
         Assert.Equal(1, rollout.WaitForExit(Patience));
         Assert.Contains("0 of 1 nodes succeeded, 1 not begun\n", rollout.Error, StringComparison.Ordinal);
-        Assert.EndsWith("-after=web1 -also=web1 deploy\n", rollout.Error, StringComparison.Ordinal);
+        Assert.Contains("-after=web1 -also=web1 deploy\n", rollout.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -456,8 +456,9 @@ public sealed class RolloutTests : MixedTest
         CliResult result = agents[0].Cli("event", "-tag=role=web", "-batch=1", "-expect=alive", "deploy");
 
         Assert.Equal(1, result.ExitCode);
-        Assert.Contains("\nweb2: down", result.Output, StringComparison.Ordinal);
-        Assert.Contains("-after=web2 -also=web2 deploy\n", result.Error, StringComparison.Ordinal);
+        Assert.Contains("count as failed, and go last: web2\n", result.Error, StringComparison.Ordinal);
+        Assert.Contains("-after=web1 -also=web2 deploy\n", result.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("for web2", agents[0].Run("history"), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -80,7 +80,7 @@ public sealed class AbsentMemberTests : IDisposable
 
     [Fact]
     public void A_rollout_has_no_place_for_those_that_are_gone() => Assert.Equal(
-        "Event: deploy\nBatch 1 of 2: ci1\nBatch 2 of 2: web1, web2 (stopped)\n",
+        "Event: deploy\nBatch 1 of 3: ci1\nBatch 2 of 3: web1\nBatch 3 of 3: web2 (stopped)\n",
         CliRun.Of(_server, "event", "-dry-run", "-batch=1", "deploy").Output);
 
     [Fact]

@@ -76,8 +76,28 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
     public void Probe(EventId probe, Action<EventReport> found)
     {
         NoteRequest();
-        handlers.HasHandler(
-            probe, exists => found(new EventReport(exists ? RunState.NotRun : RunState.NoHandler, [], IsDurable)));
+        handlers.HasHandler(probe, exists =>
+            found(new EventReport(exists ? RunState.NotRun : RunState.NoHandler, LastFailure(probe), IsDurable)));
+    }
+
+    // A rollout begins with the nodes that have failed, and its agent may be too new to know the event.
+    private List<HandlerResult> LastFailure(EventId probe)
+    {
+        EventRuns? last = null;
+        foreach (EventRuns entry in _entries.Values)
+        {
+            UserEvent one = entry.Event;
+            if (one.LamportTime >= (last?.Event.LamportTime ?? 0)
+                && entry.Results.Exists(static result => !result.IsFetchOnly && !result.Kind.IsRefusal)
+                && HandlerProbe.For(one.Name, isQuery: false) == probe
+                && (one.Command is null || one.Rollout != default || RolloutMark.IsCheck(one.Target?.ToString() ?? "")))
+            {
+                last = entry;
+            }
+        }
+
+        return new EventReport(RunState.Ended, last?.Results ?? []).LastResults.Find(static one => !one.IsSuccess)
+            is { } failure ? [failure with { Output = [] }] : [];
     }
 
     // This is sent only to the member that asked. The results stay as they are.

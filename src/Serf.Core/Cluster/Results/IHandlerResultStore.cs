@@ -19,7 +19,7 @@ internal interface IHandlerResultStore
     /// <summary>Ends a command, or keeps it from starting, if the signature allows that.</summary>
     void Stop(EventId id, Signature signature);
 
-    /// <summary>Reports whether a handler exists for a name.</summary>
+    /// <summary>Reports whether a handler exists for a name, and the failure of its last event.</summary>
     /// <param name="probe">See <see cref="HandlerProbe"/>.</param>
     void Probe(EventId probe, Action<EventReport> found);
 }

@@ -27,6 +27,9 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     /// <summary>False if every selected node has a result, whatever handlers it has.</summary>
     public bool NeedsHandlers { get; init; } = true;
 
+    /// <summary>The nodes that have told <see cref="Select"/> that their last run for the name has failed.</summary>
+    public HashSet<string> FailedLast { get; } = [];
+
     public static bool IsAlive(RpcMember member) => member.Status == "alive";
 
     /// <summary>Waits while the agent does not know yet who must run the handlers.</summary>
@@ -66,7 +69,10 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
         {
             string probe = HandlerProbe.For(name, isQuery).ToString();
             client.ReadReports(new FollowRunsRequest { Id = probe }, (node, report) =>
-                _ = report.State == RunState.NoHandler && _withoutHandler.Add(ByteString.FromText(node)));
+            {
+                _ = report.State == RunState.NoHandler && _withoutHandler.Add(ByteString.FromText(node));
+                _ = report.Results.Count > 0 && FailedLast.Add(node);
+            });
         }
 
         List<RpcMember> members = All();

@@ -110,7 +110,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
     // As a payload, each of these would send the event to more nodes than was meant, or without its files or lines.
     protected override string[] RefusedArguments =>
-        ["node", "tag", "batch", "failures", "after", "also", "file", "dry-run", "stdin"];
+        ["node", "tag", "batch", "failures", "after", "also", "skip", "resume", "file", "dry-run", "stdin"];
 
     protected override int Run(CliContext context)
     {
@@ -270,7 +270,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         ClusterSelection selection = new(context, client, target);
         EventRequest request = Request(target);
         EventBatches batches = new(context, client, newer: null, request, default, _sign, isJson);
-        Rollout? rollout = _rollout.IsWanted() ? new(context, [], _rollout, expectation, selection, batches) : null;
+        Rollout? rollout = _rollout.IsWanted()
+            ? new(context, ["event", .. Words], _rollout, expectation, selection, batches)
+            : null;
         return new DryRun(context, isJson, request, _sign.Size) { Files = upload?.Manifest }.Print(selection, rollout);
     }
 

@@ -61,6 +61,12 @@ internal sealed class EventBatches(
     /// <summary>Null unless nodes must be back and healthy after their commands.</summary>
     public BatchCheck? Check { get; init; }
 
+    public bool HasChecks => Check is not null;
+
+    public RolloutHistory History => field ??= new(context, client, request, follow);
+
+    public string? IdOf(string node) => _idOfNode.GetValueOrDefault(node);
+
     public List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members)
     {
         if (Upload is null)

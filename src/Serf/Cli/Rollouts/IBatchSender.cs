@@ -19,6 +19,15 @@ internal interface IBatchSender
     /// <summary>The node that goes last and alone, as the client loses its connection there; null for none.</summary>
     string? EntryNode => null;
 
+    /// <summary>The success of a node's command is not yet the success of the node.</summary>
+    bool HasChecks => false;
+
+    /// <summary>Null for queries, which leave no results.</summary>
+    RolloutHistory? History => null;
+
+    /// <returns>The ID of the batch that the node was in; null for none.</returns>
+    string? IdOf(string node) => null;
+
     /// <summary>Has the nodes fetch the files of the event, if it has any.</summary>
     /// <returns>The reports of the nodes that could not, except those that were down before.</returns>
     List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members) => [];

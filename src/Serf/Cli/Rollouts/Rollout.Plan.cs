@@ -17,6 +17,8 @@ internal sealed partial class Rollout
     // Encoding overhead per name in a message, in bytes.
     private const int NameOverhead = 3;
 
+    private const string JoinedText = "these members have joined or begun to match since the start, and are included";
+
     // A command also lists each member that is down in its options.
     private const int ExclusionSize = RemoteCommand.KeySize + 2;
 
@@ -27,52 +29,52 @@ internal sealed partial class Rollout
 
     private bool MayVanish(RpcMember one) => selection.MayVanish(one) && !flags.Also.Contains(NameOf(one));
 
-    private void Plan(List<RpcMember> members)
+    /// <param name="waits">Waits for handlers that an earlier part of the rollout has left running.</param>
+    private void Plan(List<RpcMember> members, bool waits)
     {
         _size = flags.BatchSizeOf(members.FindAll(CanRun).Count);
-        if (flags.Also.Find(name => !members.Exists(one => NameOf(one) == name)) is { } unknown)
+        CheckPlace(members);
+        members = members.FindAll(member => !selection.IsGoneForGood(member) || flags.Also.Contains(NameOf(member)));
+        _done.UnionWith(members.FindAll(IsLeftOut).ConvertAll(NameOf));
+        _done.UnionWith(flags.Skip);
+
+        // An agent of HashiCorp Serf shows no releases, and has no history.
+        if (sender.History is { } history && members.Exists(static member => member.Release is { Length: > 0 }))
         {
-            throw new CommandException(VisibleText.Of(
-                $"Error: '{unknown}' is not among the selected members; to skip it, remove it from -also"));
+            history.Read(members.FindAll(CanRun).ConvertAll(NameOf), selection.FailedLast);
+            CheckEarlierPart(history, members);
         }
 
-        if (!_after.IsEmpty && !members.Exists(one => one.Name == _after))
-        {
-            Hint.Write(context, VisibleText.Of(
-                $"'{_after}' is not among the selected members; the rollout takes the names that sort after it"));
-        }
-
-        _rest = members.FindAll(member => member.Name > _after || flags.Also.Contains(NameOf(member)));
-        _rest.RemoveAll(member => selection.IsGoneForGood(member) && !flags.Also.Contains(NameOf(member)));
-        _rest.Sort(static (one, other) => one.Name.CompareTo(other.Name));
-        _rest = [.. _rest.FindAll(one => !IsEntry(one)), .. _rest.FindAll(IsEntry)];
+        _rest = members.FindAll(member => !_done.Contains(NameOf(member)));
         if (!_rest.Exists(ClusterSelection.IsAlive))
         {
             selection.ExplainMissing(_rest.FindAll(selection.IsRequired).ConvertAll(NameOf), remedy: null);
             throw new CommandException("Error: no live member matches the filters");
         }
 
+        Order();
         selection.WarnOfPartialMatches(_rest);
+        List<RpcMember> left = Register(_rest);
         List<RpcMember> down = _rest.FindAll(static member => !ClusterSelection.IsAlive(member));
-        List<RpcMember> left =
-            down.FindAll(member => !selection.IsRequired(member) && !flags.Also.Contains(NameOf(member)));
-        left.ForEach(member => _outcome.MakeOptional(NameOf(member)));
-        _ephemeral = _rest.FindAll(member => ClusterSelection.IsAlive(member) && MayVanish(member));
-        _ephemeral.ForEach(member => _outcome.MarkEphemeral(NameOf(member)));
-        _rest.FindAll(member => ClusterSelection.IsAlive(member) && !MayVanish(member))
-            .ForEach(member => _outcome.RecordAlive(NameOf(member)));
-        _downAtStart.UnionWith(down.ConvertAll(NameOf));
-        _nodes.UnionWith(_rest.ConvertAll(NameOf));
         CheckDown(down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf), _rest.FindAll(CanRun).Count);
-        if ((sender.IsQuery || IsCommand) && down.Count > 0)
+        if (!IsKeptForDown && down.Count > 0)
         {
             string what = sender.IsQuery ? "receive the query" : "run the command";
             Warn($"unless they are back for their batch, these members will not {what}", down.ConvertAll(NameOf));
             _rest.RemoveAll(left.Contains);
+            _nodes.ExceptWith(left.ConvertAll(NameOf));
         }
         else if (down.Count > 0)
         {
-            Warn("these members are down and may run the event on their return, all at once", down.ConvertAll(NameOf));
+            Warn(
+                "these members are down. If the others succeed, they may run the event on their return, all at once",
+                down.ConvertAll(NameOf));
+        }
+
+        TakeLateResults(waits);
+        if (_rest.FindAll(GoesFirst) is { Count: > 0 } first && first.Count < _rest.Count)
+        {
+            Warn("these members go first, because their last run has not succeeded", first.ConvertAll(NameOf));
         }
 
         if (Divide(_size).Exists(batch => batch.IsCut))
@@ -81,6 +83,43 @@ internal sealed partial class Rollout
             Hint.Write(context, text + ": their names must fit into one message");
         }
     }
+
+    /// <summary>Decides how these members count.</summary>
+    /// <returns>Those that have left, and need not come back.</returns>
+    private List<RpcMember> Register(List<RpcMember> members)
+    {
+        List<RpcMember> down = members.FindAll(static member => !ClusterSelection.IsAlive(member));
+        List<RpcMember> left =
+            down.FindAll(member => !selection.IsRequired(member) && !flags.Also.Contains(NameOf(member)));
+        left.ForEach(member => _outcome.MakeOptional(NameOf(member)));
+        foreach (RpcMember member in members.FindAll(ClusterSelection.IsAlive))
+        {
+            if (MayVanish(member))
+            {
+                _ephemeral.Add(member);
+                _outcome.MarkEphemeral(NameOf(member));
+            }
+            else
+            {
+                _outcome.RecordAlive(NameOf(member));
+            }
+        }
+
+        _downAtStart.UnionWith(down.ConvertAll(NameOf));
+        _nodes.UnionWith(members.ConvertAll(NameOf));
+        return left;
+    }
+
+    // Such a node may be out of service already, and the others may be all that still serve.
+    private bool GoesFirst(RpcMember member) => RankOf(member) == 0;
+
+    private int RankOf(RpcMember member) => IsKeptForDown && !ClusterSelection.IsAlive(member) ? 3
+        : IsEntry(member) ? 2
+        : sender.History?.Failed.Contains(NameOf(member)) == true ? 0
+        : 1;
+
+    private void Order() => _rest.Sort((one, other) =>
+        RankOf(one) - RankOf(other) is not 0 and int order ? order : one.Name.CompareTo(other.Name));
 
     // Nodes that are cut off together would all run the event together when they are back.
     private void CheckDown(List<string> down, int aliveCount)
@@ -97,7 +136,9 @@ internal sealed partial class Rollout
         }
     }
 
-    /// <summary>Stops counting nodes that retired before their batch, or vanished before they began.</summary>
+    /// <summary>
+    /// Stops counting nodes that retired before their batch, or vanished before they began, and adds new ones.
+    /// </summary>
     /// <returns>All members.</returns>
     private List<RpcMember> Survey()
     {
@@ -106,6 +147,7 @@ internal sealed partial class Rollout
         gone.ExceptWith(flags.Also);
         List<string> dropped = _rest.ConvertAll(NameOf).FindAll(gone.Contains);
         _rest.RemoveAll(member => gone.Contains(NameOf(member)));
+        _nodes.ExceptWith(dropped);
         foreach (string node in _ephemeral.ConvertAll(NameOf).FindAll(_outcome.Reports.ContainsKey))
         {
             RunState state = _outcome.Reports[node].State;
@@ -125,6 +167,16 @@ internal sealed partial class Rollout
         if (dropped.Count > 0)
         {
             Warn("these members are gone for good, and are not counted", dropped);
+        }
+
+        List<RpcMember> joined = current.FindAll(one => selection.Matches(one) && selection.IsRequired(one)
+            && !one.HasUnknownTags && !_nodes.Contains(NameOf(one)) && !_done.Contains(NameOf(one)));
+        if (joined.Count > 0)
+        {
+            Warn(JoinedText, joined.ConvertAll(NameOf));
+            _ = Register(joined);
+            _rest.AddRange(joined);
+            Order();
         }
 
         return current;
@@ -155,10 +207,34 @@ internal sealed partial class Rollout
 
         _rest = _rest.FindAll(member => byName.ContainsKey(member.Name) && !down.Contains(NameOf(member)))
             .ConvertAll(member => ClusterSelection.IsAlive(member) ? member : byName[member.Name]);
+        Order();
+        PostponeDown(byName);
         return current;
     }
 
-    /// <summary>Members that are down do not count toward the batch size.</summary>
+    // A member that is down when its turn has come fails, and gets the event only after all others.
+    private void PostponeDown(Dictionary<ByteString, RpcMember> current)
+    {
+        List<string> down = [];
+        for (int index = 0; IsKeptForDown && index < _rest.Count && index - down.Count < _size; index++)
+        {
+            RpcMember now = current[_rest[index].Name];
+            if (ClusterSelection.IsAlive(_rest[index]) && !ClusterSelection.IsAlive(now))
+            {
+                _rest[index] = now;
+                down.Add(NameOf(now));
+                _outcome.Add(NameOf(now), new(RunState.Down, []));
+            }
+        }
+
+        if (down.Count > 0)
+        {
+            Warn("these members have failed or left, count as failed, and go last", down);
+            Order();
+        }
+    }
+
+    /// <summary>Members that are down do not count toward the batch size. An event has a batch for them.</summary>
     /// <returns>The batches. One is cut if it is smaller because its names fill a message.</returns>
     private List<(List<RpcMember> Members, bool IsCut)> Divide(int size)
     {
@@ -169,6 +245,12 @@ internal sealed partial class Rollout
             bool isAlive = ClusterSelection.IsAlive(member);
             int nameSize = member.Name.Length + NameOverhead + (IsCommand && !isAlive ? ExclusionSize : 0);
             bytes += nameSize;
+            if (IsKeptForDown && !isAlive && count > 0)
+            {
+                batches.Add(([], false));
+                (count, bytes) = (0, nameSize);
+            }
+
             bool isFull = isAlive && (count == size || (count > 0 && IsEntry(member)));
             if (batches[^1].Members.Count > 0 && (isFull || bytes > sender.NameRoom))
             {

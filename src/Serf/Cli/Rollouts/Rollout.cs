@@ -11,7 +11,8 @@ using Serf.Rpc.Protocol;
 namespace Serf.Cli.Rollouts;
 
 /// <summary>
-/// Sends an event or a query to a few nodes at a time, in name order (<c>docs/commands.md#batches</c>).
+/// Sends an event or a query to a few nodes at a time, in the order of their names and last results
+/// (<c>docs/commands.md#batches</c>).
 /// However it ends, it prints a summary, and the command for whatever remains.
 /// </summary>
 /// <param name="command">The command line, starting with the command name.</param>
@@ -27,11 +28,10 @@ internal sealed partial class Rollout(
     private readonly HashSet<string> _skipped = [];
 
     // The nodes that may vanish, as they were listed at the start.
-    private List<RpcMember> _ephemeral = [];
+    private readonly List<RpcMember> _ephemeral = [];
 
-    // The members that have not begun, and the last name of those that have.
+    // The members that have not begun, in their order.
     private List<RpcMember> _rest = [];
-    private ByteString _after = flags.After;
     private bool _hasConflict;
     private int _size;
     private int _failureCountMax;
@@ -39,12 +39,15 @@ internal sealed partial class Rollout(
     /// <summary>No node runs a command when it is back.</summary>
     private bool IsCommand => selection.Target.Command is not null;
 
+    /// <summary>A node that is down runs it when it is back, and nothing can stop that.</summary>
+    private bool IsKeptForDown => !IsCommand && !sender.IsQuery;
+
     /// <returns>The exit code.</returns>
     /// <exception cref="CommandException">The rollout cannot start or go on.</exception>
     /// <exception cref="RpcClientException">The agent is gone, or has refused a batch.</exception>
     public int Run(RpcClient client)
     {
-        Plan(selection.Select(ByteString.FromText(sender.Name), sender.IsQuery));
+        Plan(selection.Select(ByteString.FromText(sender.Name), sender.IsQuery), waits: true);
         string? error;
         try
         {
@@ -83,8 +86,8 @@ internal sealed partial class Rollout(
     /// <returns>The batches.</returns>
     public List<List<RpcMember>> Preview()
     {
-        Plan(selection.Select(ByteString.FromText(sender.Name), sender.IsQuery));
-        return Divide(_size).ConvertAll(static batch => batch.Members);
+        Plan(selection.Select(ByteString.FromText(sender.Name), sender.IsQuery), waits: false);
+        return _rest.Count == 0 ? [] : Divide(_size).ConvertAll(static batch => batch.Members);
     }
 
     private static string NameOf(RpcMember member) => member.Name.ToString();
@@ -92,7 +95,7 @@ internal sealed partial class Rollout(
     /// <returns>Null if the batches may begin.</returns>
     private string? SpreadFiles()
     {
-        foreach ((string node, EventReport report) in sender.Prepare(_rest))
+        foreach ((string node, EventReport report) in _rest.Count > 0 ? sender.Prepare(_rest) : [])
         {
             // A node that has returned refuses this transfer, and fetches the files with its batch.
             if (IsCommand && _downAtStart.Contains(node))
@@ -122,7 +125,7 @@ internal sealed partial class Rollout(
     {
         // A command excludes the members that are down at its signing, which a transfer may have delayed.
         List<RpcMember> current = Survey();
-        current = IsCommand ? Update(current) : current;
+        current = sender.IsQuery ? current : Update(current);
         for (int number = 1; _rest.Count > 0; number++)
         {
             if (FailureCount() > _failureCountMax)
@@ -151,11 +154,16 @@ internal sealed partial class Rollout(
                 return conflict;
             }
 
+            if (IsKeptForDown && !ClusterSelection.IsAlive(_rest[0]) && !MayReachDown())
+            {
+                return "not all nodes have succeeded, so those that are down do not get the event";
+            }
+
             List<(List<RpcMember> Members, bool)> batches = Divide(_size - busy.Count);
             string names = VisibleText.Of(NameList.Of(batches[0].Members.ConvertAll(NameOf)));
             context.Error.Write($"Batch {number} of {number + batches.Count - 1}: {names}\n");
             RunBatch(batches[0].Members);
-            current = _rest.Count > 0 || _ephemeral.Count > 0 ? Survey() : current;
+            current = Survey();
             current = _rest.Count > 0 && FailureCount() <= _failureCountMax ? Update(current) : current;
         }
 
@@ -163,6 +171,12 @@ internal sealed partial class Rollout(
         List<string> last = _outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down);
         sender.Refresh(last, waits: false, _outcome);
         return FindConflict();
+    }
+
+    private bool MayReachDown()
+    {
+        _downAtStart.UnionWith(_rest.ConvertAll(NameOf));
+        return FailureCount() == 0 || _outcome.Verdict == OutcomeVerdict.Success;
     }
 
     private string? FindConflict()
@@ -195,7 +209,7 @@ internal sealed partial class Rollout(
             foreach (RpcMember member in mayHaveBegun ? batch : [])
             {
                 _rest.RemoveAt(0);
-                _after = member.Name > _after ? member.Name : _after;
+                RecordBegun(member);
                 if (!_outcome.Reports.ContainsKey(NameOf(member)))
                 {
                     bool isAlive = ClusterSelection.IsAlive(member);

@@ -3,12 +3,13 @@ using System.Collections.Generic;
 using System.Globalization;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 
 namespace Serf.Cli.Rollouts;
 
-/// <summary>The flags <c>-batch</c>, <c>-failures</c>, <c>-after</c> and <c>-also</c>.</summary>
+/// <summary>The flag <c>-batch</c>, and those that need it.</summary>
 internal sealed class RolloutFlags(FlagSet flags)
 {
     /// <summary>The help text for these flags.</summary>
@@ -22,12 +23,18 @@ internal sealed class RolloutFlags(FlagSet flags)
           -after=NODE               Resume -batch after this node name. Default: none.
           -also=NODE                Include this earlier node when resuming with -after.
                                     May be repeated. Default: none.
+          -skip=NODE                Leave this node out of -batch. May be repeated.
+                                    Default: none.
+          -resume=STATE             What a stopped -batch has sent, as it prints it.
+                                    Default: none.
         """;
 
     private readonly Flag<string> _batch = flags.AddText("batch");
     private readonly Flag<string> _failures = flags.AddText("failures");
     private readonly Flag<string> _after = flags.AddText("after");
     private readonly Flag<List<string>> _also = flags.AddList("also");
+    private readonly Flag<List<string>> _skip = flags.AddList("skip");
+    private readonly Flag<string> _resume = flags.AddText("resume");
 
     public BatchPause Pause { get; } = new(flags);
 
@@ -35,6 +42,11 @@ internal sealed class RolloutFlags(FlagSet flags)
     public ByteString After => ByteString.FromText(_after.Value);
 
     public List<string> Also => _also.Value;
+
+    public List<string> Skip => _skip.Value;
+
+    /// <summary>The IDs in <c>-resume</c> (<c>docs/protocol/commands.md#resuming</c>); empty without it.</summary>
+    public string[] Resume => _resume.IsSet ? _resume.Value.Split(',') : [];
 
     /// <summary>Whether the command works in batches.</summary>
     /// <exception cref="CommandException">The flags conflict.</exception>
@@ -46,6 +58,7 @@ internal sealed class RolloutFlags(FlagSet flags)
         }
 
         Pause.Check(_batch.IsSet);
+        CheckResume();
         bool needsBatch = _failures.IsSet || _after.IsSet || _also.IsSet;
         string? error = !_batch.IsSet ? (needsBatch ? "-failures, -after and -also need -batch." : null)
             : _also.IsSet && !_after.IsSet ? "-also needs -after."
@@ -64,9 +77,8 @@ internal sealed class RolloutFlags(FlagSet flags)
 
     /// <summary>Rebuilds the command line for the rest of a rollout, ready for a shell.</summary>
     /// <param name="command">The command line, starting with the command name.</param>
-    /// <param name="after">The last name of the nodes that have begun; empty for none.</param>
-    /// <param name="also">The nodes up to that name that have not succeeded.</param>
-    public string ResumeCommand(string[] command, ByteString after, List<string> also, EventOutcome outcome)
+    /// <param name="place">The flags that say where to go on; empty to begin anew.</param>
+    public string ResumeCommand(string[] command, List<string> place, EventOutcome outcome)
     {
         // A number of nodes counts for all parts of the rollout together.
         Expectation expectation = outcome.Expectation;
@@ -78,7 +90,7 @@ internal sealed class RolloutFlags(FlagSet flags)
             // The token would end up in logs.
             string name = command[index].TrimStart('-').Split('=')[0];
             int count = !command[index].Contains('=') && flags.TakesNext(name) ? 2 : 1;
-            if (name is not ("rpc-auth" or "after" or "also") && !(name == "expect" && isNumber))
+            if (name is not ("rpc-auth" or "after" or "also" or "skip" or "resume") && !(name == "expect" && isNumber))
             {
                 words.AddRange(command.AsSpan(index, count));
             }
@@ -88,7 +100,7 @@ internal sealed class RolloutFlags(FlagSet flags)
 
         int missing = Math.Max(expectation.Number - outcome.SucceededCount, 1);
         words.AddRange(isNumber ? [$"-expect={missing}"] : []);
-        words.AddRange(after.IsEmpty ? [] : [$"-after={after}", .. also.ConvertAll(one => "-also=" + one)]);
+        words.AddRange(place);
         string[] arguments = [.. flags.Arguments];
 
         // A "--" among the arguments was understood without one before them.
@@ -97,6 +109,25 @@ internal sealed class RolloutFlags(FlagSet flags)
         words.AddRange(flags.HasSeparator || needsSeparator ? ["--"] : []);
         words.AddRange(arguments);
         return string.Join(' ', words.ConvertAll(ShellWord.Of));
+    }
+
+    private void CheckResume()
+    {
+        if ((_skip.IsSet || _resume.IsSet) && !_batch.IsSet)
+        {
+            throw new CommandException("-skip and -resume need -batch.", isUsage: true);
+        }
+
+        if (Skip.Contains(""))
+        {
+            throw new CommandException("-skip needs a node name. Is a variable empty?", isUsage: true);
+        }
+
+        if (Resume.Length == 1 || !Array.TrueForAll(Resume, static part => EventId.TryParse(part, out _)))
+        {
+            throw new CommandException(
+                "Invalid value for -resume. Copy the command that the stopped rollout has printed.", isUsage: true);
+        }
     }
 
     /// <returns>The number, or the percentage rounded down; null for any other text.</returns>

@@ -10,7 +10,6 @@ using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
-using Serf.Wire.Messages;
 
 namespace Serf.Cli.Run;
 
@@ -45,7 +44,7 @@ internal sealed class CheckSender(RpcClient client, SignFlag sign, HealthFlags f
     public void RequireRoom()
     {
         int room = EventBatches.EventRoom - sign.Size - RemoteCommand.EventName.Length
-            - TargetOf([]).Bytes.Length;
+            - TargetOf([], isCheck: true).Bytes.Length;
         if (flags.IsWanted && PayloadSize > room)
         {
             throw new CommandException(
@@ -93,7 +92,7 @@ internal sealed class CheckSender(RpcClient client, SignFlag sign, HealthFlags f
 
     /// <summary>Runs the user's check once.</summary>
     public Dictionary<string, EventReport> Check(List<string> nodes, TimeSpan limit) =>
-        Run(flags.Check, TargetOf(nodes), limit, SilenceTime);
+        Run(flags.Check, TargetOf(nodes, isCheck: true), limit, SilenceTime);
 
     /// <returns>The last report of each node on a command.</returns>
     public Dictionary<string, EventReport> Read(string id, TimeSpan limit, TimeSpan silence)
@@ -109,8 +108,8 @@ internal sealed class CheckSender(RpcClient client, SignFlag sign, HealthFlags f
     }
 
     // Without the tag filters of the rollout, because the command may have changed the tags.
-    private static EventTarget TargetOf(List<string> nodes) =>
-        new EventTarget([], Tags.Empty).WithNodes(nodes.ConvertAll(ByteString.FromText)).With(_options);
+    private static EventTarget TargetOf(List<string> nodes, bool isCheck = false) =>
+        EventTarget.Of(nodes.ConvertAll(ByteString.FromText), isCheck ? [RolloutMark.CheckFilter] : []).With(_options);
 
     private static string OwnBootId()
     {
