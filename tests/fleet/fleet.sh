@@ -47,6 +47,7 @@ add_workstation() {
     mkdir "$home/out" "$home/build"
     cp "$program" "$home/out/serf"
     cp "$parts/app.py" "$home/build"
+    cp "$parts/client.py" "$home"
     : >"$home/exports"
     chroot "$directory/laptop" chown -R anna: /home/anna
     boot laptop 10.0.0.7
@@ -117,3 +118,29 @@ property() (
     host=$1
     inside "systemctl show -P $2 serf"
 )
+
+# Adds servers until there are five, as the README adds the second.
+grow() {
+    for new in 4 5; do
+        [ ! -e "$directory/web$new" ] || continue
+        add_server "$new"
+        locally "web$new joins" "scp out/serf web$new: && serf invite | ssh web$new sudo ./serf join -service -root -"
+    done
+    deploy
+}
+
+# begin_load HOST:PORT...: the workstation sends requests to these addresses.
+begin_load() {
+    rm -f "$home/stop" "$home/load"
+    as_anna "python3 client.py $* >load" &
+    client=$!
+}
+
+# Ends the requests, and sets $requests, $failures, and $down, the most addresses that failed at the same time.
+end_load() {
+    touch "$home/stop"
+    wait "$client"
+    read -r requests failures down <"$home/load"
+    echo "$failures of $requests requests failed, at up to $down addresses at once"
+    [ "$requests" -gt 0 ] || fail 'no request was sent'
+}

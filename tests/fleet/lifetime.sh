@@ -41,11 +41,10 @@ deploy
 
 say "An upgrade"
 before=$(for server in $members; do property "$server" InvocationID; done)
-locally 'Serf installs another program' 'mkdir new; cp out/serf new; echo >>new/serf
-    serf run -batch=1 -file=new/serf -- ./serf install'
+echo >>"$home/out/serf"
+follow docs/recipes.md upgrade
 for host in $members; do
-    await 'the new program runs' "cmp /proc/\$(systemctl show -P MainPID serf)/exe /usr/local/bin/serf &&
-        [ \$(wc -c </usr/local/bin/serf) = $(wc -c <"$home/new/serf") ] && serf wait -timeout=1s"
+    check 'the new program runs' "[ \$(wc -c </proc/\$(systemctl show -P MainPID serf)/exe) = $(wc -c <"$home/out/serf") ]"
     case $before in *"$(property "$host" InvocationID)"*) fail 'the agent has not restarted' ;; esac
 done
 deploy

@@ -1,0 +1,57 @@
+# Deploys behind load balancers, under load. web5 runs HAProxy on port 80, as in the recipe, and nginx on port 81.
+
+# put PATH: installs the recipes' file of that name on the current system.
+put() {
+    block docs/recipes.md "$1" >"$directory/$host$1"
+    case $1 in *.service) ;; *) chmod 755 "$directory/$host$1" ;; esac
+}
+
+# recipe VERSION: prints the recipe's deploy, two servers at a time.
+recipe() {
+    echo "echo $1 >build/version"
+    block docs/recipes.md deploy | sed "s/-batch=1/-batch=2 -sign=ssh-agent/; s/deploy v2/deploy $1/"
+}
+
+say "Two load balancers"
+grow
+web='web1 web2 web3 web4'
+for host in $web; do
+    check 'it has the handler of the setup' "$(block docs/setup.md handler)"
+    put /etc/serf/handlers/deploy
+    install "$parts/install-app" "$directory/$host/usr/local/bin"
+    check 'it is a web server' 'serf reload && serf tags -set role=web'
+done
+host=web5
+put /usr/local/bin/write-haproxy
+put /etc/systemd/system/serf-haproxy.service
+install "$parts/write-nginx" "$directory/web5/usr/local/bin"
+sed 's/haproxy/nginx/; s/HAProxy/nginx/' "$directory/web5/etc/systemd/system/serf-haproxy.service" \
+    >"$directory/web5/etc/systemd/system/serf-nginx.service"
+check 'they start' 'systemctl daemon-reload && systemctl enable --now serf-haproxy serf-nginx'
+await 'they have four servers' '[ "$(cat /run/serf-haproxy/haproxy.cfg /run/serf-nginx/nginx.conf | grep -c :8080)" = 8 ]'
+await 'they answer' 'curl -fsS localhost:80 && curl -fsS localhost:81'
+
+say "The README's deploy"
+begin_load web5:80 web5:81
+deploy
+end_load
+host=web5
+check 'nginx always had a live server' '[ -e /run/serf-nginx/error.log ] && ! grep "no live upstreams" /run/serf-nginx/error.log'
+
+say "The recipe's deploys"
+sleep 11 # nginx avoids a server for ten seconds after an error.
+begin_load web5:80 web5:81
+for good in r1 r2 r3; do
+    locally "$good is deployed" "$(recipe $good)"
+    serves $good $web
+done
+touch "$directory/web3/etc/breaks-r4" "$directory/web4/etc/breaks-r4"
+as_anna "$(recipe r4)" >"$directory/out" 2>&1 && fail 'a failed deploy has succeeded'
+cat "$directory/out"
+serves r4 web1 web2
+locally 'it is rolled back' "$(recipe r3)"
+cat "$directory/out"
+serves r3 $web
+locally 'all agents restart' 'serf run -batch=1 -restart -- systemctl restart --no-block serf'
+end_load
+[ "$failures" = 0 ] || fail "$failures requests have failed"
