@@ -168,6 +168,8 @@ public sealed class RunTests : CommandCluster
         // `make fleet-test` runs the page as written, with systemd.
         string output = servers.On(1, "export SERF_SIGN=me.key\n" + page["deploy"]
             .Replace("/srv/myapp", "~/app", StringComparison.Ordinal)
+            .Replace("-pause=10s", "-pause=10ms", StringComparison.Ordinal)
+            .Replace("curl -fsS localhost:8080", "cat ~/app/VERSION", StringComparison.Ordinal)
             .Replace("systemctl restart myapp", "true", StringComparison.Ordinal));
 
         Assert.EndsWith("3 of 3 nodes succeeded\n", output, StringComparison.Ordinal);
