@@ -17,8 +17,11 @@ internal sealed class Wait(SimAgent agent, ISentEvent sent, EventId id, VerdictC
 {
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
-    private readonly List<Machine> _failedBefore = agent.Machine.Cluster.Machines.FindAll(
-        machine => agent.Host.StatusOf(ByteString.FromText(machine.Name)) == MemberStatus.Failed);
+    // A restarted agent has no entry for a member that failed while it was away.
+    private readonly List<Machine> _failedBefore = agent.Machine.Cluster.Machines.FindAll(machine =>
+        agent.Host.StatusOf(ByteString.FromText(machine.Name)) == MemberStatus.Failed
+        || (machine.Agent is null
+            && agent.Host.Serf.Absent.Unseen(agent.Now).Contains(ByteString.FromText(machine.Name))));
 
     public SimAgent Agent => agent;
 
