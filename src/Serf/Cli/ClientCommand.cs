@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Cli.Client;
+using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Setup;
 using Serf.Primitives.Text;
@@ -77,7 +78,14 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
         Failure = "Error reading RPC token: ";
         string token = Token(context);
         Failure = "Error connecting to Serf agent: ";
-        RpcClient client = GivenAddress(context) is { } address
+        string? address = GivenAddress(context);
+        if (address is { Length: > 0 } && !address.AsSpan().ContainsAny(':', '/')
+            && SecretMask.PathOrToken(address) == address)
+        {
+            Hint.Write(context, "to connect through ssh, use the address ssh://" + VisibleText.Of(address));
+        }
+
+        RpcClient client = address is not null
             ? Dial(address)
             : (_search ??= NewSearch(context)).Connect(Dial, context.Error);
         Failure = failure;

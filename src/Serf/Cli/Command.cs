@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using Serf.Agent.Invites;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
@@ -78,8 +79,8 @@ internal abstract class Command(FlagSet flags)
     /// <summary>Flags that the command refuses after an argument, with an error of its own.</summary>
     protected virtual string[] RefusedArguments => [];
 
-    /// <summary>The output is usually saved as a key, so errors go only to stderr.</summary>
-    protected virtual bool PrintsKey => false;
+    /// <summary>Errors go only to stderr (docs/protocol/commands.md#errors). Read after the flags.</summary>
+    protected virtual bool FailsOnStderr => false;
 
     /// <summary>Override this method to parse the arguments differently.</summary>
     /// <returns>The exit code.</returns>
@@ -93,7 +94,7 @@ internal abstract class Command(FlagSet flags)
             Hint.Write(context, $"-{misplaced} is taken as an argument; put flags before the arguments");
         }
 
-        Action<string> fail = PrintsKey ? context.Error.Write : context.Fail;
+        Action<string> fail = FailsOnStderr ? context.Error.Write : context.Fail;
         try
         {
             // As an argument, the value would be printed, logged or sent to the cluster.
@@ -105,19 +106,19 @@ internal abstract class Command(FlagSet flags)
         catch (CommandException failure) when (failure.IsUsage && misplaced is not null)
         {
             // The help would push the hint off the screen.
-            context.Error.Write(VisibleText.Of(failure.Message, hasLines: true) + "\n");
+            context.Error.Write(VisibleText.Of(MisplacedTokens.Hide(failure.Message), hasLines: true) + "\n");
         }
         catch (CommandException failure) when (failure.IsUsage)
         {
-            return FlagSet.Reject(failure.Message, Help, context);
+            return FlagSet.Reject(MisplacedTokens.Hide(failure.Message), Help, context);
         }
         catch (CommandException failure)
         {
-            fail(failure.Message + "\n");
+            fail(MisplacedTokens.Hide(failure.Message) + "\n");
         }
         catch (Exception exception) when (exception is SerfException or RpcClientException)
         {
-            fail(Failure + exception.Message + "\n");
+            fail(MisplacedTokens.Hide(Failure + exception.Message) + "\n");
         }
 
         return 1;

@@ -53,6 +53,75 @@ public sealed class MessageTests : InviteTest
         Assert.Contains("file exists", again.Error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("init -dir=/dev/null/serf")]
+    [InlineData("join serf1:cut")]
+    [InlineData("join - </dev/null")]
+    [InlineData("reset -dir=/dev/null/serf")]
+    [InlineData("invite -cancel=- </dev/null")]
+    [InlineData("invite -rpc-addr=")]
+    public void An_error_of_a_setup_command_is_only_on_stderr(string words)
+    {
+        CliResult result = CliResult.Of("sh", Home, ["-c", $"'{Binaries.Ours}' {words}"]);
+
+        Assert.Equal((1, ""), (result.ExitCode, result.Output));
+        Assert.Matches(@"\AError.*\n\z", result.Error);
+    }
+
+    [Fact]
+    public void Keygen_warns_of_a_mistyped_flag_without_repeating_its_value()
+    {
+        CliResult result = CliResult.Of(Binaries.Ours, "keygen", "-sing=secret");
+
+        Assert.Equal((0, 32), (result.ExitCode, Convert.FromBase64String(result.Output).Length));
+        Assert.Matches(@"\AWarning: .* not a public key; did you mean ""-sign""\?\n\z", result.Error);
+        Assert.DoesNotContain("secret", result.Error, StringComparison.Ordinal);
+        Assert.Empty(CliResult.Of(Binaries.Ours, "keygen").Error);
+    }
+
+    [Fact]
+    public void A_token_is_refused_as_a_tag_and_hidden_in_errors()
+    {
+        Machine web1 = First();
+        string token = web1.Invite().Trim();
+        (string Words, string Error)[] cases =
+        [
+            ($"tags -set=t={token}", "a tag must not contain a token"),
+            ($"tags -set={token}=t", "a tag must not contain a token"),
+            ($"tags -set={token}", "Invalid tag"),
+            ($"members -rpc-addr={token}", "not an address"),
+            ($"query -timeout={token} load", "invalid value"),
+            ($"rtt {token}", "Could not find"),
+        ];
+
+        Assert.All(cases, one =>
+        {
+            CliResult result = web1.Cli(one.Words.Split(' '));
+            Machine.Fail(result, one.Error);
+            Assert.DoesNotContain(token[^30..], result.Output + result.Error, StringComparison.Ordinal);
+        });
+        Assert.DoesNotContain("serf1:", web1.Cli("members").Output, StringComparison.Ordinal);
+        Assert.Equal(0, web1.Cli("tags", "-set=peer=serf1:7946").ExitCode);
+    }
+
+    [Fact]
+    public void An_event_that_lacks_its_signature_names_the_flag()
+    {
+        string key = CliResult.Of(Binaries.Ours, "keygen", $"-sign={PathOf("key")}").Output.Trim();
+        File.WriteAllText(PathOf("signers.json"), $$"""{"signers": {"dep*": ["anna:{{key}}"]} }""");
+        Agent agent = Start("alpha", $"-config-file={PathOf("signers.json")}", "-event-handler=user=true");
+
+        CliResult sent = agent.Cli("event", "deploy");
+        CliResult awaited = agent.Cli("event", "-wait", "deploy");
+
+        Assert.Equal((0, "Event 'deploy' dispatched! Coalescing enabled: true\n"), (sent.ExitCode, sent.Output));
+        Assert.Matches(@"\AHint: .* -sign=KEY.*\n\z", sent.Error);
+        Assert.Equal(sent.Error, agent.Cli("event", "-print-id", "deploy").Error);
+        Machine.Fail(awaited, "it is not signed", sent.Error);
+        Assert.Empty(agent.Cli("event", "other").Error);
+        Assert.Empty(agent.Cli("event", $"-sign={PathOf("key")}", "deploy").Error);
+    }
+
     [Fact]
     public void Top_lists_events_in_a_pipe()
     {

@@ -55,9 +55,28 @@ public sealed partial class FakeSshTests : CommandCluster
         CliResult result = Remote("members", "-rpc-addr=ssh://a.b@[::1]:2222/no such/it's;$(id)");
 
         AssertEnds(1, Regex.Escape("dial ssh://a.b@[::1]:2222: dial unix /no such/it's;$(id): connect: no"), result);
-        Assert.Matches("^-T -a .* -l a.b -p 2222 -- ::1 serf dial-stdio '", Assert.Single(Recorded("logins")));
+        Assert.Matches("^-T -a .* -l a.b -p 2222 -- ::1 sh -c '.*' sh '", Assert.Single(Recorded("logins")));
         AssertEnds(0, "web1", Remote("completion", "nodes"));
         Assert.Equal([false, true], Array.ConvertAll(Recorded("logins"), line => line.Contains("BatchMode=yes")));
+    }
+
+    [Theory]
+    [InlineData("sh")]
+    [InlineData("zsh")]
+    [InlineData("fish")]
+    public void The_program_of_a_service_without_root_is_found(string shell)
+    {
+        Require.Tool(shell);
+        Directory.CreateDirectory(PathOf("a home/.local/bin"));
+        File.Delete(PathOf("bin/serf"));
+        File.CreateSymbolicLink(PathOf("a home/.local/bin/serf"), Binaries.Ours);
+        File.CreateSymbolicLink(PathOf("bin/sh"), "/bin/sh");
+        Write("login", $"""
+            exec env HOME='{PathOf("a home")}' PATH={PathOf("bin")} "$(command -v {shell})" -c "$command"
+            """);
+
+        AssertEnds(0, "web1 .*alive", Remote("members"));
+        AssertEnds(1, "dial unix /no such/it's: ", Remote("members", "-rpc-addr=ssh://web1/no such/it's"));
     }
 
     [Fact]

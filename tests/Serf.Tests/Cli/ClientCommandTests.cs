@@ -220,7 +220,6 @@ public sealed class ClientCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("127.0.0.131", "dial tcp: address 127.0.0.131: missing port in address")]
     [InlineData("", "dial tcp: missing address")]
     [InlineData("127.0.0.1:99999", "dial tcp: address 99999: invalid port")]
     [InlineData("127.0.0.1:foo", "dial tcp: address tcp/foo: unknown port")]
@@ -234,6 +233,16 @@ public sealed class ClientCommandTests : IDisposable
     [InlineData(":1", "dial tcp :1: connect: connection refused")]
     public void A_failed_connection_says_why(string address, string reason) => Assert.Equal(
         new CliRun(1, "Error connecting to Serf agent: " + reason + "\n", ""), Run("members", "-rpc-addr=" + address));
+
+    [Theory]
+    [InlineData("127.0.0.131")]
+    [InlineData("anna@web1")]
+    public void An_address_without_a_port_suggests_ssh(string address) => Assert.Equal(
+        new CliRun(
+            1,
+            $"Error connecting to Serf agent: dial tcp: address {address}: missing port in address\n",
+            $"Hint: to connect through ssh, use the address ssh://{address}\n"),
+        Run("members", "-rpc-addr=" + address));
 
     [Theory]
     [InlineData(false, "Error connecting to Serf agent: client closed\n")]

@@ -19,6 +19,9 @@ internal static class FailureText
     /// <summary>The reason for a refusal, by which a client knows that it must sign.</summary>
     public const string UnsignedRetry = "the retry is not signed";
 
+    /// <inheritdoc cref="UnsignedRetry"/>
+    public const string Unsigned = "it is not signed";
+
     public const string StoppedBeforeStart = RefusalPrefix + "stopped before its start";
 
     /// <summary>The reason for a refusal of the kind <see cref="FailureKind.RefusedByNewAgent"/>.</summary>
@@ -53,6 +56,9 @@ internal static class FailureText
     public static string Exit(int status) => $"{ExitPrefix}{status}";
 
     public static string Refusal(string reason) => RefusalPrefix + reason;
+
+    public static bool IsUnsigned(string failure) =>
+        failure is RefusalPrefix + Unsigned or RefusalPrefix + UnsignedRetry;
 
     public static string StoppedBy(string signer) => StopPrefix + signer;
 

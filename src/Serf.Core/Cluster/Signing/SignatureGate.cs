@@ -219,7 +219,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     {
         if (signature is null)
         {
-            return new(null, "it is not signed");
+            return new(null, FailureText.Unsigned);
         }
 
         foreach (Signer signer in signers)

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Agent.Api.Rpc;
 using Serf.Agent.Configuration;
+using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
@@ -110,8 +111,16 @@ internal sealed class ClientApi(
             MonotonicClock.Now);
     }
 
-    void IClientAgent.SetTags(CallCompleted onCompleted, Tags set, IReadOnlyList<ByteString> delete) =>
+    void IClientAgent.SetTags(CallCompleted onCompleted, Tags set, IReadOnlyList<ByteString> delete)
+    {
+        if (MisplacedTokens.RefusalOf(set) is { } error)
+        {
+            onCompleted(error, 0, MonotonicClock.Now);
+            return;
+        }
+
         tags.Set(() => Changed(set, delete), MonotonicClock.Now, onCompleted);
+    }
 
     void IClientAgent.HoldTags(CallCompleted onCompleted, RpcSession holder, Tags parts) =>
         tags.Hold(holder, parts, MonotonicClock.Now, onCompleted);

@@ -2,6 +2,7 @@ using System;
 using System.Buffers;
 using Serf.Agent.Configuration;
 using Serf.Primitives;
+using Serf.Wire.Messages;
 
 namespace Serf.Agent.Invites;
 
@@ -56,5 +57,19 @@ internal static class MisplacedTokens
         }
     }
 
-    private static bool IsIn(string text) => !ReferenceEquals(Hide(text), text);
+    /// <returns>Null, or why a client may not set these tags, which every member would serve.</returns>
+    public static string? RefusalOf(Tags tags)
+    {
+        foreach ((ByteString key, ByteString value) in tags.Entries)
+        {
+            if (IsIn(key.ToString()) || IsIn(value.ToString()))
+            {
+                return "a tag must not contain a token from 'serf invite'";
+            }
+        }
+
+        return null;
+    }
+
+    public static bool IsIn(string text) => !ReferenceEquals(Hide(text), text);
 }

@@ -2,6 +2,7 @@ using System;
 using System.Net;
 using System.Net.Sockets;
 using Serf.Agent.Configuration;
+using Serf.Agent.Invites;
 using Serf.Hosts;
 using Serf.Net.Dns;
 using Serf.Net.Sockets;
@@ -20,6 +21,12 @@ internal static class AgentDialer
     /// first failure.</exception>
     public static Socket Connect(string address, int timeoutMilliseconds = TimeoutMilliseconds)
     {
+        // Taken for a port, the secret would be printed without the prefix by which it is recognized.
+        if (MisplacedTokens.IsIn(address))
+        {
+            throw new RpcClientException("dial " + address + ": this is a token from 'serf invite', not an address");
+        }
+
         // The flags for the address and for the token are easily confused.
         string place = UnixEndPoint.WithoutScheme(address);
         if (!place.Contains(':') && SecretMask.PathOrToken(place) == SecretMask.Hidden)

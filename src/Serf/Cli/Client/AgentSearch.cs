@@ -16,7 +16,8 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
 
     /// <param name="connect">Connects to an address, or throws <see cref="RpcClientException"/>.</param>
     /// <param name="warnings">Is told if an agent was passed over that is closed to the user, or stopped.</param>
-    public T Connect<T>(Func<string, T> connect, TextWriter warnings)
+    /// <param name="advice">Ends the error if there is no such agent to name either.</param>
+    public T Connect<T>(Func<string, T> connect, TextWriter warnings, string advice = "")
     {
         if (_found is not null)
         {
@@ -25,7 +26,6 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
 
         RpcClientException? failure = null;
         string? reason = null;
-        string advice = "";
         bool hasSetup = false;
         foreach ((string address, SocketOrigin origin, string start) in Candidates())
         {
@@ -66,9 +66,7 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
             }
         }
 
-        throw reason is null
-            ? failure!
-            : new RpcClientException(failure!.Message + advice, isAway: true) { IsDenied = failure.IsDenied };
+        throw new RpcClientException(failure!.Message + advice, isAway: true) { IsDenied = failure.IsDenied };
     }
 
     // The sockets of a setup come first, because any local user can listen on the port. Other sockets come last,

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
 using System.Threading;
+using Serf.Agent.Invites;
 using Serf.Cluster;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Results;
@@ -22,7 +23,7 @@ namespace Serf.Cli.Client;
 /// nodes.</param>
 /// <param name="isAway">The agent is unreachable or closed the connection.</param>
 internal sealed class RpcClientException(string text, bool isAway = false)
-    : Exception(VisibleText.Of(text, hasLines: true))
+    : Exception(VisibleText.Of(MisplacedTokens.Hide(text), hasLines: true))
 {
     public bool IsAway { get; } = isAway;
 

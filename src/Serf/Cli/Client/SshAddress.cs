@@ -11,6 +11,10 @@ internal sealed class SshAddress
     private const string Scheme = "ssh://";
     private const string Form = Scheme + "[USER@]HOST[:PORT][/SOCKET]";
 
+    // A service without root has its program in ~/.local/bin. Every login shell, also fish and csh, passes these
+    // quotes on unchanged, but each has its own syntax for PATH.
+    private const string Command = "sh -c 'PATH=$PATH:$HOME/.local/bin; exec serf dial-stdio \"$@\"' sh";
+
     /// <exception cref="RpcClientException">The address is malformed.</exception>
     public SshAddress(string address)
     {
@@ -56,7 +60,7 @@ internal sealed class SshAddress
     {
         List<string> words = User.Length > 0 ? ["-l", User] : [];
         words.AddRange(Port.Length > 0 ? ["-p", Port] : []);
-        words.AddRange(["--", Host, "serf dial-stdio" + (Socket.Length > 0 ? " " + ShellWord.Of(Socket) : "")]);
+        words.AddRange(["--", Host, Command + (Socket.Length > 0 ? " " + ShellWord.Of(Socket) : "")]);
         return words;
     }
 

@@ -16,6 +16,9 @@ internal sealed class DialStdioCommand(FlagSet flags) : Command(flags)
 {
     private const int BufferSize = 64 * 1024;
 
+    private const string NoAgent = "; no agent runs on that server. If it is new or was reset, run 'serf init' or "
+        + "'serf join TOKEN' there, or name another member with -rpc-addr";
+
     public override string Help => """
         Usage: serf dial-stdio [SOCKET]
 
@@ -50,7 +53,7 @@ internal sealed class DialStdioCommand(FlagSet flags) : Command(flags)
         try
         {
             using Socket socket = given is null
-                ? ClientCommand.NewSearch(context).Connect(Dial, context.Error)
+                ? ClientCommand.NewSearch(context).Connect(Dial, context.Error, NoAgent)
                 : Dial(given);
             Relay(socket, found, context.Error);
             return 0;

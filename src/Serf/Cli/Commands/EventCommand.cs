@@ -337,6 +337,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         using RpcClient client = Connect(context, "Error sending event: ");
         List<RpcMember> members = client.MembersOfCluster();
         new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
+        WarnOfNoSignature(context, client);
         LineSender sender = new(context, client, Request(target) with { Coalesce = false }, _sign)
         {
             Pacer = members.Exists(static member => member.Release.Length > 0) ? null : new(client),
@@ -372,6 +373,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         if (!wantsId && request.Target is null)
         {
             client.Call(RpcCommands.Event, _sign.Sign(request));
+            WarnOfNoSignature(context, client);
             return null;
         }
 
@@ -384,6 +386,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
             }
 
+            WarnOfNoSignature(context, client);
             return _printsId.Value || !context.IsTerminal ? null
                 : IsQueue(client, request.Name) ? $"to see the state of the job, run: serf queue -id={id}"
                 : $"to see the results, run: serf history -id={id}";
@@ -395,6 +398,14 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             return _printsId.Value
                 ? throw new RpcClientException("-print-id needs an agent of Serf.Native")
                 : Send(context, request, wantsId: false);
+        }
+    }
+
+    private void WarnOfNoSignature(CliContext context, RpcClient client)
+    {
+        if (!_sign.IsSet)
+        {
+            UnsignedHint.WriteIfNeeded(context, client, ByteString.FromText(_name));
         }
     }
 

@@ -35,6 +35,8 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
             $ serf init -event-handler=user:deploy=/opt/deploy.sh
         """;
 
+    protected override bool FailsOnStderr => true;
+
     protected override int Run(CliContext context)
     {
         if (!Flags.Arguments.IsEmpty)

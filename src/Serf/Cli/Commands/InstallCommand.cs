@@ -39,6 +39,8 @@ internal sealed class InstallCommand(FlagSet flags) : Command(flags)
             $ sudo serf install -root=false
         """;
 
+    protected override bool FailsOnStderr => true;
+
     protected override int Run(CliContext context)
     {
         if (!Flags.Arguments.IsEmpty || (_remove.Value && _root.IsSet))

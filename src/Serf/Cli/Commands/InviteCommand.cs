@@ -62,6 +62,9 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
     protected override string? DefaultAddress =>
         _directory.Value.Length > 0 ? NodePlace.In(_directory.Value).RpcAddress : null;
 
+    // The output is often piped to `serf join`, where an error would be taken for a damaged token.
+    protected override bool FailsOnStderr => true;
+
     protected override int Run(CliContext context)
     {
         int modeCount = (_list.Value ? 1 : 0) + (_cancel.IsSet ? 1 : 0)
@@ -76,18 +79,15 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse(misuse);
         }
 
-        // The output is often piped to `serf join`, where an error would be taken for a damaged token.
         try
         {
             context.Output.Write(Ask(context));
             return 0;
         }
-        catch (Exception exception) when (exception is SerfException or RpcClientException)
+        catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
         {
-            context.Error.Write(exception.Message == RpcNames.UnsupportedCommand
-                ? "Error: this agent cannot invite, because it is HashiCorp Serf or an older Serf.Native\n"
-                : Failure + exception.Message + "\n");
-            return 1;
+            throw new CommandException(
+                "Error: this agent cannot invite, because it is HashiCorp Serf or an older Serf.Native");
         }
     }
 

@@ -61,6 +61,11 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
           $ serf join -replay 10.0.1.5:7946 10.0.1.6:7946
         """;
 
+    protected override bool FailsOnStderr => HasToken;
+
+    private bool HasToken =>
+        Flags.Arguments is [string first, ..] && (first == "-" || InviteToken.Resembles(TextFile.Bare(first)));
+
     protected override int Run(CliContext context)
     {
         if (Flags.Arguments.IsEmpty)
@@ -68,7 +73,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("At least one address to join must be specified.");
         }
 
-        if (Flags.Arguments[0] == "-" || InviteToken.Resembles(TextFile.Bare(Flags.Arguments[0])))
+        if (HasToken)
         {
             return JoinWithToken(context);
         }

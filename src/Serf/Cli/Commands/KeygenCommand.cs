@@ -1,6 +1,7 @@
 using System;
 using System.Text;
 using Serf.Agent.Configuration;
+using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Signing;
 using Serf.Linux.Interop;
@@ -54,16 +55,26 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
           $ serf keygen -sign anna.key > anna.pub
         """;
 
-    protected override bool PrintsKey => true;
+    protected override bool FailsOnStderr => true;
 
     // Like HashiCorp Serf, the command ignores its arguments, unless one of them is a flag of its own.
     public override int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
         bool hasFlag = false;
+        string meant = "";
+        string[] known = ["sign", "passphrase", "public"];
         foreach (string argument in arguments)
         {
-            hasFlag |= argument is ['-', ..]
-                && argument.Split('=', 2)[0].TrimStart('-') is "sign" or "passphrase" or "public";
+            string name = argument.Split('=', 2)[0].TrimStart('-');
+            hasFlag |= argument is ['-', ..] && Array.IndexOf(known, name) >= 0;
+            meant = meant.Length > 0 ? meant : Hint.Meant(name, known, "-");
+        }
+
+        // The arguments are not repeated, because one may be a passphrase.
+        if (!hasFlag && !arguments.IsEmpty)
+        {
+            context.Error.Write(
+                "Warning: the arguments are ignored, so this is an encryption key, not a public key" + meant + "\n");
         }
 
         return base.Run(hasFlag ? arguments : [], context);

@@ -37,6 +37,8 @@ internal sealed class ResetCommand(FlagSet flags) : Command(flags)
             $ ssh web3 sudo serf reset -yes
         """;
 
+    protected override bool FailsOnStderr => true;
+
     protected override int Run(CliContext context)
     {
         if (!Flags.Arguments.IsEmpty)

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
+using Serf.Agent.Invites;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Formatting;
@@ -9,7 +10,7 @@ namespace Serf.Cli.Formatting;
 internal static class Hint
 {
     public static void Write(CliContext context, string text) =>
-        context.Error.Write("Hint: " + text + "\n");
+        context.Error.Write("Hint: " + MisplacedTokens.Hide(text) + "\n");
 
     /// <summary>Suggests the known name that is most similar to a mistyped one. Empty if none is.</summary>
     /// <param name="prefix">Printed before the name.</param>

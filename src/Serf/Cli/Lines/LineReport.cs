@@ -41,8 +41,9 @@ internal sealed class LineReport
             WriteError(context, "nothing was sent from " + Name(UnsentFrom) + " on");
         }
 
-        string tooLong = TooLongCount > 0 ? ", " + TooLongCount + " too long\n" : "\n";
-        string counts = ConfirmedCount + " confirmed" + tooLong;
+        string tooLong = TooLongCount > 0 ? ", " + TooLongCount + " too long" : "";
+        string end = Error is null ? "\n" : "; ended early, nothing was sent from " + Name(UnsentFrom) + " on\n";
+        string counts = ConfirmedCount + " confirmed" + tooLong + end;
         context.Output.Write(isJson ? Json(name) : "Event '" + name + "': " + counts);
         return Error is null && TooLongCount == 0 ? 0 : 1;
     }

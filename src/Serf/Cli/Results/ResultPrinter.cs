@@ -5,6 +5,7 @@ using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Formatting;
+using Serf.Cli.Signing;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Linux.Runtime;
@@ -122,6 +123,12 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             Output?.EndAll();
             PrintRest(hasOpen: Style.ReportsAfterInterrupt || !client.IsInterrupted);
             context.Output.Write(isJson ? "" : _erase);
+        }
+
+        if (new List<EventReport>(Reports.Values).Exists(
+            static report => report.LastResults.Exists(static result => FailureText.IsUnsigned(result.Failure))))
+        {
+            UnsignedHint.Write(context);
         }
     }
 

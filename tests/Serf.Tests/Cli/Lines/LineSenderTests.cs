@@ -89,7 +89,7 @@ public sealed class LineSenderTests : IDisposable
         Assert.Equal(
             new CliRun(
                 1,
-                "Event 'job': 0 confirmed\n",
+                "Event 'job': 0 confirmed; ended early, nothing was sent from line 1 on\n",
                 "Error: line 1 was refused: disk is broken\nError: nothing was sent from line 1 on\n"),
             Send("1\n2\n"));
     }
