@@ -57,7 +57,6 @@ public sealed class MessageTests : InviteTest
     [InlineData("init -dir=/dev/null/serf")]
     [InlineData("join serf1:cut")]
     [InlineData("join - </dev/null")]
-    [InlineData("reset -dir=/dev/null/serf")]
     [InlineData("invite -cancel=- </dev/null")]
     [InlineData("invite -rpc-addr=")]
     public void An_error_of_a_setup_command_is_only_on_stderr(string words)
@@ -66,6 +65,18 @@ public sealed class MessageTests : InviteTest
 
         Assert.Equal((1, ""), (result.ExitCode, result.Output));
         Assert.Matches(@"\AError.*\n\z", result.Error);
+    }
+
+    [Fact]
+    public void An_error_of_reset_is_only_on_stderr()
+    {
+        Machine machine = Blank("web1");
+        Machine.Succeed(machine.Init());
+
+        CliResult result = machine.Cli("reset", $"-dir={machine.Folder}");
+
+        Assert.Equal((1, ""), (result.ExitCode, result.Output));
+        Assert.Contains("add -yes", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -36,7 +36,7 @@ public sealed class LifetimeTests : InviteTest
         CliResult start = web1.Cli("agent", $"-config-dir={web1.Folder}");
         Assert.Equal(78, start.ExitCode);
         Assert.All(
-            [web1.Process.Output, start.Output, Check(web1), web1.Join(web2.Invite()).Output],
+            [web1.Process.Output, start.Output, Check(web1), web1.Join(web2.Invite()).Error],
             text => Assert.Contains($"delete {file} and start", text, StringComparison.Ordinal));
 
         File.Delete(file);

@@ -49,6 +49,11 @@ public sealed class SshTests : BlackboxTest
     }
 
     [Fact]
+    public void A_server_without_a_node_is_explained() => Expect(
+        "ssh://web1: .*refused; no agent runs on that server.*'serf join TOKEN' there.*status 1",
+        "kill -9 $web1; wait $web1; rm -r /run/serf; anna serf members");
+
+    [Fact]
     public void The_CI_job_of_the_manual_deploys_with_a_restricted_key()
     {
         string page = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "remote.md"));
