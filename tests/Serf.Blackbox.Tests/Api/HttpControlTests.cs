@@ -95,6 +95,7 @@ public sealed class HttpControlTests : BlackboxTest
         Assert.Equal(Printed("handlers").ToJsonString(), Json(port.Get("/v1/handlers")).ToJsonString());
         Assert.Equal((200, "{\"skipped\":0}\n"), port.Post("/v1/handlers/skip?command=true", ""));
         Assert.Equal(200, port.Post("/v1/tags?set=new=2&delete=old", "").Status);
+        Assert.Equal(409, port.Post($"/v1/tags?set=t=serf1:{new string('A', 100)}", "").Status);
         JsonObject info = Json(port.Get("/v1/info")).AsObject();
         Assert.Equal("""{"new":"2"}""", info["tags"]!.ToJsonString());
         Assert.Equal(Printed("info").AsObject().Select(part => part.Key), info.Select(part => part.Key));

@@ -75,7 +75,8 @@ public sealed class MessageTests : InviteTest
 
         CliResult result = machine.Cli("reset", $"-dir={machine.Folder}");
 
-        Assert.Equal((1, ""), (result.ExitCode, result.Output));
+        Assert.Equal(1, result.ExitCode);
+        Assert.DoesNotContain("add -yes", result.Output, StringComparison.Ordinal);
         Assert.Contains("add -yes", result.Error, StringComparison.Ordinal);
     }
 

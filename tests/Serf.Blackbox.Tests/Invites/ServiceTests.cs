@@ -99,6 +99,7 @@ public sealed class ServiceTests : InviteTest
         ServiceMachine machine = Bare();
         Machine.Fail(machine.Try($"./serf init -service -root {Node("web1")}"), "needs a signer");
         Machine.Fail(machine.Try("./serf install -root"), "needs full encryption");
+        Assert.Empty(machine.Try("./serf install -root").Output);
         Assert.False(machine.Has(Program));
 
         machine.Run($"./serf init -service {Node("web1")}");
