@@ -61,7 +61,7 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
         _gate = gate;
         Past = store is null ? new RecentEvents() : store;
         KeyringWriter = options.Get(Settings.KeyringFile) is { Length: > 0 } path
-            ? new KeyringWriter(text => GossipKeys.Save(path, text), saved => mailbox.PostAtOnce(saved))
+            ? new KeyringWriter(text => SaveKeys(options, path, text), saved => mailbox.PostAtOnce(saved))
             : null;
         FileHost = store is null ? null : new FileDirectory(options, mailbox, () => Handlers!.FirstNeeded);
         Node = newNode(this);
@@ -301,5 +301,16 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
 
                 break;
         }
+    }
+
+    // Disk thread. Without a lifetime the node keeps only the files of HashiCorp Serf.
+    private string? SaveKeys(AgentOptions options, string path, string text)
+    {
+        if (options.Config.Lifetime != NodeLifetime.Unspecified && RemovedKeys.Record(path, text) is { } warning)
+        {
+            _log.Write(LogLevel.Warn, "agent: " + warning);
+        }
+
+        return GossipKeys.Save(path, text);
     }
 }

@@ -118,8 +118,9 @@ public sealed class ServiceTests : InviteTest
         Machine.Fail(machine.Try("newer/serf install"), "rejects the configuration", "Nothing was changed");
         machine.Run($"cmp serf {Program}; sed -i s/loud/info/ /etc/default/serf");
 
-        machine.Run("serf run -n -sign=key -batch=1 -file=newer/serf -- ./serf install");
+        string output = machine.Run("serf run -n -sign=key -batch=1 -file=newer/serf -- ./serf install");
 
+        Assert.Contains("'serf run -restart' waits", output, StringComparison.Ordinal);
         Assert.Equal("--no-block restart serf\n", machine.Run($"cmp newer/serf {Program}; tail -n 1 calls"));
     }
 
@@ -160,6 +161,56 @@ public sealed class ServiceTests : InviteTest
 
         Assert.DoesNotContain((string[])[Program, Unit, RootDropIn, "/run/pid"], machine.Has);
         Assert.All((string[])["/etc/serf/00-cluster.json", "/var/lib/serf/keyring.json"], path => Assert.True(machine.Has(path)));
+    }
+
+    [Fact]
+    public void A_plain_join_works_after_a_refused_one_with_root()
+    {
+        ServiceMachine machine = Bare("web2");
+        Machine web1 = First();
+        string token = web1.Invite();
+        Machine.Fail(machine.Try($"./serf join -service -root {Node("web1")} {token}"), "already exists");
+
+        machine.Run($"./serf join {Node("web2")} {token}");
+
+        Assert.True(machine.Has("/etc/user"));
+    }
+
+    [Fact]
+    public void An_option_with_which_the_service_does_not_start_is_taken_back()
+    {
+        ServiceMachine machine = Bare();
+        string output = machine.Run($"./serf init -service -root {Node("web1")} {Signer}");
+        string before = machine.Run("cp bin/systemctl bin/working; cat /etc/serf/00-cluster.json");
+        machine.WriteTool("journalctl", "echo '==> Error starting HTTP listener: denied'; echo Failed to start");
+        machine.WriteTool("systemctl", """
+            if [ "$1" = restart ] && grep -q db1 /etc/serf/00-cluster.json; then working stop serf; exit 1; fi
+            exec working "$@"
+            """);
+
+        Machine.Fail(machine.Try("serf init -node=db1"), "HTTP listener: denied", "the agent runs with it");
+
+        Assert.Equal(before, machine.Run("cat /etc/serf/00-cluster.json"));
+        Assert.Contains("web1", machine.Run("serf members"), StringComparison.Ordinal);
+        Assert.DoesNotContain("the agent's user", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_user_unit_is_not_mistaken_for_the_service_nor_left_without_its_node()
+    {
+        Require.Tool("setpriv");
+        ServiceMachine machine = Bare();
+        machine.Run($"""
+            ./serf init -service {Node("web1")}
+            ./serf init -dir=/run/anna/.serf {Node("web2")}
+            mkdir -p /run/anna/.config/systemd/user
+            cp {Unit} /run/anna/.config/systemd/user
+            """);
+
+        Machine.Fail(machine.Try("serf reset -yes -dir=/run/anna/.serf"), "user unit", "without sudo");
+        machine.Run("rm -r /run/anna/.serf; chown -R 1000 /run/anna");
+        Machine.Fail(
+            machine.Try($"HOME=/run/anna setpriv --reuid=1000 {Program} install"), "runs as the machine's service");
     }
 
     private string Node(string name) => $"-node={name} -bind={NextAddress()}:{Agent.GossipPort}";

@@ -48,7 +48,8 @@ internal sealed class ForcedLeaves(NodeContext node)
             _entries.Dequeue();
         }
 
-        Entry entry = new(ByteString.Copy(intent.Node), ByteString.Copy(sender), intent.LamportTime, now);
+        Entry entry =
+            new(ByteString.Copy(intent.Node), ByteString.Copy(sender), intent.LamportTime, now, intent.Retires);
         _entries.Enqueue(entry);
         string origin = sender.IsEmpty ? "an unknown node" : entry.Sender.ToString();
         node.Effects.Audit(new HistoryEntry(
@@ -64,7 +65,7 @@ internal sealed class ForcedLeaves(NodeContext node)
         SortedSet<ByteString> names = [];
         foreach (Entry entry in _entries)
         {
-            if (now - entry.At <= _lifetime && members.Find(entry.Name.Span) is { } member
+            if (!entry.IsRename && now - entry.At <= _lifetime && members.Find(entry.Name.Span) is { } member
                 && node.IsHeard(member))
             {
                 names.Add(entry.Name);
@@ -82,5 +83,6 @@ internal sealed class ForcedLeaves(NodeContext node)
         return names.FindAll(name => members.Find(name.Span) is null);
     }
 
-    private sealed record Entry(ByteString Name, ByteString Sender, ulong Time, Instant At);
+    /// <param name="IsRename">The sender has removed its own former name, which anybody may take again.</param>
+    private sealed record Entry(ByteString Name, ByteString Sender, ulong Time, Instant At, bool IsRename);
 }

@@ -94,7 +94,8 @@ internal sealed class IntentTracker(
     public ReadOnlySpan<byte> MakeForcedLeave(ReadOnlySpan<byte> name, bool prune, Instant now)
     {
         // Under its former name this node may have sent a join and a stop that a power failure has made it forget.
-        if (absent.FormerNames.Count > 0 && absent.FormerNames.Contains(ByteString.Copy(name)))
+        bool isOwn = absent.FormerNames.Count > 0 && absent.FormerNames.Contains(ByteString.Copy(name));
+        if (isOwn)
         {
             clock.Witness(clock.Time + (3 * DerivedLeaveDistance));
         }
@@ -105,6 +106,7 @@ internal sealed class IntentTracker(
             Node = name,
             Prune = prune,
             Sender = ForcedLeaves.Shortened(Node.Name.Span),
+            Retires = isOwn,
         };
         _ = HandleLeave(intent, now);
         return Node.Encode(intent);

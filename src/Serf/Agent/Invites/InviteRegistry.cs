@@ -240,13 +240,15 @@ internal sealed class InviteRegistry(
 
         // A node that a rotation has just locked out still counts as alive.
         bool isItself = request.IsBack && owner?.Address.Canonical() == request.Address.Canonical();
-        bool isTaken = (owner is { Status: MemberStatus.Alive or MemberStatus.Leaving } && !isItself)
-            || _invites.Exists(invite => invite.Admitted.Exists(use => use.Request.Name == request.Name
-                && !use.HasJoined && now - use.At < NameMilliseconds && use.Request.Address != request.Address
-                && !use.Request.Key.AsSpan().SequenceEqual(request.Key)));
+        bool isTaken = owner is { Status: MemberStatus.Alive or MemberStatus.Leaving } && !isItself;
+        bool isHeld = _invites.Exists(invite => invite.Admitted.Exists(use => use.Request.Name == request.Name
+            && !use.HasJoined && now - use.At < NameMilliseconds && use.Request.Address != request.Address
+            && !use.Request.Key.AsSpan().SequenceEqual(request.Key)));
         return NodeName.Error(request.Name.Span, router.Node.Options.ValidateNodeNames) is { } error
             ? error + "; use -node"
             : isTaken ? $"{request.Name} already exists; use -node to choose another name. The token stays valid"
+            : isHeld ? "a node of this name was admitted at another address, and has not joined yet. Repeat this "
+                + "command in a minute, or use -node to choose another name. The token stays valid"
             : RefusalOfReplacement(owner, request.Address, now);
     }
 

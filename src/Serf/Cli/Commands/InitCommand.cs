@@ -17,7 +17,8 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
           "serf invite".
 
           On a node that is set up, keeps the key and applies the options that you
-          give. "serf reset" undoes the setup.
+          give. An empty value, as in -advertise=, clears an option. "serf reset"
+          undoes the setup.
 
         Options:
 

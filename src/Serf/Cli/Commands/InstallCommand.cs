@@ -1,5 +1,6 @@
 using Serf.Agent.Configuration;
 using Serf.Cli.Parsing;
+using Serf.Cli.Setup;
 using Serf.Cli.Setup.Service;
 using Serf.Primitives;
 
@@ -74,6 +75,12 @@ internal sealed class InstallCommand(FlagSet flags) : Command(flags)
             installer.CheckMode(root);
 
             // As an upgrade, the command would succeed without effect.
+            if (installer.Unit is { IsUser: true, Place.IsSetUp: false } && NodePlace.Service.IsSetUp
+                && ServiceUnit.OfMachine.IsUsable)
+            {
+                throw new SerfException("the node runs as the machine's service. Run this command with sudo");
+            }
+
             if (root is null && !installer.OwnsFiles && !installer.StartsThisProgram)
             {
                 throw new SerfException(installer.Owner);
@@ -104,6 +111,8 @@ internal sealed class InstallCommand(FlagSet flags) : Command(flags)
 
         return manager.Control("restart") is { } error
             ? throw new SerfException($"{error}. See '{manager.Journal}', and then repeat this command")
-            : manager.IsInside ? "The agent restarts when this command has ended." : "Restarted the agent.";
+            : manager.IsInside
+                ? "The agent restarts when this command has ended. 'serf run -restart' waits for the new agent."
+                : "Restarted the agent.";
     }
 }

@@ -33,6 +33,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
           options from -advertise to -timeout apply only then. Whoever may use "serf
           run" on the inviting node may then use it here too. On a node of that
           cluster, applies the options, and uses the token only to renew an old key.
+          An empty value, as in -advertise=, clears an option.
 
         Options:
 
@@ -70,7 +71,9 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
     {
         if (Flags.Arguments.IsEmpty)
         {
-            throw Misuse("At least one address to join must be specified.");
+            throw _setup.IsAnySet
+                ? new CommandException("Error: The token is missing. To read it from stdin, end the command with -")
+                : Misuse("At least one address to join must be specified.");
         }
 
         if (HasToken)
@@ -102,6 +105,19 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
         return 0;
     }
 
+    private static string ReadToken(CliContext context)
+    {
+        try
+        {
+            return SecretText.Resolve("-", context);
+        }
+        catch (SerfException exception)
+        {
+            throw new SerfException(
+                exception.Message + ". Expected a token; check that 'serf invite' has succeeded on the member");
+        }
+    }
+
     private int JoinWithToken(CliContext context)
     {
         if (Flags.Arguments.Length > 1 && (Flags.Misplaced is not null || Flags.Arguments[0] == "-"))
@@ -115,7 +131,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         Failure = "Error joining the cluster: ";
-        string text = Flags.Arguments[0] == "-" ? SecretText.Resolve("-", context) : string.Concat(Flags.Arguments);
+        string text = Flags.Arguments[0] == "-" ? ReadToken(context) : string.Concat(Flags.Arguments);
         InviteToken token = InviteToken.Parse(text) ?? throw new SerfException(
             "the token is incomplete; copy it again, or run 'serf invite' on a member for a new one");
         new NodeSetup(_setup, context).Join(token, _timeout.Value, inherits: !_noSigners.Value, _ephemeral.Value);

@@ -1,8 +1,10 @@
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
+using Serf.Agent.Files;
 using Serf.Agent.Lifecycle;
 using Serf.Linux.Interop;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Setup;
 
@@ -16,6 +18,7 @@ internal sealed class ConfigUpdate
     private readonly List<string> _otherPaths;
     private readonly AgentConfig _others = new();
     private readonly string _before;
+    private byte[]? _replaced;
 
     public ConfigUpdate(NodePlace place)
     {
@@ -72,7 +75,19 @@ internal sealed class ConfigUpdate
     {
         if (Config.ToFile() is string text && text != _before)
         {
+            _replaced = TextFile.ReadBytes(_place.ConfigPath, "");
             SetupFiles.WriteText(_place.ConfigPath, text);
         }
+    }
+
+    /// <returns>False if <see cref="Write"/> has changed nothing.</returns>
+    public bool Undo()
+    {
+        if (_replaced is not null)
+        {
+            SetupFiles.WriteText(_place.ConfigPath, ByteText.FromBytes(_replaced));
+        }
+
+        return _replaced is not null;
     }
 }

@@ -1,10 +1,12 @@
 using System;
+using System.Collections.Generic;
 using System.Net;
 using System.Net.Sockets;
 using Serf.Host;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 using Serf.Swim;
 using Serf.Wire.Codec;
 using Serf.Wire.Crypto;
@@ -19,6 +21,7 @@ internal sealed class GossipProbe(Keyring keyring, string label, NodeAddress bin
 {
     public const int PingCount = 8;
     private const int AckSizeMax = 4096;
+    private const int MemberCountMax = 16;
 
     private readonly Encryption _encryption = new(keyring, new SystemEntropy(), SwimOptions.Lan.EncryptionVersion);
 
@@ -28,13 +31,42 @@ internal sealed class GossipProbe(Keyring keyring, string label, NodeAddress bin
     public Socket Socket { get; } = Open(bind);
 
     /// <summary>Whether a member at this address accepts the primary key, and responds with one of the keys.</summary>
-    public bool IsAcked(in NodeAddress member)
+    public bool IsAcked(NodeAddress member) => Awaits(() => Ping(member, back: default));
+
+    /// <summary>The same for any of these members.</summary>
+    public bool IsAcked(List<RpcMember> members) => Awaits(
+        () => Some(members).ForEach(member => Ping(member.Address, back: default)));
+
+    /// <summary>Whether one of the members gets an ack from the node of this name at this address.</summary>
+    public bool IsRelayed(List<RpcMember> members, NodeAddress address, string name)
+    {
+        byte[] request = Encode(new IndirectPing
+        {
+            SequenceNumber = 2, Target = IpOf(address), Port = address.Port, Node = ByteText.ToBytes(name),
+        });
+        return Awaits(() => Some(members).ForEach(member => Send(member.Address, [request])));
+    }
+
+    /// <param name="back">An address that the member is asked to ping in turn; none for no such request.</param>
+    public void Ping(in NodeAddress member, in NodeAddress back)
+    {
+        byte[] ping = Encode(new Ping { SequenceNumber = 1 });
+        Send(member, back.IsNone
+            ? [ping]
+            : [ping, Encode(new IndirectPing { SequenceNumber = 2, Target = IpOf(back), Port = back.Port })]);
+    }
+
+    public void Dispose() => Socket.Dispose();
+
+    private static List<RpcMember> Some(List<RpcMember> members) => members[..Math.Min(members.Count, MemberCountMax)];
+
+    private bool Awaits(Action send)
     {
         byte[] packet = new byte[AckSizeMax];
         using ByteBuffer plain = new();
         for (int count = 0; count < PingCount; count++)
         {
-            Ping(member, back: default);
+            send();
             if (Socket.Poll(PingInterval, SelectMode.SelectRead)
                 && Socket.Receive(packet, SocketFlags.None, out _) is > 0 and int size
                 && Label.Strip(packet.AsSpan(0, size), out ReadOnlySpan<byte> sent, out ReadOnlySpan<byte> sealedPart)
@@ -48,18 +80,17 @@ internal sealed class GossipProbe(Keyring keyring, string label, NodeAddress bin
         return false;
     }
 
-    /// <param name="back">An address that the member is asked to ping in turn; none for no such request.</param>
-    public void Ping(in NodeAddress member, in NodeAddress back)
+    private void Send(in NodeAddress member, byte[][] messages)
     {
         PacketWriter writer = new(ByteText.ToBytes(label), compress: false, _encryption);
         writer.Begin();
-        writer.Add(Encode(new Ping { SequenceNumber = 1 }));
-        if (!back.IsNone)
+        foreach (byte[] message in messages)
         {
-            writer.Add(Encode(new IndirectPing { SequenceNumber = 2, Target = IpOf(back), Port = back.Port }));
+            writer.Add(message);
         }
 
-        NodeAddress target = Socket.AddressFamily == AddressFamily.InterNetworkV6 ? member.Mapped() : member;
+        NodeAddress target =
+            Socket.AddressFamily == AddressFamily.InterNetworkV6 ? member.Mapped() : member.Canonical();
         try
         {
             Socket.SendTo(writer.Finish(checksum: false), new IPEndPoint(new IPAddress(IpOf(target)), member.Port));
@@ -70,9 +101,8 @@ internal sealed class GossipProbe(Keyring keyring, string label, NodeAddress bin
         }
     }
 
-    public void Dispose() => Socket.Dispose();
-
-    private static Socket Open(in NodeAddress bind)
+    /// <exception cref="SerfException">The host does not have this address.</exception>
+    public static Socket Open(in NodeAddress bind)
     {
         try
         {

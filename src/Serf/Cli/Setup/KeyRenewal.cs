@@ -4,8 +4,10 @@ using Serf.Agent.Addressing;
 using Serf.Agent.Configuration;
 using Serf.Agent.Invites;
 using Serf.Agent.Keys;
+using Serf.Cli.Client;
 using Serf.Hosts;
 using Serf.Primitives;
+using Serf.Rpc.Protocol;
 using Serf.Wire.Crypto;
 
 namespace Serf.Cli.Setup;
@@ -47,10 +49,17 @@ internal sealed class KeyRenewal(NodePlace place, SetupFiles files, AgentOptions
         }
 
         bool isCurrent = keyring is not null && IsAcked(keyring, client.Inviter);
+
+        // An interrupted join may still lack the inviter's signers.
+        if (isCurrent && !files.IsWritten)
+        {
+            return null;
+        }
+
+        AdmissionResponse admission;
         try
         {
-            // An interrupted join may still lack the inviter's signers.
-            return isCurrent && !files.IsWritten ? null : Renew(client, keyring);
+            admission = Ask(client, keyring);
         }
         catch (SerfException) when (isCurrent)
         {
@@ -61,12 +70,25 @@ internal sealed class KeyRenewal(NodePlace place, SetupFiles files, AgentOptions
             throw new SerfException(
                 $"the key in {place.KeyringPath} does not work at {token.Address}, and {exception.Message}");
         }
+
+        Keyring offered = admission.ToKeyring();
+        if (keyring is null || KeyringText.Of(keyring) != KeyringText.Of(offered))
+        {
+            if (!isCurrent)
+            {
+                ThrowIfStale(offered, keyring, token.Address);
+            }
+
+            Replace(offered, token.Address);
+        }
+
+        return admission;
     }
 
     private static bool Overlap(AdmissionResponse admission, Keyring? keyring) =>
         keyring is not null && admission.Keys.Exists(key => keyring.Has(key.Span));
 
-    private AdmissionResponse Renew(InviteClient client, Keyring? keyring)
+    private AdmissionResponse Ask(InviteClient client, Keyring? keyring)
     {
         AdmissionResponse admission = client.Ask(
             files.Begin(), ByteString.FromText(options.Get(Settings.NodeName)), SetupAddress.Of(options), isBack: true);
@@ -79,9 +101,48 @@ internal sealed class KeyRenewal(NodePlace place, SetupFiles files, AgentOptions
                 + "member, or run 'serf reset' and join with a new token");
         }
 
-        HasRenewed = keyring is null || KeyringText.Of(keyring) != KeyringText.Of(admission.ToKeyring());
-        files.WriteKeys(admission.ToKeyring());
         return admission;
+    }
+
+    // That two nodes cannot talk does not tell which of them has missed a rotation.
+    private void ThrowIfStale(Keyring offered, Keyring? keyring, string inviter)
+    {
+        string cure = "so the inviting node " + inviter + " is the one with the stale key. To renew that, run 'serf "
+            + "invite' here and 'serf join' there. ";
+        if (RemovedKeys.Has(place.KeyringPath, offered.KeyAt(0)))
+        {
+            throw new SerfException("the token brings a key that this node has had and removed, " + cure
+                + "Nothing was changed");
+        }
+
+        using RpcClient? agent = keyring is null ? null : LocalAgent.TryConnect(options);
+        string? name = agent?.OwnName();
+        List<RpcMember> peers =
+            agent is null ? [] : LocalAgent.LiveMembers(agent).FindAll(one => one.Name.ToString() != name);
+        if (peers.Count == 0)
+        {
+            return;
+        }
+
+        using GossipProbe probe = new(keyring!, options.Get(Settings.Label), SetupAddress.NetworkOf(options).Bind);
+        if (probe.IsAcked(peers))
+        {
+            throw new SerfException("the key of this node works with other members, " + cure + "If instead all that "
+                + "'serf members' lists here as alive have missed a rotation, stop this agent, and repeat this "
+                + "command. Nothing was changed");
+        }
+    }
+
+    private void Replace(Keyring offered, string inviter)
+    {
+        if (RemovedKeys.Record(place.KeyringPath, KeyringText.Of(offered)) is { } warning)
+        {
+            context.Error.Write("Warning: " + warning + "\n");
+        }
+
+        files.WriteKeys(offered);
+        HasRenewed = true;
+        context.Output.Write("Replaced the keys in " + place.KeyringPath + " with those of " + inviter + ".\n");
     }
 
     private bool IsAcked(Keyring keyring, in NodeAddress inviter)

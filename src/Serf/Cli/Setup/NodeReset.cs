@@ -1,4 +1,5 @@
 using System;
+using System.IO;
 using System.Threading;
 using Serf.Agent.Configuration;
 using Serf.Agent.State;
@@ -31,6 +32,7 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
         NodePlace place = NodePlace.Choose(directory, context);
         if (directory.Length > 0)
         {
+            ThrowIfUnitOfOther(place, context);
             return Array.Find(
                 [NodePlace.Service, ServiceUnit.Of(context) is { IsUsable: true } unit ? unit.Place : place],
                 one => NodePlace.IsSameFile(one.ConfigDirectory, place.ConfigDirectory)) ?? place;
@@ -60,6 +62,18 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
         finally
         {
             Descriptors.Close(ref directory);
+        }
+    }
+
+    // Only a user's own systemd can stop and disable their unit.
+    private static void ThrowIfUnitOfOther(NodePlace place, CliContext context)
+    {
+        ServiceUnit unit = new(Path.GetDirectoryName(place.ConfigDirectory)?.TrimEnd('/') ?? "");
+        if (unit.IsUsable && place.IsSetUp && NodePlace.IsSameFile(unit.Place.ConfigDirectory, place.ConfigDirectory)
+            && !NodePlace.IsSameFile(ServiceUnit.Of(context).Place.ConfigDirectory, place.ConfigDirectory))
+        {
+            throw new SerfException("the user unit " + unit.OwnPath + " starts this node. Run this command as that "
+                + "user, without sudo. Nothing was changed");
         }
     }
 
@@ -149,7 +163,8 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
         foreach (QueueSummary queue in agent.Queues().Summaries)
         {
             int count = queue.WaitingCount + queue.FailedCount + queue.OverflowCount;
-            if (count > 0 && (isAlone || queue.Workers.TrueForAll(worker => worker.Node.ToString() == name)))
+            if (queue.IsQueue && count > 0
+                && (isAlone || queue.Workers.TrueForAll(worker => worker.Node.ToString() == name)))
             {
                 Warn($"the queue {queue.Name} has {QueueText.Count(count)} waiting or failed. " + (isAlone
                     ? "No other member is up, so any that only this node has will be lost"

@@ -18,6 +18,7 @@ namespace Serf.Cli.Setup;
 internal sealed class NodeSetup(SetupFlags flags, CliContext context)
 {
     private const int StartMillisecondsMax = 30_000;
+    private const int RejoinMillisecondsMax = 3_000;
     private const int PollMilliseconds = 100;
 
     private readonly SetupSigners _signers = flags.ReadSigners(context);
@@ -25,6 +26,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
 
     // The settings before a repeated setup; null for a new node.
     private AgentConfig? _before;
+    private ConfigUpdate? _update;
     private bool _needsRestart;
 
     private bool IsServiceRunning => _place.HasUnit && NodePlace.Manager(context).IsRunning;
@@ -38,7 +40,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         if (files.IsSetUp)
         {
             ConfigUpdate update = BeginUpdate(files);
-            _signers.ThrowIfIn(KeyRenewal.KeyringOf(update.Check()) ?? throw new SerfException(
+            _signers.ThrowIfIn(KeyRenewal.KeyringOf(Check(update)) ?? throw new SerfException(
                 $"{_place.KeyringPath} is lost. Get the key back with 'serf join TOKEN', or run 'serf reset'"));
             update.Write();
         }
@@ -55,7 +57,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             }
         }
 
-        _signers.Write(files);
+        _signers.Write(files, flags.Service.WillBeRoot(_place));
         string text = isNew
             ? "Created an encrypted cluster."
             : "This node is already in a cluster, and keeps its key ('serf reset' starts over).";
@@ -89,17 +91,18 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             });
         }
 
-        if (inherits && (isNew || admission is not null))
+        // Only once: the inviter may still list somebody whose right was taken away here.
+        if (inherits && isNew)
         {
             _signers.Inherit(admission);
         }
 
-        _signers.Write(files);
+        _signers.Write(files, flags.Service.WillBeRoot(_place));
         string name = files.Load().Get(Settings.NodeName);
         Finish(
             files,
             isNew ? $"Admitted as {name}."
-                : admission is not null ? $"Admitted again as {name}, with the cluster's current key."
+                : admission is not null ? $"Admitted again as {name}."
                 : $"Already admitted as {name}, so the token was not used.",
             memberCount: 2,
             static (own, count) =>
@@ -129,11 +132,18 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     private ConfigUpdate BeginUpdate(SetupFiles files)
     {
         files.ThrowIfRetired();
-        ConfigUpdate update = new(_place);
+        ConfigUpdate update = _update = new(_place);
         _before = files.Existing;
-        _needsRestart = files.IsWritten || (_place.HasUnit && flags.Service.NeedsRestart);
+        _needsRestart = files.IsInterrupted || (_place.HasUnit && flags.Service.NeedsRestart);
         update.Replace(flags.Given, flags.Read());
         return update;
+    }
+
+    private AgentOptions Check(ConfigUpdate update)
+    {
+        AgentOptions options = update.Check();
+        new ChangeCheck(_before!, options, context).Run();
+        return options;
     }
 
     /// <inheritdoc cref="KeyRenewal.Run" path="/returns"/>
@@ -146,7 +156,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             update.Config.Add(Settings.Ephemeral, true);
         }
 
-        AgentOptions options = update.Check();
+        AgentOptions options = Check(update);
         KeyRenewal renewal = new(_place, files, options, context);
         AdmissionResponse? admission = renewal.Run(token, timeout);
         _signers.ThrowIfIn(admission?.ToKeyring() ?? KeyRenewal.KeyringOf(options)!);
@@ -168,6 +178,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         files.ThrowIfInCluster();
         files.Plan(flags.Read());
         AgentOptions options = files.Check();
+        new ChangeCheck(files.Existing, options, context).CheckHttp();
 
         // The service may have flags, or an operator has joined it by hand.
         using RpcClient? agent = _place.IsService ? TryConnect(options) : null;
@@ -204,6 +215,46 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         {
             throw new SerfException(
                 $"{error}. See '{NodePlace.Manager(context).Journal}', and then repeat this command");
+        }
+    }
+
+    // Not all can be tried before: the service has another user, and a sandbox.
+    private void Restart()
+    {
+        if (NodePlace.Control("restart", context) is not { } error)
+        {
+            return;
+        }
+
+        ServiceManager manager = NodePlace.Manager(context);
+        string cause = "the agent does not start: " + (manager.LastError ?? error) + ". ";
+        if (_update?.Undo() == true)
+        {
+            cause += "The earlier " + _place.ConfigPath + " is back"
+                + (manager.Control("restart") is null ? ", and the agent runs with it. " : ", but does not help. ");
+        }
+
+        throw new SerfException(cause + "See '" + manager.Journal + "', and then repeat this command");
+    }
+
+    // The agent of a node that has missed a rotation runs like any other.
+    private void WarnIfCutOff(RpcClient agent)
+    {
+        for (long end = Environment.TickCount64 + RejoinMillisecondsMax; LiveMembers(agent).Count == 1;)
+        {
+            if (!agent.MembersOfCluster().Exists(static member => member.IsExpected))
+            {
+                return;
+            }
+
+            if (Environment.TickCount64 >= end)
+            {
+                context.Error.Write("Warning: this node reaches none of the members that it expects. If they are up, "
+                    + "it may have missed a key rotation: run 'serf invite' on one of them, and 'serf join' here\n");
+                return;
+            }
+
+            Thread.Sleep(PollMilliseconds);
         }
     }
 
@@ -258,12 +309,24 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
                 files.End();
                 context.Output.Write($"{written} Its address is {SetupAddress.Of(options)}.");
                 context.Output.Write(isCurrent ? " The agent is running.\n" : StartAdvice(agent));
+                if (isCurrent)
+                {
+                    WarnIfCutOff(agent!);
+                }
+
                 Hint.Write(context, ServiceFlags.NoBoot);
                 return;
             }
 
             Control("enable");
-            Control(isCurrent ? "start" : "restart");
+            if (isCurrent)
+            {
+                Control("start");
+            }
+            else
+            {
+                Restart();
+            }
         }
 
         for (long end = Environment.TickCount64 + StartMillisecondsMax; Environment.TickCount64 < end;)
@@ -274,6 +337,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
                 string? name = agent.OwnName();
                 files.End();
                 context.Output.Write(running(all.Find(one => one.Name.ToString() == name), all.Count) + "\n");
+                WarnIfCutOff(agent);
                 return;
             }
 

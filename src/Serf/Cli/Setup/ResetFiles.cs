@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Invites;
+using Serf.Agent.Keys;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Linux.Interop;
@@ -46,7 +47,8 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
     /// </summary>
     public List<string> List()
     {
-        List<string> files = [place.KeyringPath, place.KeyringPath + InviteFile.Suffix];
+        List<string> files =
+            [place.KeyringPath, place.KeyringPath + InviteFile.Suffix, place.KeyringPath + RemovedKeys.Suffix];
         if (Exists(place.ConfigPath))
         {
             string snapshot = config.Get(Settings.SnapshotPath) is ['/', ..] path

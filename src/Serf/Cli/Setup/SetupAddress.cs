@@ -11,6 +11,8 @@ namespace Serf.Cli.Setup;
 /// <summary>The address at which the other nodes will reach a node that is being set up.</summary>
 internal static class SetupAddress
 {
+    public const ushort DefaultPort = 7946;
+
     public static AgentNetwork NetworkOf(AgentOptions options) =>
         AgentNetwork.Resolve(options, new AddressWait(TimeSpan.Zero, static _ => { }));
 

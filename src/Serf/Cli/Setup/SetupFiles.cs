@@ -4,9 +4,10 @@ using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Invites;
-using Serf.Agent.Json;
+using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
 using Serf.Agent.State;
+using Serf.Cli.Setup.Service;
 using Serf.Cluster.Signing;
 using Serf.Hosts;
 using Serf.Linux.Interop;
@@ -37,7 +38,7 @@ internal sealed class SetupFiles : IDisposable
     private readonly byte[] _purpose;
     private readonly AgentConfig _existing;
     private int _lock;
-    private byte[]? _seed;
+    private byte[] _pending;
 
     /// <summary>Creates and locks the directories, and reads what they have.</summary>
     /// <param name="purpose">The inviter's key of the token; empty for a new cluster.</param>
@@ -49,10 +50,10 @@ internal sealed class SetupFiles : IDisposable
         ThrowIfShared(place.ConfigDirectory);
         _lock = Lock(place);
         _existing = ReadDirectory();
-        byte[] pending = Exists(PendingPath) ? TextFile.ReadBytes(PendingPath, "") : [];
-        _seed = pending.Length == Sodium.SeedSize + purpose.Length && pending.AsSpan().EndsWith(purpose)
-            ? pending[..Sodium.SeedSize]
-            : null;
+        _pending = Exists(PendingPath) ? TextFile.ReadBytes(PendingPath, "") : [];
+        bool hasNode = Exists(place.ConfigPath) && _pending.Length >= Sodium.SeedSize;
+        IsWritten = hasNode && _pending.AsSpan(Sodium.SeedSize).SequenceEqual(purpose);
+        IsInterrupted = IsWritten || (hasNode && _pending.AsSpan(Sodium.SeedSize).SequenceEqual(RenewalPurpose));
     }
 
     /// <summary>The settings to write.</summary>
@@ -61,8 +62,11 @@ internal sealed class SetupFiles : IDisposable
     /// <summary>The settings of the files before this run.</summary>
     public AgentConfig Existing => _existing;
 
-    /// <summary>An interrupted run of the same command has written everything.</summary>
-    public bool IsWritten => _seed is not null && Exists(_place.ConfigPath);
+    /// <summary>An interrupted run of the same command has made this node, and written its configuration.</summary>
+    public bool IsWritten { get; }
+
+    /// <summary>That, or an earlier run with the same token has not ended, and may have replaced the keys.</summary>
+    public bool IsInterrupted { get; }
 
     /// <summary>An earlier run has written the configuration, and no other file replaces its key.</summary>
     public bool IsSetUp => Exists(_place.ConfigPath) && !_existing.Has(Settings.EncryptKey)
@@ -71,6 +75,8 @@ internal sealed class SetupFiles : IDisposable
 
     /// <summary>The agent will not have the variables of this command.</summary>
     public static AgentMachine Machine => new(AgentMachine.Local.HostName, AgentMachine.Local.HasInterface);
+
+    private byte[] RenewalPurpose => [.. _purpose, 1];
 
     private string PendingPath => PendingPathOf(_place);
 
@@ -191,13 +197,16 @@ internal sealed class SetupFiles : IDisposable
     /// <returns>The key with which this node asks for admission.</returns>
     public BoxKey Begin()
     {
-        if (_seed is null)
+        // Inviters know the node by its key, so it stays the same for another token.
+        byte[] seed = _pending.Length >= Sodium.SeedSize ? _pending[..Sodium.SeedSize] : BoxKey.NewSeed();
+        byte[] pending = [.. seed, .. IsSetUp && !IsWritten ? RenewalPurpose : _purpose];
+        if (!pending.AsSpan().SequenceEqual(_pending))
         {
-            _seed = BoxKey.NewSeed();
-            Write(PendingPath, [.. _seed, .. _purpose], Private);
+            Write(PendingPath, pending, Private);
+            _pending = pending;
         }
 
-        return new BoxKey(_seed);
+        return new BoxKey(seed);
     }
 
     public void Write(Keyring keyring)
@@ -212,6 +221,7 @@ internal sealed class SetupFiles : IDisposable
 
         // The tokens of an earlier cluster would get the keys of this one.
         Libc.RemoveFile(_place.KeyringPath + InviteFile.Suffix);
+        Libc.RemoveFile(_place.KeyringPath + RemovedKeys.Suffix);
         WriteKeys(keyring);
         planned.Merge(_existing);
         new RetirementFile(planned).RemoveWithPeers();
@@ -235,7 +245,7 @@ internal sealed class SetupFiles : IDisposable
     public bool Had(ByteString key) =>
         new List<string>(_existing.Get(Settings.RunSigners)).Exists(entry => Signer.Of(entry).Key == key);
 
-    /// <summary>Writes a file for each person, so that deleting it takes the right away. It replaces no file.</summary>
+    /// <summary>Writes a file for each person, so that deleting it takes the right away.</summary>
     /// <param name="entries">For <c>run_signers</c>. A key that is listed already is skipped.</param>
     public void WriteSigners(List<string> entries)
     {
@@ -248,15 +258,18 @@ internal sealed class SetupFiles : IDisposable
             string name = new(Array.ConvertAll(
                 person.ToCharArray(),
                 static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '.' or '@' ? letter : '_'));
+            List<string> added = entries.FindAll(isOwn);
             string path = SignerPath(name);
-            for (int number = 2; Exists(path); number++)
+            for (int number = 2; Exists(path) && !RootMode.TryAddSigners(path, added, isOwn); number++)
             {
                 path = SignerPath($"{name}.{number}");
             }
 
-            using JsonWriter json = new(isIndented: true);
-            json.BeginObject().Key(ByteText.ToBytes(Settings.RunSigners.Key)).Texts(entries.FindAll(isOwn));
-            Write(path, ByteText.ToBytes(json.EndObject() + "\n"), Readable);
+            if (!Exists(path))
+            {
+                Write(path, ByteText.ToBytes(RootMode.TextOf(added, signsEvents: false)), Readable);
+            }
+
             entries.RemoveAll(isOwn);
         }
     }

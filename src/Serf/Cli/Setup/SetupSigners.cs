@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Agent.Invites;
 using Serf.Agent.Signing;
@@ -48,7 +49,8 @@ internal sealed class SetupSigners(List<string> own, CliContext context)
     }
 
     /// <summary>Writes the files, and names everyone whom the node now allows, also through other files.</summary>
-    public void Write(SetupFiles files)
+    /// <param name="isRoot">Whether the agent will run as root.</param>
+    public void Write(SetupFiles files, bool isRoot)
     {
         files.WriteSigners([.. own, .. _inherited]);
         context.Output.Write(_note.Length > 0 ? _note + "\n" : "");
@@ -58,16 +60,20 @@ internal sealed class SetupSigners(List<string> own, CliContext context)
             return;
         }
 
-        context.Output.Write("With 'serf run', these people can run any command on this node, as the agent's user:\n");
+        context.Output.Write("With 'serf run', these people can run any command on this node, as "
+            + (isRoot ? "root:\n" : "the agent's user:\n"));
+        bool hasOthers = false;
         foreach (SignerListing listing in listings)
         {
-            string source = files.Had(listing.Signer.Key) ? listing.Place
+            bool isUsual = listing.Place.Contains(files.SignerPath(listing.Signer.Name), StringComparison.Ordinal);
+            hasOthers |= !isUsual;
+            string source = files.Had(listing.Signer.Key) || !isUsual ? listing.Place
                 : own.Contains(listing.Text) ? ""
                 : " (from the inviting node)";
             context.Output.Write($"  {listing.Text}{source}\n");
         }
 
-        context.Output.Write(
-            $"To take that right away, delete the person's {files.SignerPath("NAME")} and run 'serf reload'.\n");
+        context.Output.Write("To take that right away, delete the person's " + files.SignerPath("NAME")
+            + (hasOthers ? " and their keys in the files above," : "") + " and run 'serf reload'.\n");
     }
 }

@@ -109,6 +109,12 @@ internal static class RootMode
         RootReview.Of(options, [Directory]).ForEach(warning => context.Error.Write($"==> {warning.Line}\n"));
     }
 
+    /// <summary>Adds keys to a file that has only what the setup writes, for the same person.</summary>
+    /// <param name="isOwn">Whether an entry is that person's.</param>
+    public static bool TryAddSigners(string path, List<string> added, Predicate<string> isOwn) =>
+        TryRewrite(path, false, entries => entries.TrueForAll(isOwn) ? TextOf([.. entries, .. added], false) : null)
+        || TryRewrite(path, true, entries => entries.TrueForAll(isOwn) ? TextOf([.. entries, .. added], true) : null);
+
     // Each person stays in one file, so that deleting it takes all rights away. A file with more in it than the setup
     // writes is the operator's.
     private static void RewriteSigners(bool signsEvents)
@@ -117,17 +123,26 @@ internal static class RootMode
         _ = Libc.ListDirectory(Directory, names);
         foreach (string name in names)
         {
-            string path = $"{Directory}/{name}";
-            if (name.StartsWith("run-signer-", StringComparison.Ordinal)
+            _ = name.StartsWith("run-signer-", StringComparison.Ordinal)
                 && name.EndsWith(".json", StringComparison.Ordinal)
-                && Libc.TryStat(path, followsLinks: false, out FileStat stat) && stat.IsRegular
-                && ConfigFile.Load(path, new ConfigWarnings(isCheck: false)) is [AgentConfig file]
-                && file.Get(Settings.RunSigners) is { Count: > 0 } entries
-                && file.ToJson() == ConfigOf([.. entries], !signsEvents).ToJson())
-            {
-                ServiceFiles.Write(path, ByteText.ToBytes(TextOf([.. entries], signsEvents)), stat.Permissions, stat);
-            }
+                && TryRewrite($"{Directory}/{name}", !signsEvents, entries => TextOf(entries, signsEvents));
         }
+    }
+
+    /// <param name="signsEvents">The form that the file must have now.</param>
+    /// <param name="change">Returns the new content for the file's entries, or null.</param>
+    private static bool TryRewrite(string path, bool signsEvents, Func<List<string>, string?> change)
+    {
+        if (Libc.TryStat(path, followsLinks: false, out FileStat stat) && stat.IsRegular
+            && ConfigFile.Load(path, new ConfigWarnings(isCheck: false)) is [AgentConfig file]
+            && file.Get(Settings.RunSigners) is { Count: > 0 } entries
+            && file.ToJson() == ConfigOf([.. entries], signsEvents).ToJson() && change([.. entries]) is { } text)
+        {
+            ServiceFiles.Write(path, ByteText.ToBytes(text), stat.Permissions, stat);
+            return true;
+        }
+
+        return false;
     }
 
     private static AgentConfig ConfigOf(List<string> entries, bool signsEvents)
@@ -142,7 +157,8 @@ internal static class RootMode
         return config;
     }
 
-    private static string TextOf(List<string> entries, bool signsEvents)
+    /// <summary>The content of a person's file.</summary>
+    public static string TextOf(List<string> entries, bool signsEvents)
     {
         AgentConfig config = ConfigOf(entries, signsEvents);
         using JsonWriter json = new(isIndented: true);

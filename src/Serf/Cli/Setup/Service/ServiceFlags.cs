@@ -1,8 +1,9 @@
-using System.Collections.Generic;
 using System;
+using System.Collections.Generic;
 using Serf.Agent.Configuration;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
+using Serf.Linux.Interop;
 using Serf.Primitives;
 
 namespace Serf.Cli.Setup.Service;
@@ -43,12 +44,21 @@ internal sealed class ServiceFlags(FlagSet flags)
         return _root.Value && !place.HasUnit ? throw new SerfException("-root needs a service. Add -service") : place;
     }
 
+    public bool WillBeRoot(NodePlace place) => place.IsService && (Root ?? RootMode.IsOn);
+
     /// <summary>Installs the service, before the node has files.</summary>
     /// <param name="mayGetSigner">Whether the setup may still add a signer.</param>
     public void Begin(NodePlace place, bool mayGetSigner, CliContext context)
     {
         if (!NeedsRestart || !place.HasUnit)
         {
+            // A setup with -root that has failed leaves the unit, but not its user.
+            if (place.IsService && !RootMode.IsOn && Libc.OwnUser() == 0
+                && ServiceUnit.OfMachine.Origin == UnitOrigin.Installer)
+            {
+                ServiceInstaller.AddUser();
+            }
+
             return;
         }
 
@@ -109,7 +119,8 @@ internal sealed class ServiceFlags(FlagSet flags)
         if (!installer.Unit.IsUser && !ServiceFiles.Exists(NodePlace.Service.ConfigPath))
         {
             throw new SerfException($"this machine is already a node, in {home.ConfigDirectory}, which the service "
-                + $"does not use. Remove it with 'serf reset -dir={home.ConfigDirectory}', and repeat this command");
+                + $"does not use. Remove it with 'serf reset -dir={home.ConfigDirectory}' as its user, and repeat "
+                + "this command");
         }
 
         if (installer.Unit.IsUser && !installer.Manager.IsRunning && Answers(home))

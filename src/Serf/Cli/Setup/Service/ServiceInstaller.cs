@@ -195,12 +195,12 @@ internal sealed class ServiceInstaller : IDisposable
         _context.Output.Write(Unit.IsUsable ? $"{Unit.Path} remains. To use it: systemctl enable --now serf\n" : "");
     }
 
-    // systemd hands the state to the unit's user at each start. The configuration stays root's.
-    private void PrepareSandbox()
+    /// <summary>Creates the user of the sandbox, unless it exists.</summary>
+    public static void AddUser()
     {
         string[] add =
         [
-            "useradd", "--system", "--user-group", "--home-dir", Unit.Place.StateDirectory, "--shell",
+            "useradd", "--system", "--user-group", "--home-dir", NodePlace.Service.StateDirectory, "--shell",
             "/usr/sbin/nologin", "serf",
         ];
         if (SystemTool.Run(["id", "serf"], out _) is not null && SystemTool.Run(add, out string reason) is not null)
@@ -208,7 +208,12 @@ internal sealed class ServiceInstaller : IDisposable
             throw new SerfException($"useradd cannot create the user serf: {reason.Split('\n')[0]}. Create that user "
                 + "and its group, or set the node up without a service, with -dir");
         }
+    }
 
+    // systemd hands the state to the unit's user at each start. The configuration stays root's.
+    private void PrepareSandbox()
+    {
+        AddUser();
         List<string> names = [];
         _ = Libc.ListDirectory(Unit.Place.ConfigDirectory, names);
         foreach (string path in names.ConvertAll(name => $"{Unit.Place.ConfigDirectory}/{name}"))

@@ -4,6 +4,7 @@ using Serf.Agent.Configuration;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Setup.Service;
 
@@ -27,6 +28,14 @@ internal sealed class ServiceManager(bool isUser, CliContext context)
     /// </summary>
     public bool IsInside => context.Environment("SERF_SELF_NAME") is not null
         || ServiceFiles.Read("/proc/self/cgroup").Contains("/serf.service\n", StringComparison.Ordinal);
+
+    /// <summary>The last error in the agent's log; null if it has none, or cannot be read.</summary>
+    public string? LastError =>
+        SystemTool.Run([.. Journal.Split(' '), "--output=cat", "--lines=12"], out string text) is null
+        && Array.FindLast(text.Split('\n'), static line => line.Contains("Error", StringComparison.Ordinal)
+            || line.Contains("Failed to start the", StringComparison.Ordinal)) is { } found
+            ? VisibleText.Of(found.TrimStart('=', '>', ' '))
+            : null;
 
     private static string User => $"{Libc.OwnUser()}";
 
