@@ -17,7 +17,7 @@ public sealed class MistakeTests : InviteTest
         web2.AwaitAlive(3);
         web3.AwaitAlive(3);
         Stop(web1);
-        web2.Run("wait", "-name=web1", "-status=left");
+        Eventually.True("web1 has left", Patience, () => web2.Run("members", "-status=left").Length > 0);
         web2.Run("keys", "-rotate", "-force");
         string[] keys = web2.Keys;
         Assert.Contains("reaches none of the members", web1.Start().Init().Error, StringComparison.Ordinal);

@@ -213,7 +213,7 @@ public sealed class ServiceTests : InviteTest
             machine.Try($"HOME=/run/anna setpriv --reuid=1000 {Program} install"), "runs as the machine's service");
     }
 
-    private string Node(string name) => $"-node={name} -bind={NextAddress()}:{Agent.GossipPort}";
+    private static string Node(string name) => $"-node={name} -bind={NextAddress()}:{Agent.GossipPort}";
 
     private ServiceMachine Bare(string name = "web1")
     {

@@ -60,7 +60,7 @@ public sealed class SignerTests : InviteTest
 
         string output = Succeed(web1.Init($"-signer=anna:{Key(1)}", $"-signer=anna:{Key(2)}"));
 
-        Assert.Contains($"anna:{Key(1)} ('run_signers' on line 1 of", output, StringComparison.Ordinal);
+        Assert.Contains($"anna:{Key(1)} ('run_signers' on line 2 of", output, StringComparison.Ordinal);
         Assert.Equal([$"anna {Key(1)}, {Key(2)}"], SignersOf(web1.Start()));
     }
 

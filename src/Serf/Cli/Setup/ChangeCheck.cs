@@ -45,7 +45,7 @@ internal sealed class ChangeCheck(AgentConfig before, AgentOptions options, CliC
     public void Run()
     {
         CheckHttp();
-        using RpcClient? agent = LocalAgent.TryConnect(options);
+        using RpcClient? agent = LocalAgent.TryConnect(before, options);
         List<RpcMember> members = agent?.MembersOfCluster() ?? [];
         string? name = agent?.OwnName();
         NodeAddress own = members.Find(one => one.Name.ToString() == name).Address.Canonical();

@@ -115,7 +115,7 @@ internal sealed class KeyRenewal(NodePlace place, SetupFiles files, AgentOptions
                 + "Nothing was changed");
         }
 
-        using RpcClient? agent = keyring is null ? null : LocalAgent.TryConnect(options);
+        using RpcClient? agent = keyring is null ? null : LocalAgent.TryConnect(files.Existing, options);
         string? name = agent?.OwnName();
         List<RpcMember> peers =
             agent is null ? [] : LocalAgent.LiveMembers(agent).FindAll(one => one.Name.ToString() != name);

@@ -18,6 +18,10 @@ internal static class LocalAgent
     public static RpcClient? TryConnect(AgentOptions options) =>
         TryConnect(options.Get(Settings.RpcAddress), options.Get(Settings.RpcAuth));
 
+    /// <summary>For the result of <see cref="ConfigUpdate.Check"/>, which lacks the address in the files.</summary>
+    public static RpcClient? TryConnect(AgentConfig files, AgentOptions options) =>
+        TryConnect(files.Get(Settings.RpcAddress), options.Get(Settings.RpcAuth));
+
     /// <inheritdoc cref="TryConnect(AgentOptions)"/>
     public static RpcClient? TryConnect(string address, string token)
     {
