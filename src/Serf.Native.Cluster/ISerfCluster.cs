@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Diagnostics.CodeAnalysis;
 using System.Threading;
 using System.Threading.Tasks;
 
@@ -10,7 +11,7 @@ namespace Serf.Native;
 /// Cancellation ends the wait for a call, and does not undo the call. Disposing an embedded node leaves the cluster.
 /// Disposing a client only closes its connection.
 /// </remarks>
-public interface ISerfCluster : IAsyncDisposable
+public interface ISerfCluster : IAsyncDisposable, IDisposable
 {
     /// <summary>The name of the node. A client has the name of its agent.</summary>
     string Name { get; }
@@ -101,6 +102,11 @@ public interface ISerfCluster : IAsyncDisposable
     /// <see cref="ClusterError.Rejected"/>: a majority still answers, or a live member does not.
     /// </exception>
     ValueTask ResetVotersAsync(CancellationToken cancel = default);
+
+    /// <summary>Blocks until <see cref="IAsyncDisposable.DisposeAsync"/> has ended.</summary>
+    [SuppressMessage("Design", "CA1033", Justification = "A default, so that existing implementations compile")]
+    [SuppressMessage("Usage", "CA1816", Justification = "DisposeAsync does the work")]
+    void IDisposable.Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 }
 
 /// <summary>The state of an <see cref="ISerfCluster"/>.</summary>
@@ -112,7 +118,7 @@ public enum ClusterState
     /// <summary>The node has joined its cluster, or is its first member.</summary>
     Joined,
 
-    /// <summary>The client has lost its agent. The list of members may be out of date.</summary>
+    /// <summary>The client has no connection to its agent. The list of members may be out of date.</summary>
     Reconnecting,
 
     /// <summary>The node was disposed, or has stopped by itself.</summary>

@@ -1,10 +1,15 @@
 using System;
+using System.Diagnostics;
+using Serf.Native.Front;
 
 namespace Serf.Native;
 
 /// <summary>The settings of a connection to a running agent. They are read once, when it is opened.</summary>
 public sealed class SerfClientOptions
 {
+    // No property, because the configuration binder cannot bind it.
+    private ClusterHooks _hooks = ClusterHooks.Default;
+
     /// <summary>The agent's RPC address: <c>host:port</c> or <c>unix:///path</c>.</summary>
     public string Address { get; set; } = "127.0.0.1:7373";
 
@@ -15,4 +20,16 @@ public sealed class SerfClientOptions
     /// How long the agent may take to accept a connection, or to show that it still responds. The default is 10 s.
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The start succeeds without an agent, after waiting for it for <see cref="Timeout"/>.</summary>
+    internal bool ConnectsLater { get; init; }
+
+    /// <inheritdoc cref="SerfNodeOptions.LogTo"/>
+    public SerfClientOptions LogTo(Action<string> write, TraceLevel level = TraceLevel.Info)
+    {
+        _hooks = ClusterHooks.ForLines(write, level);
+        return this;
+    }
+
+    internal ClusterHooks Hooks() => _hooks;
 }

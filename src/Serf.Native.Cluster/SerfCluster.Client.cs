@@ -18,5 +18,5 @@ public static partial class SerfCluster
     /// <see cref="ClusterError.AgentUnreachable"/> or <see cref="ClusterError.WrongToken"/>.
     /// </exception>
     public static Task<ISerfCluster> ConnectAsync(SerfClientOptions options, CancellationToken cancel = default) =>
-        OpenAsync(new AgentClient(options), cancel);
+        OpenAsync(new AgentClient(options), options.Hooks(), cancel);
 }

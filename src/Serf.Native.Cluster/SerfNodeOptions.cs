@@ -1,11 +1,16 @@
 using System;
 using System.Collections.Generic;
+using System.Diagnostics;
+using Serf.Native.Front;
 
 namespace Serf.Native;
 
 /// <summary>The settings of an embedded node. They are read once, at its start.</summary>
 public sealed class SerfNodeOptions
 {
+    // No property, because the configuration binder cannot bind it.
+    private ClusterHooks _hooks = ClusterHooks.Default;
+
     /// <summary>
     /// Unique in the cluster. The default is the host name and the port, with the address between them if the node
     /// binds to a single one.
@@ -29,6 +34,13 @@ public sealed class SerfNodeOptions
 
     /// <summary>The pause between two attempts to join. The default is 5 seconds.</summary>
     public TimeSpan RetryInterval { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// For how long after the start events, queries and claims wait for the first join: 15 seconds by default. After
+    /// that they fail with <see cref="ClusterError.JoinFailed"/> until the node has joined. A node that has found
+    /// itself in <see cref="Join"/> may be the first one, and runs them alone instead.
+    /// </summary>
+    public TimeSpan JoinTimeout { get; set; } = TimeSpan.FromSeconds(15);
 
     /// <summary>The tags at the start: at most 507 bytes when encoded, less 24 with a <see cref="Lifetime"/>.</summary>
     public IDictionary<string, string> Tags { get; } = new Dictionary<string, string>();
@@ -62,6 +74,21 @@ public sealed class SerfNodeOptions
 
     /// <summary>The bytes of an encoded query that this node sends: 1,024 by default, and at most a packet.</summary>
     public int QuerySizeLimit { get; set; } = 1024;
+
+    /// <summary>
+    /// Receives the log. Without this, warnings and errors go to standard error. The hosting package always uses the
+    /// log of the host.
+    /// </summary>
+    /// <param name="write">Runs on the thread pool, for one line at a time.</param>
+    /// <param name="level">The least important lines that are written.</param>
+    /// <returns>These options.</returns>
+    public SerfNodeOptions LogTo(Action<string> write, TraceLevel level = TraceLevel.Info)
+    {
+        _hooks = ClusterHooks.ForLines(write, level);
+        return this;
+    }
+
+    internal ClusterHooks Hooks() => _hooks;
 }
 
 /// <summary>What the absence of a node means to the other members.</summary>

@@ -5,6 +5,9 @@ using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Serf.Native.Client;
+using Serf.Native.Embedded;
 using Serf.Native.Front;
 
 namespace Serf.Native;
@@ -17,6 +20,7 @@ internal sealed class Advertiser(
     ISerfCluster cluster,
     IEnumerable<Advertisement> advertisements,
     IHostApplicationLifetime lifetime,
+    IOptions<SerfHostingOptions> options,
     ILogger<Advertiser> logger) : IHostedLifecycleService
 {
     // For a call, and until the next attempt. An agent may coalesce the report of its own new tags for 3 seconds.
@@ -31,6 +35,15 @@ internal sealed class Advertiser(
     private Task _running = Task.CompletedTask;
     private string? _problem;
 
+    // Even the only agent can have other clients. A cluster in memory has no real time to wait for.
+    private bool MayHaveCallers =>
+        cluster is ClusterFront { State: not ClusterState.Stopped } front && front.Backend switch
+        {
+            AgentClient => true,
+            EmbeddedNode => front.Members.Count(static member => member.State == MemberState.Alive) > 1,
+            _ => false,
+        };
+
     public Task StartedAsync(CancellationToken cancellationToken)
     {
         lifetime.ApplicationStarted.Register(() => _running = RunAsync(_stop.Token));
@@ -41,7 +54,9 @@ internal sealed class Advertiser(
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
         await _stop.CancelAsync().ConfigureAwait(false);
-        await _running.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(MayHaveCallers ? options.Value.WithdrawalDelay : default, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;

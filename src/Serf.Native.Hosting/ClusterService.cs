@@ -12,42 +12,57 @@ using Serf.Native.Front;
 
 namespace Serf.Native;
 
-/// <summary>Starts the node before the services of the host, and stops it after them.</summary>
+/// <summary>Starts the node before the services of the host, or at its first use, and stops it after them.</summary>
 internal sealed class ClusterService(
     ISerfCluster cluster,
     IOptions<SerfHostingOptions> options,
     IEnumerable<HandlerRegistration> handlers,
-    IServiceScopeFactory scopes) : IHostedLifecycleService
+    IServiceProvider services) : IHostedLifecycleService
 {
+    // For handlers that were canceled. One that ignores its token must not block the exit.
+    private static readonly TimeSpan _cancelTimeout = TimeSpan.FromSeconds(2);
+
     private readonly List<IAsyncDisposable> _running = [];
+    private readonly TaskCompletionSource _applicationStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _lock = new();
+    private Task? _start;
 
-    public async Task StartingAsync(CancellationToken cancellationToken)
+    /// <summary>Starts the node once. All callers get the same result.</summary>
+    public Task StartNodeAsync()
     {
-        ClusterFront? front = cluster as ClusterFront;
-        foreach ((string? name, Type handler) in handlers.Distinct())
+        lock (_lock)
         {
-            _running.Add(await (front ?? throw NoHandlers())
-                .HandleAsync(name, handler.Name, (one, cancel) => RunAsync(handler, one, cancel), cancellationToken)
-                .ConfigureAwait(false));
-        }
-
-        if (front is { Backend: null })
-        {
-            await front.StartAsync(NewBackend(options.Value), cancellationToken).ConfigureAwait(false);
+            return _start ??= OpenAsync();
         }
     }
 
-    /// <summary>Handlers end before the host disposes of the services that they use.</summary>
+    public Task StartingAsync(CancellationToken cancellationToken) => StartNodeAsync().WaitAsync(cancellationToken);
+
+    public Task StartedAsync(CancellationToken cancellationToken)
+    {
+        services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted
+            .Register(() => _applicationStarted.TrySetResult());
+        return Task.CompletedTask;
+    }
+
+    /// <summary>
+    /// Handlers finish while they can still use the node, and before the host disposes of their services. The node
+    /// leaves even if they have used up the shutdown timeout.
+    /// </summary>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
-        await cluster.DisposeAsync().AsTask().WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (cluster is ClusterFront front && _applicationStarted.Task.IsCompleted)
+        {
+            await front.DrainAsync().WaitAsync(cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await cluster.DisposeAsync().ConfigureAwait(false);
         await Task.WhenAll(_running.Select(static handler => handler.DisposeAsync().AsTask()))
-            .WaitAsync(cancellationToken).ConfigureAwait(false);
+            .WaitAsync(_cancelTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -58,11 +73,28 @@ internal sealed class ClusterService(
 
     private static IClusterBackend NewBackend(SerfHostingOptions options) => string.IsNullOrEmpty(options.Agent)
         ? new EmbeddedNode(options.Node)
-        : new AgentClient(new SerfClientOptions { Address = options.Agent, Token = options.Token });
+        : new AgentClient(new() { Address = options.Agent, Token = options.Token, ConnectsLater = true });
+
+    private async Task OpenAsync()
+    {
+        ClusterFront? front = cluster as ClusterFront;
+        foreach ((string? name, Type handler) in handlers.Distinct())
+        {
+            _running.Add(await (front ?? throw NoHandlers())
+                .HandleAsync(name, handler.Name, (one, cancel) => RunAsync(handler, one, cancel))
+                .ConfigureAwait(false));
+        }
+
+        if (front is { Backend: null })
+        {
+            await front.StartAsync(NewBackend(options.Value), CancellationToken.None).ConfigureAwait(false);
+        }
+    }
 
     private async ValueTask RunAsync(Type handler, ClusterEvent received, CancellationToken cancel)
     {
-        AsyncServiceScope scope = scopes.CreateAsyncScope();
+        await _applicationStarted.Task.WaitAsync(cancel).ConfigureAwait(false);
+        AsyncServiceScope scope = services.CreateAsyncScope();
         await using (scope.ConfigureAwait(false))
         {
             IClusterEventHandler service = (IClusterEventHandler)scope.ServiceProvider.GetRequiredService(handler);

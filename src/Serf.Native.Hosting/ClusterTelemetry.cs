@@ -60,10 +60,14 @@ internal sealed class ClusterTelemetry(ILoggerFactory loggers, IMeterFactory met
         _logger.NodeLine(level, text, error);
     }
 
-    private Action<double> NewInstrument(Metric metric) => metric.Kind switch
+    private Action<double> NewInstrument(Metric metric)
     {
-        MetricKind.Counter => _meter.CreateCounter<double>(metric.Key).Add,
-        MetricKind.Gauge => _meter.CreateGauge<double>(metric.Key).Record,
-        _ => _meter.CreateHistogram<double>(metric.Key).Record,
-    };
+        (string? unit, string? text) = MetricTexts.Of(metric);
+        return metric.Kind switch
+        {
+            MetricKind.Counter => _meter.CreateCounter<double>(metric.Key, unit, text).Add,
+            MetricKind.Gauge => _meter.CreateGauge<double>(metric.Key, unit, text).Record,
+            _ => _meter.CreateHistogram<double>(metric.Key, unit, text).Record,
+        };
+    }
 }

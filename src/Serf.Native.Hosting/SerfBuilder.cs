@@ -14,8 +14,8 @@ public sealed class SerfBuilder
     public IServiceCollection Services { get; }
 
     /// <summary>
-    /// Adds a scoped service that handles events from the node's start on. An embedded node reports its results to
-    /// <c>serf event -wait</c>.
+    /// Adds a scoped service that handles the events since the node's start, once the application has started. An
+    /// embedded node reports its results to <c>serf event -wait</c>.
     /// </summary>
     /// <param name="name">The name of the events; null for all.</param>
     public SerfBuilder AddEventHandler<
@@ -29,7 +29,8 @@ public sealed class SerfBuilder
 
     /// <summary>
     /// Offers a service at this member's address, with a tag such as <c>service.orders=http:8080</c>. The tag is set
-    /// when the application has started, and withdrawn when it begins to stop.
+    /// when the application has started, and withdrawn when it begins to stop. The web server then runs on for
+    /// <see cref="SerfHostingOptions.WithdrawalDelay"/>.
     /// </summary>
     /// <param name="service">The host name that callers use in URLs.</param>
     /// <param name="scheme">Such as <c>http</c> or <c>https</c>.</param>

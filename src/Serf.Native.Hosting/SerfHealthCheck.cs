@@ -13,9 +13,11 @@ internal sealed class SerfHealthCheck(ISerfCluster cluster, int aliveMin) : IHea
     private HealthCheckResult Check()
     {
         ClusterState state = cluster.State;
-        if (state is ClusterState.Stopped or ClusterState.Reconnecting)
+        if (state != ClusterState.Joined)
         {
-            string problem = state == ClusterState.Stopped ? "The node has stopped" : "Not connected to the agent";
+            string problem = state == ClusterState.Stopped ? "The node has stopped"
+                : state == ClusterState.Joining ? "The node has not joined a cluster yet"
+                : "Not connected to the agent";
             return HealthCheckResult.Unhealthy(problem, cluster.Completion.Exception?.InnerException);
         }
 
@@ -25,8 +27,8 @@ internal sealed class SerfHealthCheck(ISerfCluster cluster, int aliveMin) : IHea
             alive += member.State == MemberState.Alive ? 1 : 0;
         }
 
-        return alive < aliveMin ? HealthCheckResult.Degraded($"Alive members: {alive}, expected: {aliveMin}")
-            : state == ClusterState.Joining ? HealthCheckResult.Degraded("The node has not joined a cluster yet")
+        return alive < aliveMin
+            ? HealthCheckResult.Degraded($"Alive members: {alive}, expected: {aliveMin}")
             : HealthCheckResult.Healthy($"Alive members: {alive}");
     }
 }

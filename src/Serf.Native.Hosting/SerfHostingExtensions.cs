@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.ServiceDiscovery;
+using Serf.Native.Front;
 
 namespace Serf.Native;
 
@@ -13,7 +14,7 @@ public static class SerfHostingExtensions
 {
     /// <summary>
     /// Adds an <see cref="ISerfCluster"/>, which starts before the host's services and stops after them. It can be
-    /// injected at any time: calls wait for its start. An instance that is registered earlier is used instead.
+    /// injected at any time: an earlier call starts it. An instance that is registered earlier is used instead.
     /// </summary>
     /// <param name="services">The services of a host.</param>
     /// <param name="section">
@@ -35,14 +36,20 @@ public static class SerfHostingExtensions
         ArgumentNullException.ThrowIfNull(configure);
         services.Configure(configure);
         services.TryAddSingleton<ClusterTelemetry>();
-        services.TryAddSingleton<ISerfCluster>(static all => all.GetRequiredService<ClusterTelemetry>().NewFront());
-        services.AddHostedService<ClusterService>();
+        services.TryAddSingleton<ISerfCluster>(static all =>
+        {
+            ClusterFront front = all.GetRequiredService<ClusterTelemetry>().NewFront();
+            front.StartOnUse = () => all.GetRequiredService<ClusterService>().StartNodeAsync();
+            return front;
+        });
+        services.TryAddSingleton<ClusterService>();
+        services.AddHostedService(static all => all.GetRequiredService<ClusterService>());
         return new SerfBuilder(services);
     }
 
     /// <summary>
-    /// Adds the check <c>serf</c>, which is meant for readiness. It is unhealthy if the node has stopped or the agent
-    /// is lost, and degraded until the node has joined.
+    /// Adds the check <c>serf</c>, which is meant for readiness. It is unhealthy until the node has joined, if it has
+    /// stopped, and without a connection to the agent.
     /// </summary>
     /// <param name="checks">The health checks of a host with <c>AddSerf</c>.</param>
     /// <param name="aliveMin">With fewer alive members, including this one, the check is degraded.</param>

@@ -16,6 +16,24 @@ public sealed class SerfHostingOptions
     public string? Token { get; set; }
 
     /// <summary>
+    /// How long a stopping application keeps serving after it has withdrawn its services. The default is 4 seconds,
+    /// because a caller that uses an agent can take 3 seconds to learn of it.
+    /// </summary>
+    public TimeSpan WithdrawalDelay
+    {
+        get;
+        set => field = value >= TimeSpan.Zero && value <= TimeSpan.FromDays(1)
+            ? value
+            : throw new ArgumentOutOfRangeException(nameof(value), value, "WithdrawalDelay must be 0 to 1 day.");
+    } = TimeSpan.FromSeconds(4);
+
+    /// <summary>
+    /// Whether callers send the name of an <c>https</c> service as the host name, so that its certificate needs that
+    /// name. Set it to false for certificates that name IP addresses.
+    /// </summary>
+    public bool UseServiceHostName { get; set; } = true;
+
+    /// <summary>
     /// The settings of the embedded node, which an agent does not use. In a configuration section they stand next to
     /// <see cref="Agent"/>.
     /// </summary>
@@ -26,6 +44,8 @@ public sealed class SerfHostingOptions
     {
         Agent = section[nameof(Agent)] ?? Agent;
         Token = section[nameof(Token)] ?? Token;
+        WithdrawalDelay = section.GetValue(nameof(WithdrawalDelay), WithdrawalDelay);
+        UseServiceHostName = section.GetValue(nameof(UseServiceHostName), UseServiceHostName);
         Dictionary<string, string?> rest = new(StringComparer.OrdinalIgnoreCase);
         foreach ((string key, string? value) in section.AsEnumerable(makePathsRelative: true))
         {
@@ -37,6 +57,8 @@ public sealed class SerfHostingOptions
 
         rest.Remove(nameof(Agent));
         rest.Remove(nameof(Token));
+        rest.Remove(nameof(WithdrawalDelay));
+        rest.Remove(nameof(UseServiceHostName));
 
         // The binder would silently ignore a single value in place of a collection.
         if (rest.ContainsKey(nameof(Node.Tags)))

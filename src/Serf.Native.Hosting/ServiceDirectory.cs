@@ -5,8 +5,10 @@ using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Primitives;
 using Microsoft.Extensions.ServiceDiscovery;
+using Serf.Native.Front;
 
 namespace Serf.Native;
 
@@ -14,32 +16,49 @@ namespace Serf.Native;
 /// Resolves services from the members' tags. The change token belongs to this class and not to a provider, because
 /// YARP keeps waiting on a token after service discovery has disposed of the idle provider.
 /// </summary>
-internal sealed class ServiceDirectory(ISerfCluster cluster, ILogger<ServiceDirectory> logger)
+internal sealed class ServiceDirectory(
+    ISerfCluster cluster, IOptions<SerfHostingOptions> options, ILogger<ServiceDirectory> logger)
     : BackgroundService, IServiceEndpointProviderFactory
 {
+    // A service keeps its last endpoints for this long. While an agent restarts, they still answer.
+    private static readonly TimeSpan _keepTime = TimeSpan.FromSeconds(30);
+
+    private readonly TimeProvider _time = (cluster as ClusterFront)?.Feed.Time ?? TimeProvider.System;
+    private readonly Lock _lock = new();
+
+    // By key: since when a listed service has had no endpoints.
+    private readonly Dictionary<string, long> _missingSince = new(StringComparer.OrdinalIgnoreCase);
+    private ITimer? _expiry;
     private volatile Listing _listing = new([], new());
 
     public bool TryCreateProvider(
         ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
     {
-        provider = new Provider(this, query);
+        provider = new Provider(this, query, options.Value.UseServiceHostName);
         return true;
     }
 
     /// <summary>The first request may come before the watch has begun.</summary>
     public override Task StartAsync(CancellationToken cancellationToken)
     {
-        Update(cluster.Members);
+        _expiry = _time.CreateTimer(_ => Update(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        Update();
         return base.StartAsync(cancellationToken);
+    }
+
+    public override void Dispose()
+    {
+        _expiry?.Dispose();
+        base.Dispose();
     }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         try
         {
-            await foreach (MemberList members in cluster.WatchMembersAsync(stoppingToken).ConfigureAwait(false))
+            await foreach (MemberList _ in cluster.WatchMembersAsync(stoppingToken).ConfigureAwait(false))
             {
-                Update(members);
+                Update();
             }
         }
         catch (Exception error) when (error is ClusterException or ObjectDisposedException)
@@ -61,16 +80,22 @@ internal sealed class ServiceDirectory(ISerfCluster cluster, ILogger<ServiceDire
         return first.Count == second.Count;
     }
 
-    private void Update(MemberList members)
+    private void Update()
     {
-        Listing old = _listing;
-        Dictionary<string, HashSet<Uri>> services = ServiceTags.Read(members);
-        if (AreEqual(old.Services, services))
+        Listing old;
+        lock (_lock)
         {
-            return;
+            old = _listing;
+            Dictionary<string, HashSet<Uri>> services = ServiceTags.Read(cluster.Members);
+            KeepLastEndpoints(old.Services, services);
+            if (AreEqual(old.Services, services))
+            {
+                return;
+            }
+
+            _listing = new Listing(services, new());
         }
 
-        _listing = new Listing(services, new());
         try
         {
             old.Outdated.Cancel();
@@ -81,10 +106,31 @@ internal sealed class ServiceDirectory(ISerfCluster cluster, ILogger<ServiceDire
         }
     }
 
+    private void KeepLastEndpoints(Dictionary<string, HashSet<Uri>> old, Dictionary<string, HashSet<Uri>> services)
+    {
+        long now = _time.GetTimestamp();
+        TimeSpan? next = null;
+        foreach ((string key, HashSet<Uri> urls) in old)
+        {
+            long since = _missingSince.Remove(key, out long earlier) ? earlier : now;
+            TimeSpan left = _keepTime - _time.GetElapsedTime(since, now);
+            if (left > TimeSpan.Zero && services.TryAdd(key, urls))
+            {
+                _missingSince[key] = since;
+                next = next < left ? next : left;
+            }
+        }
+
+        _expiry!.Change(next ?? Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
     private sealed record Listing(Dictionary<string, HashSet<Uri>> Services, CancellationTokenSource Outdated);
 
-    private sealed class Provider(ServiceDirectory directory, ServiceEndpointQuery query) : IServiceEndpointProvider
+    private sealed class Provider(ServiceDirectory directory, ServiceEndpointQuery query, bool namesHost)
+        : IServiceEndpointProvider, IHostNameFeature
     {
+        public string HostName => query.ServiceName;
+
         public ValueTask PopulateAsync(IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)
         {
             Listing listing = directory._listing;
@@ -93,7 +139,13 @@ internal sealed class ServiceDirectory(ISerfCluster cluster, ILogger<ServiceDire
             {
                 foreach (Uri url in Select(urls))
                 {
-                    endpoints.Endpoints.Add(ServiceEndpoint.Create(new UriEndPoint(url)));
+                    ServiceEndpoint endpoint = ServiceEndpoint.Create(new UriEndPoint(url));
+                    if (namesHost && url.Scheme == Uri.UriSchemeHttps)
+                    {
+                        endpoint.Features.Set<IHostNameFeature>(this);
+                    }
+
+                    endpoints.Endpoints.Add(endpoint);
                 }
             }
 

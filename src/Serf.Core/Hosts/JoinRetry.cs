@@ -146,8 +146,8 @@ internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, 
         _attemptCount++;
     }
 
-    // The error has a heading, and then a line for each address.
-    private static string OneLine(string error) =>
+    /// <summary>The error of a join has a heading, and then a line for each address.</summary>
+    public static string OneLine(string error) =>
         error.TrimEnd().Split("\n\t* ") is { Length: > 1 } lines ? string.Join("; ", lines[1..]) : error;
 }
 

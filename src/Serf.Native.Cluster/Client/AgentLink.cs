@@ -17,6 +17,8 @@ internal sealed class AgentLink
     private readonly AgentAddress _address;
     private readonly string _token;
     private readonly TimeSpan _timeout;
+    private readonly bool _connectsLater;
+    private readonly TaskCompletionSource _connected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile AgentSession? _session;
     private volatile string _failure = "";
 
@@ -25,6 +27,7 @@ internal sealed class AgentLink
         ArgumentNullException.ThrowIfNull(options);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Timeout, _timeoutMax);
+        _connectsLater = options.ConnectsLater;
         (_address, _token, _timeout) = (AgentAddress.Parse(options.Address), options.Token ?? "", options.Timeout);
     }
 
@@ -37,12 +40,22 @@ internal sealed class AgentLink
     /// <summary>Ends after the feed has stopped, when the connection is closed. It never fails.</summary>
     public Task Completion { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Makes the first connection, without retries.</summary>
+    /// <summary>Makes the first connection. Only a client that connects later tries again.</summary>
     public async Task StartAsync(ClusterFeed feed, CancellationToken cancel)
     {
-        AgentSession session = await OpenSessionAsync(feed, cancel).ConfigureAwait(false);
-        session.Activate();
-        Completion = KeepAsync(session, feed);
+        try
+        {
+            AgentSession session = await OpenSessionAsync(feed, cancel).ConfigureAwait(false);
+            session.Activate();
+            Completion = KeepAsync(session, feed);
+        }
+        catch (ClusterException exception) when (_connectsLater && exception.Error == ClusterError.AgentUnreachable)
+        {
+            _failure = exception.Message;
+            Completion = KeepAsync(null, feed);
+            await _connected.Task.WaitAsync(_timeout, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancel.ThrowIfCancellationRequested();
+        }
     }
 
     public Task<AgentConnection> ConnectAsync(CancellationToken cancel) =>
@@ -69,7 +82,7 @@ internal sealed class AgentLink
         }
     }
 
-    private async Task KeepAsync(AgentSession session, ClusterFeed feed)
+    private async Task KeepAsync(AgentSession? session, ClusterFeed feed)
     {
         try
         {
@@ -77,7 +90,7 @@ internal sealed class AgentLink
             while (true)
             {
                 long start = Stopwatch.GetTimestamp();
-                await FollowAsync(session, feed).ConfigureAwait(false);
+                await (session is null ? Task.CompletedTask : FollowAsync(session, feed)).ConfigureAwait(false);
                 feed.SetState(ClusterState.Reconnecting);
                 feed.Log.Write(LogLevel.Warn, "serf: " + _failure);
 
@@ -96,7 +109,8 @@ internal sealed class AgentLink
                 session = next;
                 feed.DeliverGap();
                 session.Activate();
-                feed.Log.Write(LogLevel.Info, $"serf: Connected again to the agent at {_address}");
+                _connected.TrySetResult();
+                feed.Log.Write(LogLevel.Info, $"serf: Connected to the agent at {_address}");
             }
         }
         catch (OperationCanceledException) when (feed.Stopping.IsCancellationRequested)

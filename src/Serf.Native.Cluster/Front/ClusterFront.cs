@@ -16,8 +16,8 @@ namespace Serf.Native.Front;
 /// when the node stops.
 /// </summary>
 /// <remarks>
-/// It can be used before <see cref="StartAsync"/>, for dependency injection. Subscriptions and handlers then miss
-/// nothing, and all other calls wait for the start.
+/// It can be used before <see cref="StartAsync"/>, for dependency injection. Handlers then miss nothing, and the first
+/// call runs <see cref="StartOnUse"/>.
 /// </remarks>
 internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
 {
@@ -36,6 +36,9 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
 
     /// <summary>Null until the start has succeeded.</summary>
     public IClusterBackend? Backend => _started.Task.IsCompletedSuccessfully ? _started.Task.Result : null;
+
+    /// <summary>Leads to <see cref="StartAsync"/>. It is called by each call that comes before the start.</summary>
+    public Func<Task>? StartOnUse { get; set; }
 
     public string Name => Feed.Name;
 
@@ -126,7 +129,7 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
     public async ValueTask<IEventSubscription> SubscribeAsync(string? name = null, CancellationToken cancel = default)
     {
         EventQueue queue = AddQueue(name, label: null);
-        await ListenAsync(queue, cancel).ConfigureAwait(false);
+        await ListenAsync(queue, starts: true, cancel).ConfigureAwait(false);
         return queue;
     }
 
@@ -143,7 +146,7 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
     {
         EventQueue queue = AddQueue(name, label);
         queue.Handle(handler);
-        await ListenAsync(queue, cancel).ConfigureAwait(false);
+        await ListenAsync(queue, starts: false, cancel).ConfigureAwait(false);
         return queue;
     }
 
@@ -168,7 +171,7 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
             return ListenLessAsync();
         });
         Feed.Add(answerer);
-        await ListenAsync(answerer, cancel).ConfigureAwait(false);
+        await ListenAsync(answerer, starts: true, cancel).ConfigureAwait(false);
         return answerer;
     }
 
@@ -187,6 +190,10 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
     public ValueTask ResetVotersAsync(CancellationToken cancel = default) =>
         CallAsync(0, static (backend, _, stop) => backend.ResetVotersAsync(stop), cancel);
 
+    /// <summary>Lets the handlers finish the events that they have, and gives them no more.</summary>
+    public Task DrainAsync() => Task.WhenAll(
+        Feed.Queues.ToArray().Where(static queue => queue.Label is not null).Select(static one => one.DrainAsync()));
+
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _isDisposing, 1) != 0)
@@ -204,6 +211,7 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
                 await backend.DisposeAsync().ConfigureAwait(false);
             }
 
+            Array.ForEach(Feed.Queues.ToArray(), static queue => queue.LogUnhandled());
             await Feed.Log.FlushAsync().WaitAsync(_flushTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         finally
@@ -235,7 +243,7 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
         CancellationToken stop = both?.Token ?? Feed.Stopping;
         try
         {
-            IClusterBackend backend = Backend ?? await _started.Task.WaitAsync(stop).ConfigureAwait(false);
+            IClusterBackend backend = Backend ?? await StartedAsync(stop).ConfigureAwait(false);
             await call(backend, argument, stop).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
@@ -247,6 +255,12 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
         {
             throw StopError();
         }
+    }
+
+    private async Task<IClusterBackend> StartedAsync(CancellationToken cancel)
+    {
+        await (StartOnUse?.Invoke() ?? Task.CompletedTask).WaitAsync(cancel).ConfigureAwait(false);
+        return await _started.Task.WaitAsync(cancel).ConfigureAwait(false);
     }
 
     private EventQueue AddQueue(string? name, string? label)
@@ -263,16 +277,17 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
     }
 
     // A backend that starts later reads the interests itself.
-    private ValueTask ListenAsync(CancellationToken cancel) => Volatile.Read(ref _isStarting) == 0
-        ? default
-        : CallAsync(0, static (backend, _, stop) => backend.ListenAsync(stop), cancel);
+    private ValueTask ListenAsync(bool starts, CancellationToken cancel) =>
+        !starts && Volatile.Read(ref _isStarting) == 0
+            ? default
+            : CallAsync(0, static (backend, _, stop) => backend.ListenAsync(stop), cancel);
 
-    private async ValueTask ListenAsync(IAsyncDisposable added, CancellationToken cancel)
+    private async ValueTask ListenAsync(IAsyncDisposable added, bool starts, CancellationToken cancel)
     {
         try
         {
             cancel.ThrowIfCancellationRequested();
-            await ListenAsync(cancel).ConfigureAwait(false);
+            await ListenAsync(starts, cancel).ConfigureAwait(false);
         }
         catch (Exception)
         {
@@ -285,7 +300,7 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
     {
         try
         {
-            await ListenAsync(default).ConfigureAwait(false);
+            await ListenAsync(starts: false, default).ConfigureAwait(false);
         }
         catch (Exception exception) when (exception is ClusterException or ObjectDisposedException)
         {
@@ -296,10 +311,11 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
     private async IAsyncEnumerable<MemberList> WatchAsync([EnumeratorCancellation] CancellationToken cancel)
     {
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(cancel, Feed.Stopping);
-        Task changed = _started.Task;
+        Task changed = StartedAsync(stop.Token);
         while (true)
         {
             await changed.WaitAsync(stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await (changed.IsFaulted ? changed : Task.CompletedTask).ConfigureAwait(false);
             cancel.ThrowIfCancellationRequested();
             if (State == ClusterState.Stopped)
             {

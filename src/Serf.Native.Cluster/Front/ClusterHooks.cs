@@ -1,4 +1,5 @@
 using System;
+using System.Diagnostics;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Native.Front;
@@ -22,4 +23,26 @@ internal sealed class ClusterHooks
 
     /// <summary>Times handlers, and cancels those of queries.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>The log of a program that has no host, and has not asked for another one.</summary>
+    public static ClusterHooks Default { get; } = ForLines(
+        static line => Console.Error.WriteLine(line), TraceLevel.Warning);
+
+    public static ClusterHooks ForLines(Action<string> write, TraceLevel level)
+    {
+        ArgumentNullException.ThrowIfNull(write);
+        return level == TraceLevel.Off ? new() : new()
+        {
+            LogLevelMin = level switch
+            {
+                TraceLevel.Error => LogLevel.Err,
+                TraceLevel.Warning => LogLevel.Warn,
+                TraceLevel.Info => LogLevel.Info,
+                TraceLevel.Verbose => LogLevel.Debug,
+                _ => throw new ArgumentOutOfRangeException(nameof(level)),
+            },
+            Log = (lineLevel, text, error) =>
+                write($"[{lineLevel.ToString().ToUpperInvariant()}] {text}{(error is null ? "" : $": {error}")}"),
+        };
+    }
 }

@@ -17,12 +17,17 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     public const int CountMax = 16_384;
     public const int SizeMax = 8 * 1024 * 1024;
 
+    private const string Stopped = "the handler was stopped";
+
     private readonly Channel<Item> _items = Channel.CreateUnbounded<Item>();
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _disposed = new();
     private int _count;
     private int _size;
     private int _unfinishedCount;
+
+    // Events that have come for the handler, and for which it has not run to its end. Dropped ones do not count.
+    private int _unhandledCount;
     private bool _endsWithGap;
 
     // Stays set until the buffer is half empty. Otherwise a reader at the limit would get a gap after each event.
@@ -44,12 +49,13 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     /// <param name="ended">For a handler: called once on any thread, perhaps before this returns.</param>
     public void Add(ClusterEvent clusterEvent, Action<HandlerRun>? ended)
     {
-        string failure = "the handler was removed";
+        string failure = Stopped;
         lock (_lock)
         {
             bool wasDropping = _isDropping;
             int share = wasDropping ? 2 : 1;
             _isDropping = _count >= CountMax / share || _size + SizeOf(clusterEvent) > SizeMax / share;
+            Interlocked.Add(ref _unhandledCount, label is null || _isDropping ? 0 : 1);
             if (_isDropping)
             {
                 failure = "the event was dropped, because the handler is too slow";
@@ -92,6 +98,26 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     /// <summary>Runs a handler for one event at a time, instead of a reader.</summary>
     public void Handle(Func<ClusterEvent, CancellationToken, ValueTask> handler) =>
         _handling = Task.Run(() => HandleAllAsync(handler));
+
+    /// <summary>Takes no more events. Completes when the handler has finished the others, or was canceled.</summary>
+    public Task DrainAsync()
+    {
+        Close(null);
+        if (Volatile.Read(ref _unhandledCount) is > 0 and int count)
+        {
+            feed.Log.Write(LogLevel.Info, $"serf: Waiting for handler {label}. Events left: {count}");
+        }
+
+        return _handling;
+    }
+
+    public void LogUnhandled()
+    {
+        if (Volatile.Read(ref _unhandledCount) is > 0 and int count)
+        {
+            feed.Log.Write(LogLevel.Warn, $"serf: Handler {label} was stopped. Events not handled: {count}");
+        }
+    }
 
     /// <summary>Cancels a running handler, and waits for its end.</summary>
     public async ValueTask DisposeAsync()
@@ -154,6 +180,7 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
                 {
                     long start = feed.Time.GetTimestamp();
                     string? failure = await RunAsync(handler, item.Event, stop.Token).ConfigureAwait(false);
+                    Interlocked.Add(ref _unhandledCount, item.Event.IsGap || failure == Stopped ? 0 : -1);
                     item.Ended?.Invoke(new HandlerRun(this, failure, feed.Time.GetElapsedTime(start)));
                     Interlocked.Decrement(ref _unfinishedCount);
                 }
@@ -169,7 +196,6 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     private async ValueTask<string?> RunAsync(
         Func<ClusterEvent, CancellationToken, ValueTask> handler, ClusterEvent clusterEvent, CancellationToken stop)
     {
-        const string Stopped = "the handler was stopped";
         if (stop.IsCancellationRequested)
         {
             return Stopped;

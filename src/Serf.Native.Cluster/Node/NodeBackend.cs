@@ -55,16 +55,8 @@ internal abstract class NodeBackend : IClusterBackend
     public async ValueTask UpdateTagsAsync(Tags set, IReadOnlyList<ByteString> delete, CancellationToken cancel) =>
         await CallAsync(null, (call, now) => SetTags(call, set, delete, now), cancel).ConfigureAwait(false);
 
-    public async ValueTask PublishAsync(OutgoingEvent outgoing, CancellationToken cancel)
-    {
-        // A target is checked against the members.
-        if (outgoing.Target is not null)
-        {
-            await Runner.Joined.WaitAsync(cancel).ConfigureAwait(false);
-        }
-
+    public async ValueTask PublishAsync(OutgoingEvent outgoing, CancellationToken cancel) =>
         await CallAsync(Runner.Events, (call, now) => TryPublish(call, outgoing, now), cancel).ConfigureAwait(false);
-    }
 
     public async ValueTask QueryAsync(QueryParameters query, Action<QueryReply> reply, CancellationToken cancel)
     {
@@ -86,7 +78,7 @@ internal abstract class NodeBackend : IClusterBackend
             .ConfigureAwait(false) == 1;
 
     public async ValueTask ResetVotersAsync(CancellationToken cancel) => await CallAsync(
-        null,
+        Runner.Claims,
         (call, now) =>
         {
             CallCompleted end = call.Ender(Runner.Votes is null ? ClusterError.Unsupported : ClusterError.Rejected);
@@ -100,7 +92,7 @@ internal abstract class NodeBackend : IClusterBackend
     {
     }
 
-    /// <param name="line">Where the call waits if it cannot begin; null if it always can.</param>
+    /// <param name="line">Where the call waits for the first join, and if it cannot begin; null for no wait.</param>
     /// <param name="tryBegin">Runs on the node's thread.</param>
     private async ValueTask<int> CallAsync(
         WaitingCalls? line, Func<Call, Instant, bool> tryBegin, CancellationToken cancel)
@@ -118,9 +110,21 @@ internal abstract class NodeBackend : IClusterBackend
 
         bool TryBegin(Instant now)
         {
-            bool isDone = cancel.IsCancellationRequested || Runner.HasStopped || tryBegin(call, now);
+            bool isDone = cancel.IsCancellationRequested || Runner.HasStopped
+                || (line is null ? tryBegin(call, now) : TryBeginInCluster(now));
             _ = isDone ? slots.Release() : 0;
             return isDone;
+        }
+
+        bool TryBeginInCluster(Instant now)
+        {
+            if (Runner.Joins.FailureOfCalls(now) is { } failure)
+            {
+                call.End(failure);
+                return true;
+            }
+
+            return !Runner.Joins.DelaysCalls(now) && tryBegin(call, now);
         }
     }
 

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Hosts;
@@ -16,13 +17,21 @@ internal sealed class NodeJoins : JoinRetry.IHost
     private readonly IReadOnlyList<string> _addresses;
     private readonly JoinRetry? _retry;
     private readonly StartupLookups _lookups;
+    private readonly TimeSpan _timeout;
+    private Instant _callsWaitUntil = Instant.Never;
     private bool _isResolvingSeeds;
-    private bool _wasUnanswered;
+
+    // The error of an address that has not answered in the present attempt.
+    private string? _unanswered;
+    private string _lastError = "no address has answered yet";
+    private bool _hasMetItself;
     private bool _hasNoAddress;
     private bool _hasTried;
 
-    public NodeJoins(SerfNode node, INodeHost host, RetryJoinOptions options, ILog log)
+    public NodeJoins(SerfNode node, INodeHost host, NodeSettings settings, ILog log)
     {
+        RetryJoinOptions options = settings.Join with { IsBrief = true };
+        _timeout = settings.JoinTimeout;
         (_node, _host, _addresses, Log) = (node, host, options.Addresses, log);
         _retry = _addresses.Count == 0 ? null : new JoinRetry(this, options, isOptional: true);
         _lookups = new StartupLookups(node, () => _addresses, host.Resolve);
@@ -43,7 +52,20 @@ internal sealed class NodeJoins : JoinRetry.IHost
 
     public Instant NextDeadline => Instant.Min(_retry?.NextDeadline ?? Instant.Never, _lookups.NextDeadline);
 
-    public void Start(Instant now) => _lookups.Start(now);
+    public void Start(Instant now)
+    {
+        _callsWaitUntil = now + _timeout;
+        _lookups.Start(now);
+    }
+
+    /// <summary>Whether calls that need the cluster still wait for the first join.</summary>
+    public bool DelaysCalls(Instant now) => !HasJoined && now < _callsWaitUntil;
+
+    /// <returns>Null if such calls wait or may run. A node that may be the first one runs them alone.</returns>
+    public ClusterException? FailureOfCalls(Instant now) =>
+        HasJoined || DelaysCalls(now) || _hasMetItself || _hasNoAddress
+            ? null
+            : new ClusterException(ClusterError.JoinFailed, "The node has not joined its cluster: " + _lastError);
 
     public void Advance(Instant now)
     {
@@ -54,7 +76,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
     public void Begin(IReadOnlyList<string> addresses, CallCompleted onCompleted) => _host.Resolve(
         JoinList.Split(addresses), (targets, now) => _node.BeginJoin(targets, ignoreOld: true, onCompleted, now));
 
-    public void RecordUnanswered() => _wasUnanswered = true;
+    public void RecordUnanswered(string error) => _unanswered = error;
 
     /// <summary>Until the retry succeeds, it tries the same addresses itself.</summary>
     public void JoinSeeds()
@@ -72,11 +94,21 @@ internal sealed class NodeJoins : JoinRetry.IHost
 
     void JoinRetry.IHost.BeginJoin(JoinRetry retry, RetryJoinOptions options, LogLevel level)
     {
-        _wasUnanswered = false;
+        _unanswered = null;
         Begin(options.Addresses, (error, count, now) =>
         {
-            _hasNoAddress |= error is null && !_wasUnanswered;
+            _hasNoAddress |= error is null && _unanswered is null;
             _hasTried = true;
+            _lastError = error is null ? _lastError : JoinRetry.OneLine(error);
+            if (error is null && count == 0 && IsAlone && !_hasMetItself)
+            {
+                _hasMetItself = true;
+                Log.Write(
+                    LogLevel.Warn,
+                    $"serf: This node has reached only itself, at {_node.Swim.Options.AdvertiseAddress}. It runs alone "
+                    + "until it meets another member" + (_unanswered is null ? "" : ": " + _unanswered));
+            }
+
             retry.Ended(error, count, now);
         });
     }

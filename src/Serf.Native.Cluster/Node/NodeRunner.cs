@@ -1,7 +1,6 @@
 using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
-using System.Threading.Tasks;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
@@ -35,7 +34,6 @@ internal sealed class NodeRunner : ISerfEffects
     private readonly HostedHandlers _handlers;
     private readonly QueryHandlerResponder _responder;
     private readonly EventLossWatch _losses;
-    private readonly TaskCompletionSource _joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<(SerfEventKind Kind, MemberInfo Member)> _memberChanges = [];
     private Instant _stopAt = Instant.Never;
 
@@ -60,7 +58,7 @@ internal sealed class NodeRunner : ISerfEffects
             files?.Snapshot);
         _handlers = new HostedHandlers(Node, feed, host);
         _responder = new QueryHandlerResponder(Node, feed.Log);
-        Joins = new NodeJoins(Node, host, settings.Join, feed.Log);
+        Joins = new NodeJoins(Node, host, settings, feed.Log);
         files?.KeepMembers(Node);
         _losses = new EventLossWatch(Node, _ => feed.DeliverGap());
     }
@@ -74,9 +72,6 @@ internal sealed class NodeRunner : ISerfEffects
     public WaitingCalls Queries { get; } = new();
 
     public WaitingCalls Claims { get; } = new();
-
-    /// <summary>Any thread may read it.</summary>
-    public Task Joined => _joined.Task;
 
     public bool HasStopped => Node.State == LifecycleState.Shutdown;
 
@@ -145,10 +140,9 @@ internal sealed class NodeRunner : ISerfEffects
         }
 
         _memberChanges.Clear();
-        if (!Joined.IsCompleted && Joins.HasJoined)
+        if (_feed.State == ClusterState.Joining && Joins.HasJoined)
         {
             _feed.SetState(ClusterState.Joined);
-            _joined.SetResult();
         }
     }
 
@@ -188,7 +182,7 @@ internal sealed class NodeRunner : ISerfEffects
 
     public void SeedsWanted() => Joins.JoinSeeds();
 
-    public void JoinUnanswered(string error) => Joins.RecordUnanswered();
+    public void JoinUnanswered(string error) => Joins.RecordUnanswered(error);
 
     public void NameLost() => Failure = new ClusterException(
         ClusterError.NameConflict, $"The node has stopped, because another member has the name '{Node.Name}'.");

@@ -31,12 +31,14 @@ internal sealed class NodeSettings
             Replays: false,
             options.RetryInterval,
             CountMax: 0);
+        JoinTimeout = options.JoinTimeout;
         string? error = NodeName.Error(Name.Span, isStrict: false)
             ?? (keyError is not null ? "EncryptionKey is not Base64: " + keyError
             : key.Length > 0 && !Keyring.IsKeySize(key.Length)
                 ? $"EncryptionKey has {key.Length} bytes, and must have 16, 24 or 32."
             : label.Length > Label.SizeMax ? $"Label has {label.Length} bytes, and the limit is {Label.SizeMax} bytes."
             : options.RetryInterval <= TimeSpan.Zero ? "RetryInterval must be above 0."
+            : JoinTimeout < TimeSpan.Zero || JoinTimeout > TimeSpan.FromDays(1) ? "JoinTimeout must be 0 to 1 day."
             : !Enum.IsDefined(options.Profile) ? $"There is no profile {options.Profile}."
             : !Enum.IsDefined(options.Lifetime) ? $"There is no lifetime {options.Lifetime}."
             : SizeError(nameof(options.EventSizeLimit), options.EventSizeLimit)
@@ -75,6 +77,8 @@ internal sealed class NodeSettings
     public byte[] Key { get; }
 
     public RetryJoinOptions Join { get; }
+
+    public TimeSpan JoinTimeout { get; }
 
     public SerfOptions Cluster { get; }
 

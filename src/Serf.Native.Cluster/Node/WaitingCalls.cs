@@ -4,7 +4,9 @@ using Serf.Primitives;
 
 namespace Serf.Native.Node;
 
-/// <summary>Calls of one kind that wait, in their order, while the core is overloaded. Node thread only.</summary>
+/// <summary>
+/// Calls of one kind that wait, in their order, for the first join and while the core is overloaded. Node thread only.
+/// </summary>
 internal sealed class WaitingCalls
 {
     private static readonly TimeSpan _retryInterval = TimeSpan.FromMilliseconds(2);

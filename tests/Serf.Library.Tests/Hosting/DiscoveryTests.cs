@@ -123,6 +123,65 @@ public sealed class DiscoveryTests
                 .Select(endpoint => ((UriEndPoint)endpoint.EndPoint).Uri.Port).Order());
     }
 
+    [Theory]
+    [InlineData("https", true, "orders")]
+    [InlineData("https", false, null)]
+    [InlineData("http", true, null)]
+    public async Task An_https_endpoint_has_the_name_of_its_service(string scheme, bool isOn, string? expected)
+    {
+        await using TestHost host = await TestHost.StartAsync(
+            "a", serf => serf.Services.AddServiceDiscoveryCore().AddSerfServiceEndpointProvider(),
+            "Tags:service.orders=http:1,https:2", $"UseServiceHostName={isOn}");
+
+        ServiceEndpointSource found =
+            await host.Get<ServiceEndpointResolver>().GetEndpointsAsync($"{scheme}://orders", default);
+
+        Assert.Equal(expected, found.Endpoints.Single().Features.Get<IHostNameFeature>()?.HostName);
+    }
+
+    [Fact]
+    public async Task A_service_keeps_its_last_endpoints_for_a_while()
+    {
+        await using TestCluster test = new(seed: 1);
+        ISerfCluster node = await test.AddAsync("caller");
+        ISerfCluster last = await test.AddAsync(
+            "last", new Dictionary<string, string> { ["service.orders"] = "http:1", ["service.mail"] = "http:2" });
+        await test.AddAsync("other", new Dictionary<string, string> { ["service.mail"] = "http:3" });
+        await using TestHost caller = await TestHost.StartAsync(
+            "caller", serf => serf.Services.AddSingleton(node).AddServiceDiscovery().AddSerfServiceEndpointProvider());
+
+        await last.DisposeAsync();
+        await TestHost.UntilAsync(async () => await CountAsync("http://mail") == 1, "the leave");
+        Assert.Equal(1, await CountAsync("http://orders"));
+
+        await test.AdvanceAsync(TimeSpan.FromMinutes(1));
+        await TestHost.UntilAsync(async () => await CountAsync("http://orders") == 0, "the expiry");
+
+        async Task<int> CountAsync(string name) =>
+            (await caller.Get<ServiceEndpointResolver>().GetEndpointsAsync(name, default)).Endpoints
+                .Count(endpoint => endpoint.EndPoint is UriEndPoint { Uri.HostNameType: not UriHostNameType.Dns });
+    }
+
+    [Fact]
+    public async Task The_server_runs_on_after_the_withdrawal()
+    {
+        await using TestHost caller = await TestHost.StartAsync("caller");
+        await using TestHost host = await TestHost.StartAsync(
+            "a", serf => serf.Advertise("orders", "http", 80).Services.AddHostedService<Server>(),
+            $"Join={caller.Address}", "WithdrawalDelay=01:00:00");
+        await TestHost.UntilAsync(
+            () => caller.Cluster.Members.TryGet("a", out Member? a) && a.Tags.Count == 1, "the tag");
+        using CancellationTokenSource timeout = new();
+
+        Task stopping = host.Host.StopAsync(timeout.Token);
+        await TestHost.UntilAsync(() => caller.Cluster.Members["a"].Tags.Count == 0, "the withdrawal");
+        await host.Cluster.UpdateTagsAsync(new Dictionary<string, string?> { ["still"] = "running" });
+        Assert.Single(host.Get<IEnumerable<IHostedService>>().OfType<Server>().Single().TagCounts);
+
+        await timeout.CancelAsync();
+        await stopping;
+    }
+
     /// <summary>Counts the node's tags at the moments when a web server would open and close its port.</summary>
     private sealed class Server(ISerfCluster cluster) : IHostedService
     {

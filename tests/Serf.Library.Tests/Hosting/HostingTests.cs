@@ -11,6 +11,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Serf.Native;
 using Xunit;
+using Metric = Serf.Primitives.Diagnostics.Metric;
 
 namespace Serf.Library.Tests.Hosting;
 
@@ -62,7 +63,7 @@ public sealed class HostingTests
 
         await TestHost.UntilAsync(() => seen.Contains("wait"), "the last event");
         await TestHost.UntilAsync(() => host.Lines.Any(line => line.Error is FormatException), "the failure");
-        await host.Host.StopAsync();
+        await host.Host.StopAsync(new CancellationToken(canceled: true));
 
         Assert.Equal(["early", "disposed", "throw", "disposed", "wait", "disposed"], seen);
         Assert.True(host.Lines.First(line => line.Error is FormatException).Level >= LogLevel.Warning);
@@ -88,11 +89,13 @@ public sealed class HostingTests
     {
         await using TestHost host = new("a");
         ConcurrentDictionary<string, double> sums = [];
+        ConcurrentDictionary<string, string?> units = [];
         using MeterListener listener = new();
         listener.InstrumentPublished = (instrument, _) =>
         {
             if (instrument.Meter.Name == "Serf.Native" && instrument.Meter.Scope == host.Get<IMeterFactory>())
             {
+                units[instrument.Name] = instrument.Unit;
                 listener.EnableMeasurementEvents(instrument);
             }
         };
@@ -109,8 +112,14 @@ public sealed class HostingTests
         listener.RecordObservableInstruments();
 
         Assert.Equal((1, 0), (sums["serf.members alive"], sums["serf.members failed"]));
+        Assert.Equal("{event}", units["serf.events"]);
         Assert.DoesNotContain(sums.Keys, name => name.Contains("chosen", StringComparison.Ordinal));
     }
+
+    [Fact]
+    public void Every_metric_of_a_node_has_a_unit_and_a_description() => Assert.All(
+        Metric.All.Where(metric => metric.Key.Split('.') is [not ("runtime" or "agent"), .., not ""]),
+        metric => Assert.True(MetricTexts.Of(metric) is ({ Length: > 0 }, { Length: > 0 }), metric.Key));
 
     private sealed class Recorder(ConcurrentQueue<string> seen) : IClusterEventHandler, IDisposable
     {
