@@ -8,7 +8,7 @@ put() {
 
 # recipe VERSION: prints the recipe's deploy, two servers at a time.
 recipe() {
-    echo "echo $1 >build/version"
+    echo "rm build/version; echo $1 >build/version"
     block docs/recipes.md deploy | sed "s/-batch=1/-batch=2 -sign=ssh-agent/; s/deploy v2/deploy $1/"
 }
 
