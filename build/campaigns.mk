@@ -19,7 +19,7 @@ PEER ?= /usr/bin/serf
 PEERS ?= 100
 
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
-  fleet-test balancer eviction containers bench compare crowd ssh restart links
+  fleet-test balancer eviction rolling containers bench compare crowd ssh restart links
 
 ##@ Simulator and fuzzer
 
@@ -116,6 +116,10 @@ eviction: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/se
 	dotnet build docs/samples/Cache $(QUIET)
 	sh build/isolated.sh python3 tests/cache/scenario.py '$(or $(SERF_BINARY),out/serf)' '$(PEER)' \
 	  artifacts/bin/Cache/debug/Cache.dll '$(MINUTES)' '$(SEED)'
+
+rolling: JOB_COUNT := 10000
+rolling: prerequisites-partition packages $(if $(SERF_BINARY),,out/serf) ## restart and kill a web application under requests and jobs: JOB_COUNT=10000
+	sh tests/rolling/run.sh '$(or $(SERF_BINARY),out/serf)' out/packages '$(VERSION)' '$(JOB_COUNT)'
 
 containers: out/serf ## test the image, the Compose file and the Kubernetes manifests with podman; needs root
 	sh tests/containers/run.sh out/serf

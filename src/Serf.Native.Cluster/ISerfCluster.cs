@@ -107,6 +107,47 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     [SuppressMessage("Design", "CA1033", Justification = "A default, so that existing implementations compile")]
     [SuppressMessage("Usage", "CA1816", Justification = "DisposeAsync does the work")]
     void IDisposable.Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+
+    /// <summary>
+    /// Sends a job that one worker will run, and creates its queue if there is none. Waits while the queue is full, and
+    /// up to 30 seconds for a lost agent.
+    /// </summary>
+    /// <returns>The ID of the job, once the agent has accepted it.</returns>
+    /// <exception cref="ArgumentException">The job is too large.</exception>
+    /// <exception cref="ClusterException">
+    /// <see cref="ClusterError.Unsupported"/>: jobs need a Serf.Native agent, and an event store in the cluster.
+    /// </exception>
+    ValueTask<string> SendJobAsync(string queue, ReadOnlyMemory<byte> payload, CancellationToken cancel = default) =>
+        throw NoJobs();
+
+    /// <summary>
+    /// Waits until a job has succeeded or is given up, also over restarts of the agent. Any instance may call this.
+    /// </summary>
+    /// <exception cref="ClusterException">
+    /// <see cref="ClusterError.Rejected"/>: the agent has not known the job for 30 seconds.
+    /// </exception>
+    ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel = default) => throw NoJobs();
+
+    /// <summary>
+    /// Runs the jobs of a queue, until the result is disposed. The disposal waits for the running jobs. While the agent
+    /// is unreachable, the handler waits, and then registers by itself.
+    /// </summary>
+    /// <param name="queue">The name of the queue.</param>
+    /// <param name="handler">
+    /// Runs on the thread pool. An exception fails this attempt. Its token is canceled at the job's timeout, if the
+    /// agent is lost, and when this cluster is disposed.
+    /// </param>
+    /// <param name="options">Null for one job at a time, with the agent's retries and timeout.</param>
+    /// <param name="cancel">Ends the wait for this call.</param>
+    /// <exception cref="ClusterException">
+    /// <see cref="ClusterError.Unsupported"/>: this needs a current Serf.Native agent with an event store.
+    /// </exception>
+    ValueTask<IAsyncDisposable> HandleJobsAsync(
+        string queue, Func<ClusterJob, CancellationToken, ValueTask> handler, JobOptions? options = null,
+        CancellationToken cancel = default) => throw NoJobs();
+
+    // For implementations that are older than these methods.
+    private ClusterException NoJobs() => new(ClusterError.Unsupported, $"{GetType().Name} has no work queues.");
 }
 
 /// <summary>The state of an <see cref="ISerfCluster"/>.</summary>

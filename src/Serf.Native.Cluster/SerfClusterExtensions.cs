@@ -25,6 +25,17 @@ public static class SerfClusterExtensions
         CancellationToken cancel = default) =>
         cluster.PublishAsync(name, JsonSerializer.SerializeToUtf8Bytes(value, type), options, cancel);
 
+    /// <summary>Sends a job with text. See <see cref="ISerfCluster.SendJobAsync"/>.</summary>
+    public static ValueTask<string> SendJobAsync(
+        this ISerfCluster cluster, string queue, string text, CancellationToken cancel = default) =>
+        cluster.SendJobAsync(queue, Encoding.UTF8.GetBytes(text), cancel);
+
+    /// <summary>Sends a job with JSON. See <see cref="ISerfCluster.SendJobAsync"/>.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static ValueTask<string> SendJobAsync<T>(
+        this ISerfCluster cluster, string queue, T value, JsonTypeInfo<T> type, CancellationToken cancel = default) =>
+        cluster.SendJobAsync(queue, JsonSerializer.SerializeToUtf8Bytes(value, type), cancel);
+
     /// <summary>Sends a query with text. See <see cref="ISerfCluster.QueryAsync"/>.</summary>
     public static IAsyncEnumerable<QueryReply> QueryAsync(
         this ISerfCluster cluster, string name, string text, QueryOptions? options = null,
@@ -68,6 +79,11 @@ public static class SerfClusterExtensions
     /// <exception cref="JsonException">The payload is not JSON of this type.</exception>
     public static T? ReadJson<T>(this ClusterEvent clusterEvent, JsonTypeInfo<T> type) =>
         JsonSerializer.Deserialize(clusterEvent.Payload.Span, type);
+
+    /// <summary>Decodes the payload of a job.</summary>
+    /// <exception cref="JsonException">The payload is not JSON of this type.</exception>
+    public static T? ReadJson<T>(this ClusterJob job, JsonTypeInfo<T> type) =>
+        JsonSerializer.Deserialize(job.Payload.Span, type);
 
     /// <summary>Decodes the payload of a query.</summary>
     /// <exception cref="JsonException">The payload is not JSON of this type.</exception>

@@ -2,6 +2,7 @@ using System;
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Serf.Native.Front;
 
 namespace Serf.Native;
 
@@ -24,6 +25,24 @@ public sealed class SerfBuilder
     {
         Services.TryAddScoped<THandler>();
         Services.AddSingleton(new HandlerRegistration(name, typeof(THandler)));
+        return this;
+    }
+
+    /// <summary>
+    /// Adds a scoped service that runs the jobs of a queue, once the application has started. At its stop, running jobs
+    /// have the host's shutdown timeout. This needs an agent with an event store, or else the start fails.
+    /// </summary>
+    /// <param name="queue">The name of the queue.</param>
+    /// <param name="options">Null for one job at a time, with the agent's retries and timeout.</param>
+    public SerfBuilder AddJobHandler<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+        string queue, JobOptions? options = null)
+        where THandler : class, IClusterJobHandler
+    {
+        Services.TryAddScoped<THandler>();
+        Services.AddSingleton(
+            new JobRegistration(ClusterFront.ToWork(queue, typeof(THandler).Name, options), typeof(THandler)));
+        Services.AddHostedService<JobService>();
         return this;
     }
 

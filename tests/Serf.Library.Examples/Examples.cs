@@ -55,6 +55,20 @@ internal static class Examples
         builder.Services.AddHealthChecks().AddSerf(aliveMin: 2);
     }
 
+    public static async Task JobsAsync(ISerfCluster cluster)
+    {
+        await using IAsyncDisposable worker = await cluster.HandleJobsAsync(
+            "resize",
+            async (job, cancel) => job.Output = await ResizeAsync(job.Text, cancel),
+            new() { Concurrency = 8, Retries = 3 });
+
+        string id = await cluster.SendJobAsync("resize", "photo-17.jpg");
+        JobResult result = await cluster.WaitForJobAsync(id);
+        Console.WriteLine($"{result.Status} on {result.Node}: {result.Output ?? result.Failure}");
+
+        static Task<string> ResizeAsync(string path, CancellationToken cancel) => File.ReadAllTextAsync(path, cancel);
+    }
+
     public static void Discover(WebApplicationBuilder builder)
     {
         builder.Services.AddSerf(builder.Configuration.GetSection("Serf"));

@@ -29,7 +29,7 @@ internal sealed class LibraryRate : Measure
 
     public override string Name => "library";
 
-    public override IReadOnlyList<Figure> Figures => [_agent, _embedded, _ratio];
+    public override IReadOnlyList<Figure> Figures => [_agent, _embedded, _ratio, .. LibraryJobs.Figures];
 
     public override void Run(Binary binary, Round round)
     {
@@ -40,6 +40,7 @@ internal sealed class LibraryRate : Measure
             round.Add(_agent, agent);
             round.Add(_embedded, embedded);
             round.Add(_ratio, embedded / agent);
+            LibraryJobs.MeasureAsync(binary, round).GetAwaiter().GetResult();
         }
     }
 

@@ -15,6 +15,9 @@ internal sealed partial class SerfNode
     /// <summary>The work queue, for clients.</summary>
     public IJobQueues Jobs => _workQueue.Administration;
 
+    /// <inheritdoc cref="Members.ClusterMember.SharesWork"/>
+    public bool SharesWork => _members.Find(Name.Span)!.SharesWork;
+
     /// <inheritdoc cref="WorkQueueCoordinator.Tables"/>
     internal WorkQueueSizes JobTables => _workQueue.Tables;
 

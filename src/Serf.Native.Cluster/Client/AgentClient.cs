@@ -18,7 +18,7 @@ namespace Serf.Native.Client;
 /// The backend that calls a running agent. A call is repeated only if the agent has refused it for overload, never
 /// after a lost connection.
 /// </summary>
-internal sealed class AgentClient(SerfClientOptions options) : IClusterBackend
+internal sealed partial class AgentClient(SerfClientOptions options) : IClusterBackend
 {
     private const int PauseMillisecondsMax = 250;
 

@@ -31,6 +31,9 @@ internal sealed class AgentLink
         (_address, _token, _timeout) = (AgentAddress.Parse(options.Address), options.Token ?? "", options.Timeout);
     }
 
+    /// <summary>How long the agent may stay silent.</summary>
+    public TimeSpan Timeout => _timeout;
+
     /// <summary>Null while the client has no connection.</summary>
     public AgentSession? Current => _session;
 

@@ -42,6 +42,9 @@ internal sealed class AgentSession
     /// <summary>False for HashiCorp Serf, which closes the connection at a command that it does not know.</summary>
     public bool IsNative { get; private set; }
 
+    /// <summary>The agent is known to have the commands for work queues.</summary>
+    public bool HasQueues { get; set; }
+
     public ByteString Name { get; private set; }
 
     public CancellationToken Ended => _ended.Token;

@@ -23,6 +23,10 @@ internal static class ClusterErrors
     public static ArgumentException TagsTooLarge(int size, int limit) =>
         new($"The tags have {size} bytes when encoded, and the limit is {limit} bytes.");
 
+    public static ClusterException NoJobs() => new(
+        ClusterError.Unsupported,
+        "An embedded node has no work queues. Connect to an agent, with Serf:Agent or SerfCluster.ConnectAsync.");
+
     /// <summary>One line about the exception of a handler, for other members.</summary>
     public static string Describe(Exception exception)
     {

@@ -19,7 +19,7 @@ namespace Serf.Native.Front;
 /// It can be used before <see cref="StartAsync"/>, for dependency injection. Handlers then miss nothing, and the first
 /// call runs <see cref="StartOnUse"/>.
 /// </remarks>
-internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
+internal sealed partial class ClusterFront(ClusterHooks hooks) : ISerfCluster
 {
     // A blocked logger must not block disposal.
     private static readonly TimeSpan _flushTimeout = TimeSpan.FromSeconds(1);

@@ -129,6 +129,8 @@ internal sealed class AgentProcess : IDisposable
         Assert.True(code == 0, output);
     }
 
+    public Task WaitForExitAsync() => _process!.WaitForExitAsync().WaitAsync(TimeSpan.FromMinutes(2));
+
     public void Kill()
     {
         _process?.Kill();

@@ -18,7 +18,7 @@ internal readonly record struct HandlerOptions(
     public const string RetriesWord = "retries";
     public const string ConcurrencyWord = "concurrency";
 
-    private const int RetryCountMax = 10_000;
+    public const int RetryCountMax = 10_000;
 
     /// <summary>Whether a word among the filters is an option, valid or not.</summary>
     public static bool IsOption(string word) =>

@@ -53,6 +53,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// </summary>
     public object? Worker { get; set; }
 
+    /// <inheritdoc cref="HandlerRule.Client"/>
+    public JobClient? Client { get; set; }
+
     /// <summary>The outcome of the last run, <c>ok</c> or the reason of its failure; empty before the
     /// first.</summary>
     public string LastStatus { get; set; } = "";

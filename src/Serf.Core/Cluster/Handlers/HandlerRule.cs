@@ -19,6 +19,9 @@ internal sealed record HandlerRule(
 
     public HandlerOptions Options { get; init; }
 
+    /// <summary>Runs the jobs in place of a process; null for a configured handler.</summary>
+    public JobClient? Client { get; init; }
+
     /// <summary>Rules with the same value make one handler.</summary>
     public (string Command, bool IsWorker, bool TakesJobs) Group => (Command, IsWorker, Filter.IsForJobs);
 

@@ -81,6 +81,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                 queue.Options[handler.Filter] =
                     handler.Options.Or(queue.Options.GetValueOrDefault(handler.Filter));
                 queue.IsOnce |= handler.IsOnce;
+                queue.Client = handler.Client;
             }
         }
 
@@ -267,12 +268,12 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
             // A handler that was edited continues where it was.
             HandlerQueue? edited = queue.Source is not null ? queue : previous.Find(
                 old => old.Filters.Count == 0 && old.Source is { } source
-                    && queue.Key.IsEditOf(source.Checkpoint.Key));
+                    && (queue.Client ?? old.Client) is null && queue.Key.IsEditOf(source.Checkpoint.Key));
             HandlerSource? taken = edited?.Source;
             edited?.Source = null;
             queue.Source = taken ?? (queue.TakesJobs
-                ? new JobSlot(host, Checkpoints.Create(queue.Key), end, observer.RunOnWorkQueue)
-                : new StoredEventQueue(host, Checkpoints.Create(queue.Key), end, InterruptedDelay));
+                ? new JobSlot(host, NewCheckpoint(queue), end, observer.RunOnWorkQueue)
+                : new StoredEventQueue(host, NewCheckpoint(queue), end, InterruptedDelay));
             queue.Source.Filters = queue.Filters;
             queue.Stored?.IsOnce = queue.IsOnce;
             queue.Slot?.StartsProcesses = !queue.IsWorker;
@@ -296,6 +297,9 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
             }
         }
     }
+
+    private HandlerCheckpoint NewCheckpoint(HandlerQueue queue) =>
+        queue.Client is null ? Checkpoints!.Create(queue.Key) : new UnsavedCheckpoint(queue.Key);
 
     private void OpenCheckpoints()
     {
@@ -322,7 +326,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         {
             if (queue is { Filters.Count: > 0, Source: { IsOpening: true } source })
             {
-                source.Open(Checkpoints.Open(source.Checkpoint, keys), queue.IsWorker);
+                source.Open(queue.Client is null ? Checkpoints.Open(source.Checkpoint, keys) : [], queue.IsWorker);
                 if (queue.Stored is { FirstNeeded: ulong first })
                 {
                     List<EventFilter> filters = queue.Filters;

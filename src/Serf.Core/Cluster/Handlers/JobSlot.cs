@@ -115,7 +115,8 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
             return false;
         }
 
-        bool isOver = outcome.IsSuccess || outcome.IsFinal || lease.FailureCount >= retries.Count;
+        bool isOver = outcome.IsSuccess || outcome.IsFinal
+            || (lease.FailureCount >= retries.Count && !outcome.IsDisconnected);
         _onWorkQueue((workQueue, at) => workQueue.Finish(lease, outcome, isOver, at));
         double fitting = BatchMilliseconds / Math.Max(outcome.Duration.TotalMilliseconds, 0.001);
         _batchCount = (int)Math.Clamp(fitting, 1, Math.Min(2 * _batchCount, BatchCountMax));

@@ -25,6 +25,9 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
     /// </summary>
     public static RunOutcome Interrupted => new(FailureText.Interrupted) { IsInterrupted = true };
 
+    /// <summary>The client that ran a job is gone. That counts like the crash of an agent, not as a failure.</summary>
+    public static RunOutcome Disconnected => new("the client disconnected during the run") { IsDisconnected = true };
+
     /// <summary>The node has decided not to start the program.</summary>
     public static RunOutcome Refused(string reason) => new(FailureText.Refusal(reason));
 
@@ -43,6 +46,9 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
 
     /// <inheritdoc cref="Interrupted"/>
     public bool IsInterrupted { get; private init; }
+
+    /// <inheritdoc cref="Disconnected"/>
+    public bool IsDisconnected { get; private init; }
 
     public TimeSpan Duration { get; init; }
 

@@ -99,7 +99,8 @@ internal sealed class JobAttempts(
     public void Flush(Action onSent) => Node.Later(_ => onSent());
 
     /// <summary>The node that held the job has died. That may be this node, before its restart.</summary>
-    public void RecordCrash(Job job, Instant now)
+    /// <param name="reason">Null unless only a client has died.</param>
+    public void RecordCrash(Job job, Instant now, string? reason = null)
     {
         JobState last = job.State;
         bool isOver = last.CrashCount + 1 >= CrashCountMax;
@@ -111,9 +112,9 @@ internal sealed class JobAttempts(
                 At = Node.WallTime,
                 RunCount = Increment(last.RunCount),
                 CrashCount = (byte)Math.Min(last.CrashCount + 1, CrashCountMax),
-                Reason = ByteString.FromText(isOver
+                Reason = ByteString.FromText(reason ?? (isOver
                     ? $"{CrashCountMax} agents have ended during its runs"
-                    : RunOutcome.Interrupted.Failure!),
+                    : RunOutcome.Interrupted.Failure!)),
             },
             now);
         ReportIfFailed(job, now);
@@ -140,6 +141,10 @@ internal sealed class JobAttempts(
             JobCompletion completion = new(job.Id, end, Self, Node.WallTime);
             updater.Publish(completion, now);
             NotifyWitness(job, new JobUpdate(job.Id, completion, null));
+        }
+        else if (isOwn && outcome.IsDisconnected)
+        {
+            RecordCrash(job, now, outcome.Failure);
         }
         else if (isOwn)
         {
@@ -257,7 +262,7 @@ internal sealed class JobAttempts(
         {
             backoff.RecordSuccess(now);
         }
-        else if (!outcome.IsFinal && job.State.FailedOn.Length == 0)
+        else if (!outcome.IsFinal && !outcome.IsDisconnected && job.State.FailedOn.Length == 0)
         {
             backoff.RecordFailure(outcome.Duration, now);
         }

@@ -15,7 +15,8 @@ internal sealed record RpcResponse(ulong Sequence, string Error, bool IsRecord, 
 /// <summary>
 /// The client's side of one connection. It numbers requests from 1, writes them, and matches each answer to
 /// its request (<c>docs/protocol/rpc.md#common-mistakes</c>). The caller sends and receives the bytes.
-/// A query is forgotten at its last record, and a stream at the reply to <c>stop</c>. Later records are skipped.
+/// A query or <c>runs</c> is forgotten at its last record, and a stream at the reply to <c>stop</c>. Later records
+/// are skipped.
 /// </summary>
 internal sealed class RpcClientProtocol : IDisposable
 {
@@ -108,6 +109,12 @@ internal sealed class RpcClientProtocol : IDisposable
         else if (call.Command == RpcCommands.Query
             && WireCodec.Read(body, out QueryRecord record) == ReadStatus.Ok
             && record.Kind == RpcNames.Done)
+        {
+            Forget(header.Sequence);
+        }
+        else if (call.Command == RpcCommands.Runs
+            && WireCodec.Read(body, out RunsRecord runs) == ReadStatus.Ok
+            && string.IsNullOrEmpty(runs.State))
         {
             Forget(header.Sequence);
         }

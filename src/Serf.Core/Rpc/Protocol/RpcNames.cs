@@ -28,6 +28,7 @@ internal static class RpcNames
     public const string Busy = "busy";
     public const string NoMajority = "no-majority";
 
+    public const string NoJobs = "the agent cannot run jobs: ";
     public const string UnsupportedCommand = "Unsupported command";
     public const string HandshakeRequired = "Handshake required";
     public const string AuthenticationRequired = "Authentication required";

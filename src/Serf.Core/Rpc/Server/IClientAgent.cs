@@ -79,6 +79,9 @@ internal interface IClientAgent
     /// <summary>The protected names in effect, in order, each with its signers as <c>NAME:KEY</c>.</summary>
     IReadOnlyList<KeyValuePair<string, List<string>>> ProtectedNames => [];
 
+    /// <summary>Null if the agent has no event store.</summary>
+    IJobClients? JobClients => null;
+
     /// <summary>The setting <c>run_signers</c> in effect, as <c>NAME:KEY</c>.</summary>
     IReadOnlyList<string> CommandSigners => [];
 

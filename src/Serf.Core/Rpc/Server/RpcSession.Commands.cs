@@ -100,6 +100,8 @@ internal sealed partial class RpcSession
             RpcCommands.DeleteQueue,
             static (session, request) => session.Queues.Delete(request.Name, session.BeginChange())
         },
+        { RpcCommands.Work, static (session, request) => session.Work(request) },
+        { RpcCommands.FinishJob, static (session, request) => session.FinishJob(request) },
         { RpcCommands.Drain, static session => session.Queues.SetDraining(true, session.BeginChange()) },
         { RpcCommands.Resume, static session => session.Queues.SetDraining(false, session.BeginChange()) },
     };

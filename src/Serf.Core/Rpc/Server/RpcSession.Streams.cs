@@ -256,6 +256,7 @@ internal sealed partial class RpcSession
             DetachMonitor();
         }
 
+        StopWork(stream);
         int index = _streams.FindIndex(open => open.Sequence == stream);
         if (index >= 0)
         {
@@ -330,6 +331,7 @@ internal sealed partial class RpcSession
         _recordStreams.ForEach(_agent.AbandonRecords);
         _recordStreams.Clear();
         _queries.Clear();
+        DetachWork();
         _agent.ReleaseTags(this);
         _agent.Uploads.Hold(_heldId, default);
         _heldId = default;

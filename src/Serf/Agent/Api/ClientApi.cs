@@ -37,6 +37,7 @@ internal sealed class ClientApi(
     : IClientAgent
 {
     private readonly SerfNode _node = router.Node;
+    private readonly bool _hasStore = options.Get(Settings.EventStore).Length > 0;
     private readonly Dictionary<RpcSession, LogFollower> _logFollowers = [];
 
     private long Now => router.WallTime;
@@ -54,6 +55,9 @@ internal sealed class ClientApi(
     string? IClientAgent.UnhealthyReason => router.Joins.NotReadyReason ?? router.Joins.IsolationReason;
 
     IJobQueues IClientAgent.Jobs => _node.Jobs;
+
+    IJobClients? IClientAgent.JobClients =>
+        _hasStore ? field ??= new JobClients(_node, settings, router.Handlers) : null;
 
     FileUploads IClientAgent.Uploads => _node.Files.Uploads;
 

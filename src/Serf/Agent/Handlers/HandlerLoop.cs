@@ -158,8 +158,9 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
 
             if (!IsClosed && queue.IsReady(now, !Scheduler.LeavesStored))
             {
-                queue.Worker ??= new Worker(
-                    queue.Command, _observer, _environment!, SilentMilliseconds, WatchesByDescriptor);
+                queue.Worker ??= queue.Client is not null
+                    ? null
+                    : new Worker(queue.Command, _observer, _environment!, SilentMilliseconds, WatchesByDescriptor);
                 queue.IsActive = true;
                 Scheduler.Begin(queue);
                 hasMore |= !queue.IsActive;
@@ -180,7 +181,11 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation)
     {
         _isRunning = true;
-        if (WorkerOf(queue) is { } worker)
+        if (queue.Client is { } client)
+        {
+            BeginClientRun(client, queue, invocation);
+        }
+        else if (WorkerOf(queue) is { } worker)
         {
             worker.Begin(invocation, Environment.TickCount64, TimeoutOf(invocation.Options));
             RecordWorker(queue, invocation);
@@ -256,7 +261,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
 
     private int Timeout(long now)
     {
-        long deadline = NextReport();
+        long deadline = Math.Min(WatchClientRuns(now), NextReport());
         foreach (HandlerProcess process in _running)
         {
             deadline = Math.Min(deadline, Math.Min(process.SlowAtMilliseconds, process.LimitAtMilliseconds));

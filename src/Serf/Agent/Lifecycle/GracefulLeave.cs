@@ -28,10 +28,10 @@ internal sealed class GracefulLeave(
     private bool _isRetiring;
 
     /// <summary>Takes the time that jobs get from new settings.</summary>
-    public void Configure(AgentOptions options)
+    public void Configure(AgentOptions options, List<HandlerRule> rules)
     {
         // A job that is running may have begun under the previous settings.
-        List<TimeSpan> times = new List<HandlerRule>(options.EventHandlers)
+        List<TimeSpan> times = rules
             .FindAll(static rule => rule.Filter.IsForJobs)
             .ConvertAll(rule => rule.Options.Timeout ?? options.Get(Settings.HandlerTimeout));
         times.Add(options.Config.Has(Settings.LeaveTimeout) ? options.Get(Settings.LeaveTimeout) : default);

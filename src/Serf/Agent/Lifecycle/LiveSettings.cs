@@ -25,7 +25,13 @@ internal sealed class LiveSettings(
     AgentOptions started, SerfNode node, HandlerRunner handlers, SignatureGate gate, GracefulLeave leave,
     Keyring? keyring, ILog log)
 {
-    public IReadOnlyList<HandlerRule> HandlerRules { get; private set; } = started.EventHandlers;
+    private AgentOptions _options = started;
+
+    /// <summary>The configured handlers.</summary>
+    public IReadOnlyList<HandlerRule> HandlerRules => _options.EventHandlers;
+
+    /// <summary>The clients that take jobs. A reload keeps them.</summary>
+    public List<HandlerRule> ClientRules { get; private set; } = [];
 
     public Protection Protection { get; private set; } = new(started);
 
@@ -35,15 +41,22 @@ internal sealed class LiveSettings(
     /// <summary>Applies the signers and the handlers.</summary>
     public void Apply(AgentOptions options, Protection protection)
     {
-        int concurrency = options.Get(Settings.HandlerConcurrency);
+        _options = options;
         gate.Signers = options.Signers;
-        node.ConfigureJobs(options.EventHandlers, concurrency, MonotonicClock.Now);
-        leave.Configure(options);
         handlers.SetRetries(options.HandlerRetries);
-        handlers.SetLimits(options.Get(Settings.HandlerTimeout), concurrency);
-        handlers.Configure(options.EventHandlers);
-        HandlerRules = options.EventHandlers;
+        handlers.SetLimits(options.Get(Settings.HandlerTimeout), options.Get(Settings.HandlerConcurrency));
+        SetClientRules(ClientRules);
         Protection = protection;
+    }
+
+    /// <summary>Applies the configured handlers together with these.</summary>
+    public void SetClientRules(List<HandlerRule> rules)
+    {
+        ClientRules = rules;
+        List<HandlerRule> all = [.. HandlerRules, .. rules];
+        node.ConfigureJobs(all, _options.Get(Settings.HandlerConcurrency), MonotonicClock.Now);
+        leave.Configure(_options, all);
+        handlers.Configure(all);
     }
 
     /// <summary>Whether the node has exactly these keys, and the same primary one.</summary>

@@ -1,0 +1,95 @@
+using System;
+using Serf.Primitives;
+using Serf.Wire.Codec;
+
+namespace Serf.Rpc.Protocol;
+
+// The bodies with which a client runs jobs: docs/protocol/rpc.md#work.
+
+/// <summary>Body of <c>work</c>.</summary>
+internal struct WorkRequest : IRecord
+{
+    /// <summary>The longest <see cref="Handler"/>, in characters.</summary>
+    public const int HandlerLengthMax = 128;
+
+    /// <summary>The name of the queue.</summary>
+    public ByteString Name { get; set; }
+
+    /// <summary>What results and lists call the client.</summary>
+    public string Handler { get; set; }
+
+    /// <summary>0 for one.</summary>
+    public int Concurrency { get; set; }
+
+    /// <summary>One more than the retries; 0 for the agent's setting.</summary>
+    public int AttemptCount { get; set; }
+
+    /// <summary>Zero for the agent's setting.</summary>
+    public TimeSpan Timeout { get; set; }
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        AttemptCount = fields.Number(3, "Attempts"u8, AttemptCount);
+        Concurrency = fields.Number(2, "Concurrency"u8, Concurrency);
+        Handler = fields.Text(1, "Handler"u8, Handler);
+        Name = fields.Text(0, "Name"u8, Name);
+        Timeout = fields.Duration(4, "Timeout"u8, Timeout);
+    }
+}
+
+/// <summary>A record of <c>work</c>.</summary>
+internal struct WorkRecord(string kind, int run) : IRecord
+{
+    public const string Job = "job";
+    public const string Cancel = "cancel";
+    public const string End = "end";
+
+    /// <summary>One of the constants.</summary>
+    public string Kind { get; set; } = kind;
+
+    /// <summary>Names the run on its connection.</summary>
+    public int Run { get; set; } = run;
+
+    public string Id { get; set; } = "";
+
+    public int Attempt { get; set; }
+
+    public byte[]? Payload { get; set; }
+
+    public string Signer { get; set; } = "";
+
+    public string File { get; set; } = "";
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Attempt = fields.Number(3, "Attempt"u8, Attempt);
+        File = fields.Text(6, "File"u8, File);
+        Id = fields.Text(2, "ID"u8, Id);
+        Payload = fields.Bytes(4, "Payload"u8, Payload);
+        Run = fields.Number(1, "Run"u8, Run);
+        Signer = fields.Text(5, "Signer"u8, Signer);
+        Kind = fields.Text(0, "Type"u8, Kind);
+    }
+}
+
+/// <summary>Body of <c>finish-job</c>.</summary>
+internal struct FinishJobRequest : IRecord
+{
+    public int Run { get; set; }
+
+    /// <summary>Empty for success.</summary>
+    public string Failure { get; set; }
+
+    public byte[]? Output { get; set; }
+
+    /// <summary>The job waits again, and the run does not count.</summary>
+    public bool Releases { get; set; }
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Failure = fields.Text(1, "Failure"u8, Failure);
+        Output = fields.Bytes(2, "Output"u8, Output);
+        Releases = fields.Flag(3, "Release"u8, Releases);
+        Run = fields.Number(0, "Run"u8, Run);
+    }
+}

@@ -1,0 +1,147 @@
+using System;
+using System.Collections.Generic;
+using System.Text;
+using System.Threading;
+using System.Threading.Tasks;
+using Serf.Native.Front;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Native.Client;
+
+/// <summary>
+/// Runs the jobs that arrive on one connection, on the thread pool (<c>docs/protocol/rpc.md#work</c>). When the
+/// connection ends, the agent gives them to other workers, and their runs here are canceled.
+/// </summary>
+internal sealed class JobConnection(
+    AgentConnection connection, WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler,
+    ClusterFeed feed)
+{
+    private readonly Lock _lock = new();
+    private readonly string _queue = work.Name.ToString();
+    private readonly Dictionary<int, CancellationTokenSource> _runs = [];
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private ulong _sequence;
+    private bool _isOver;
+    private volatile bool _givesBack;
+
+    /// <summary>No further job comes, and no handler runs.</summary>
+    public Task Ended => _ended.Task;
+
+    /// <summary>Registers the handler. After an exception the connection is closed.</summary>
+    public async Task StartAsync(CancellationToken cancel)
+    {
+        _ = WatchAsync();
+        try
+        {
+            RpcResponse reply =
+                await connection.Call(RpcCommands.Work, work, Take).WaitAsync(cancel).ConfigureAwait(false);
+            _sequence = reply.Error == RpcNames.UnsupportedCommand
+                ? throw new ClusterException(ClusterError.Unsupported, "The agent is too old to pass jobs to clients.")
+                : AgentErrors.Check(reply).Sequence;
+        }
+        catch (Exception)
+        {
+            connection.Close();
+            throw;
+        }
+    }
+
+    /// <summary>Asks for no further job. One that is under way still runs.</summary>
+    public void Stop() => _ = connection.Call(RpcCommands.Stop, new(_sequence));
+
+    /// <summary>Cancels the runs. Unless they succeed nevertheless, their jobs go to other workers.</summary>
+    public void GiveBack(string reason)
+    {
+        lock (_lock)
+        {
+            if (!_givesBack && _runs.Count > 0)
+            {
+                feed.Log.Write(LogLevel.Warn, $"serf: Canceling {_runs.Count} running jobs of '{_queue}': {reason}");
+            }
+
+            _givesBack = true;
+            foreach (CancellationTokenSource run in _runs.Values)
+            {
+                _ = run.CancelAsync();
+            }
+        }
+    }
+
+    public void Close() => connection.Close();
+
+    private async Task WatchAsync()
+    {
+        await connection.Closed.ConfigureAwait(false);
+        GiveBack("the agent is lost");
+        End();
+    }
+
+    private void End()
+    {
+        lock (_lock)
+        {
+            _isOver = true;
+            _ = _runs.Count == 0 && _ended.TrySetResult();
+        }
+    }
+
+    /// <inheritdoc cref="RecordReader"/>
+    private bool Take(byte[] body)
+    {
+        WorkRecord record = AgentConnection.Read<WorkRecord>(body);
+        lock (_lock)
+        {
+            switch (record.Kind)
+            {
+                case WorkRecord.Job:
+                    // Without a timer, the source needs no disposal, which could overtake its cancellation.
+                    CancellationTokenSource run = _runs[record.Run] = new();
+                    _ = Task.Run(() => RunAsync(record, run.Token));
+                    break;
+                case WorkRecord.Cancel:
+                    _ = _runs.GetValueOrDefault(record.Run)?.CancelAsync();
+                    break;
+                case WorkRecord.End:
+                    End();
+                    break;
+            }
+        }
+
+        return true;
+    }
+
+    private async Task RunAsync(WorkRecord record, CancellationToken cancel)
+    {
+        ClusterJob job = new(record.Id, _queue, record.Payload)
+        {
+            Attempt = record.Attempt,
+            Signer = string.IsNullOrEmpty(record.Signer) ? null : record.Signer,
+            FilePath = string.IsNullOrEmpty(record.File) ? null : record.File,
+        };
+        FinishJobRequest end = new() { Run = record.Run, Failure = "", Releases = _givesBack };
+        try
+        {
+            await (end.Releases ? default : handler(job, cancel)).ConfigureAwait(false);
+        }
+        catch (Exception) when (_givesBack)
+        {
+            end.Releases = true;
+        }
+        catch (Exception exception)
+        {
+            end.Failure = ClusterErrors.Describe(exception);
+            feed.Log.Write(LogLevel.Err, $"serf: Job {record.Id} of '{_queue}' has failed", exception);
+        }
+
+        byte[] output = Encoding.UTF8.GetBytes(job.Output ?? "");
+        end.Output = output[Math.Max(output.Length - Limits.RunOutputSizeMax, 0)..];
+        _ = connection.Call(RpcCommands.FinishJob, end);
+        lock (_lock)
+        {
+            _runs.Remove(record.Run);
+            _ = _isOver && _runs.Count == 0 && _ended.TrySetResult();
+        }
+    }
+}

@@ -1,0 +1,85 @@
+using System;
+using System.Text;
+
+namespace Serf.Native;
+
+/// <summary>One run of a job, as its handler gets it.</summary>
+/// <param name="id">The ID of the job.</param>
+/// <param name="queue">The name of its queue.</param>
+/// <param name="payload">What the sender has passed.</param>
+public sealed class ClusterJob(string id, string queue, ReadOnlyMemory<byte> payload)
+{
+    /// <summary>The same in each run of the job, and as returned by <see cref="ISerfCluster.SendJobAsync"/>.</summary>
+    public string Id { get; } = id;
+
+    /// <summary>The name of the queue.</summary>
+    public string Queue { get; } = queue;
+
+    /// <summary>The handler may keep it.</summary>
+    public ReadOnlyMemory<byte> Payload { get; } = payload;
+
+    /// <summary>The payload, decoded as UTF-8.</summary>
+    public string Text => Encoding.UTF8.GetString(Payload.Span);
+
+    /// <summary>The number of this run: 1 for the first.</summary>
+    public int Attempt { get; init; } = 1;
+
+    /// <summary>Whose signature the agent has checked; null if the queue needs none.</summary>
+    public string? Signer { get; init; }
+
+    /// <summary>The path of the job's first file in the agent's store; null if it has none.</summary>
+    public string? FilePath { get; init; }
+
+    /// <summary>The handler may set this for <see cref="JobResult.Output"/>. The last 4,096 bytes are kept.</summary>
+    public string? Output { get; set; }
+}
+
+/// <summary>Options of <see cref="ISerfCluster.HandleJobsAsync"/>.</summary>
+public sealed class JobOptions
+{
+    /// <summary>How many jobs this handler runs at once: 1 to 64.</summary>
+    public int Concurrency { get; set; } = 1;
+
+    /// <summary>How often a failed job runs again: 0 to 10,000. Null for the agent's <c>handler_retries</c>.</summary>
+    public int? Retries { get; set; }
+
+    /// <summary>After this time a run is canceled, and fails. Null for the agent's <c>handler_timeout</c>.</summary>
+    public TimeSpan? Timeout { get; set; }
+}
+
+/// <summary>How a job has ended.</summary>
+public sealed class JobResult
+{
+    /// <summary>Whether the job has succeeded.</summary>
+    public JobStatus Status { get; init; }
+
+    /// <summary>The node that has run the job last, or has ended it; null if that is not known.</summary>
+    public string? Node { get; init; }
+
+    /// <summary>Why the last run has failed; null unless the status is <see cref="JobStatus.Failed"/>.</summary>
+    public string? Failure { get; init; }
+
+    /// <summary>
+    /// The end of the successful run's output. Only its node has that, so it is null if the node does not answer.
+    /// </summary>
+    public string? Output { get; init; }
+}
+
+/// <summary>The end of a job.</summary>
+public enum JobStatus
+{
+    /// <summary>The job has ended so long ago that the agent no longer knows how.</summary>
+    Unknown,
+
+    /// <summary>A run has succeeded.</summary>
+    Succeeded,
+
+    /// <summary>All attempts have failed. The queue keeps the job for <c>serf queue -retry</c>.</summary>
+    Failed,
+
+    /// <summary>Somebody has canceled the job, or deleted its queue.</summary>
+    Canceled,
+
+    /// <summary>The job's time limit has passed before it could run.</summary>
+    Expired,
+}

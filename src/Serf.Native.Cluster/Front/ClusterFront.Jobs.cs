@@ -1,0 +1,84 @@
+using System;
+using System.Threading;
+using System.Threading.Tasks;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Native.Front;
+
+// The calls for work queues.
+internal sealed partial class ClusterFront
+{
+    public async ValueTask<string> SendJobAsync(
+        string queue, ReadOnlyMemory<byte> payload, CancellationToken cancel = default)
+    {
+        string id = "";
+        await CallAsync(
+            CallArguments.Event(queue, payload, options: null),
+            async (backend, job, stop) => id = await JobsOf(backend).SendJobAsync(job, stop).ConfigureAwait(false),
+            cancel).ConfigureAwait(false);
+        return id;
+    }
+
+    public async ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel = default)
+    {
+        ArgumentNullException.ThrowIfNull(id);
+        JobResult? result = null;
+        await CallAsync(
+            EventId.TryParse(id, out _) ? id : throw new ArgumentException("This is not the ID of a job.", nameof(id)),
+            async (backend, job, stop) =>
+                result = await JobsOf(backend).WaitForJobAsync(job, stop).ConfigureAwait(false),
+            cancel).ConfigureAwait(false);
+        return result!;
+    }
+
+    public async ValueTask<IAsyncDisposable> HandleJobsAsync(
+        string queue, Func<ClusterJob, CancellationToken, ValueTask> handler, JobOptions? options = null,
+        CancellationToken cancel = default) =>
+        await HandleJobsAsync(ToWork(queue, label: "", options), handler, cancel).ConfigureAwait(false);
+
+    /// <summary>Unlike other calls, this does not wait for a join: the agent does that before it takes a job.</summary>
+    public async ValueTask<IJobWorker> HandleJobsAsync(
+        WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler, CancellationToken cancel)
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        ThrowIfStopped();
+        if (Backend is null)
+        {
+            await CallAsync(0, static (_, _, _) => default, cancel).ConfigureAwait(false);
+        }
+
+        return await JobsOf(Backend!).HandleJobsAsync(work, handler, Feed, cancel).ConfigureAwait(false);
+    }
+
+    /// <summary>Checks and copies the arguments of a handler for jobs.</summary>
+    /// <param name="label">The name of the handler in results and lists.</param>
+    public static WorkRequest ToWork(string queue, string label, JobOptions? options)
+    {
+        options ??= new();
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Concurrency, Limits.HandlerCountMax);
+        ArgumentOutOfRangeException.ThrowIfNegative(options.Retries ?? 0, nameof(options));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(
+            options.Retries ?? 0, HandlerOptions.RetryCountMax, nameof(options));
+        if (options.Timeout is { } timeout && (timeout <= TimeSpan.Zero || timeout.TotalDays > 365))
+        {
+            throw new ArgumentOutOfRangeException(
+                nameof(options), timeout, "The timeout must be above 0, and at most a year.");
+        }
+
+        return new()
+        {
+            Name = CallArguments.Name(queue),
+            Handler = label[..Math.Min(label.Length, WorkRequest.HandlerLengthMax)],
+            Concurrency = options.Concurrency,
+            AttemptCount = options.Retries + 1 ?? 0,
+            Timeout = options.Timeout ?? TimeSpan.Zero,
+        };
+    }
+
+    private static IJobBackend JobsOf(IClusterBackend backend) =>
+        backend as IJobBackend ?? throw ClusterErrors.NoJobs();
+}

@@ -1,0 +1,28 @@
+using System;
+using System.Threading;
+using System.Threading.Tasks;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Native.Front;
+
+/// <summary>An <see cref="IClusterBackend"/> that has work queues.</summary>
+internal interface IJobBackend
+{
+    /// <returns>The ID of the job.</returns>
+    ValueTask<string> SendJobAsync(OutgoingEvent job, CancellationToken cancel);
+
+    ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel);
+
+    /// <param name="feed">The worker ends when this stops.</param>
+    ValueTask<IJobWorker> HandleJobsAsync(
+        WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler, ClusterFeed feed,
+        CancellationToken cancel);
+}
+
+/// <summary>A handler for jobs. Its disposal is a stop without a limit.</summary>
+internal interface IJobWorker : IAsyncDisposable
+{
+    /// <summary>Takes no further job, and waits for the running ones.</summary>
+    /// <param name="limit">Cancels the running jobs, and gives them back.</param>
+    Task StopAsync(CancellationToken limit);
+}

@@ -1,0 +1,14 @@
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace Serf.Native;
+
+/// <summary>A service that runs the jobs of a queue, each in a new scope.</summary>
+public interface IClusterJobHandler
+{
+    /// <summary>Runs one job. An exception is logged, and fails this attempt.</summary>
+    /// <param name="job">The job.</param>
+    /// <param name="cancel">Canceled at the job's timeout, the host's shutdown timeout, or the agent's loss.</param>
+    /// <returns>A task that ends when the job is done.</returns>
+    ValueTask HandleAsync(ClusterJob job, CancellationToken cancel);
+}

@@ -1,0 +1,74 @@
+using System.Collections.Generic;
+using Serf.Agent.Handlers;
+using Serf.Agent.Lifecycle;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+
+namespace Serf.Agent.Api;
+
+/// <summary>Makes each client that runs jobs a persistent <c>one:</c> handler. On the node thread.</summary>
+internal sealed class JobClients(SerfNode node, LiveSettings settings, HandlerRunner handlers) : IJobClients
+{
+    // The handler thread looks at each slot in each turn.
+    private const int SlotCountMax = 1024;
+
+    // Also the clients that have stopped: they keep their names and slots until they disconnect.
+    private readonly List<HandlerRule> _connected = [];
+
+    public string? Add(JobClient client, EventFilter queue, string name, HandlerOptions options)
+    {
+        if (!node.SharesWork)
+        {
+            return RpcNames.NoJobs + "it needs eager gossip, protocol version 3 and at most 507 bytes of tags";
+        }
+
+        int slotCount = options.Concurrency ?? 1;
+        _connected.ForEach(rule => slotCount += rule.Options.Concurrency ?? 1);
+        if (slotCount > SlotCountMax)
+        {
+            return "the clients of an agent can run at most 1024 jobs at once";
+        }
+
+        // Rules with the same command would make one handler.
+        string wanted = name.Length > 0 ? "client " + name : "client";
+        string command = wanted;
+        for (int number = 2; _connected.Exists(rule => rule.Command == command); number++)
+        {
+            command = $"{wanted} ({number})";
+        }
+
+        HandlerRule added = new(queue, command, IsWorker: true) { Options = options, Client = client };
+        _connected.Add(added);
+        settings.SetClientRules([.. settings.ClientRules, added]);
+        if (node.Jobs.IsQueue(queue.Name))
+        {
+            return null;
+        }
+
+        Remove(client);
+        return "there are too many queues";
+    }
+
+    public void Finish(int run, RunOutcome outcome) => handlers.Do(_ => handlers.Loop.FinishClientRun(run, outcome));
+
+    public void Stop(JobClient client) => Stop(client, isGone: false);
+
+    public void Remove(JobClient client)
+    {
+        _connected.RemoveAll(rule => rule.Client == client);
+        Stop(client, isGone: true);
+    }
+
+    private void Stop(JobClient client, bool isGone)
+    {
+        List<HandlerRule> others = settings.ClientRules.FindAll(rule => rule.Client != client);
+        if (others.Count < settings.ClientRules.Count)
+        {
+            settings.SetClientRules(others);
+        }
+
+        handlers.Do(_ => handlers.Loop.StopClient(client, isGone));
+    }
+}

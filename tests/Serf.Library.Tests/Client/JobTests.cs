@@ -1,0 +1,282 @@
+using System;
+using System.Collections.Concurrent;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using System.Threading;
+using System.Threading.Tasks;
+using Microsoft.Extensions.DependencyInjection;
+using Serf.Library.Tests.Hosting;
+using Serf.Native;
+using Serf.Native.Client;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+using Xunit;
+
+namespace Serf.Library.Tests.Client;
+
+/// <summary>Handlers for jobs, with real agents.</summary>
+public sealed class JobTests : IAsyncDisposable
+{
+    private static readonly TimeSpan _long = TimeSpan.FromMinutes(2);
+
+    private readonly AgentFixture _fixture = new(AgentProcess.Ours);
+    private readonly HeldJobs _held = new();
+
+    public ValueTask DisposeAsync() => _fixture.DisposeAsync();
+
+    [Fact]
+    public async Task Each_job_runs_once_on_one_instance_within_its_concurrency()
+    {
+        (AgentProcess agent, ISerfCluster first) = await StartAsync("a");
+        (_, ISerfCluster second) = await StartAsync("b", "-join=" + agent.GossipAddress);
+        string[] ids = await Task.WhenAll(Enumerable.Range(0, 200).Select(n => first.SendJobAsync("q", $"{n}").AsTask()));
+        await first.HandleJobsAsync("q", _held.HandleAsync, new() { Concurrency = 2 });
+        await second.HandleJobsAsync("q", _held.HandleAsync, new() { Concurrency = 3 });
+        await _held.UntilBegunAsync(5);
+        Assert.Contains("one:q", await agent.SucceedAsync("handlers"), StringComparison.Ordinal);
+        Assert.Equal(5, _held.Begun.Count);
+
+        _held.Release();
+        JobResult[] results = await Task.WhenAll(ids.Select(id => ResultAsync(second, id)));
+
+        Assert.Equal(ids.Order(), _held.Begun.Select(static job => job.Id).Order());
+        Assert.All(results, static result => Assert.Equal(JobStatus.Succeeded, result.Status));
+        Assert.Equal(Enumerable.Range(0, 200).Select(static n => $"did {n}"), results.Select(static one => one.Output));
+        Assert.Equal(["a", "b"], results.Select(static result => result.Node).Distinct().Order());
+    }
+
+    [Fact]
+    public async Task An_exception_is_retried_and_then_fails_the_job()
+    {
+        (_, ISerfCluster client) = await StartAsync("a");
+        ConcurrentQueue<int> attempts = [];
+        await client.HandleJobsAsync(
+            "q",
+            (job, _) =>
+            {
+                attempts.Enqueue(job.Attempt);
+                throw new IOException("no paper");
+            },
+            new() { Retries = 1 });
+
+        JobResult result = await ResultAsync(client, await client.SendJobAsync("q", "x"));
+
+        Assert.Equal((JobStatus.Failed, "IOException: no paper"), (result.Status, result.Failure));
+        Assert.Equal([1, 2], attempts);
+    }
+
+    [Fact]
+    public async Task A_run_that_ignores_its_timeout_fails_and_keeps_its_slot()
+    {
+        (_, ISerfCluster client) = await StartAsync("a");
+        await client.HandleJobsAsync(
+            "q", (job, _) => _held.HandleAsync(job, default), new() { Timeout = TimeSpan.FromMilliseconds(100) });
+        string late = await client.SendJobAsync("q", "late");
+        await _held.UntilBegunAsync(1);
+        await client.SendJobAsync("q", "next");
+
+        Assert.Contains("100ms", (await ResultAsync(client, late)).Failure, StringComparison.Ordinal);
+        Assert.Single(_held.Begun);
+        _held.Release();
+        await _held.UntilBegunAsync(2);
+    }
+
+    [Fact]
+    public async Task A_job_outlives_two_lost_clients_and_fails_with_the_third()
+    {
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
+        string id = await client.SendJobAsync("q", "x");
+        for (int attempt = 1; attempt <= 3; attempt++)
+        {
+            TaskCompletionSource<byte[]> record = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            AgentConnection connection = await OpenAsync(agent);
+            await connection.Call(RpcCommands.Work, new() { Name = ByteString.FromText("q"), Handler = "" }, record.TrySetResult);
+            WorkRecord job = AgentConnection.Read<WorkRecord>(await record.Task.WaitAsync(_long));
+            Assert.Equal((id, attempt), (job.Id, job.Attempt));
+            connection.Close();
+        }
+
+        JobResult result = await ResultAsync(client, id);
+        Assert.Equal((JobStatus.Failed, "the client disconnected during the run"), (result.Status, result.Failure));
+    }
+
+    [Fact]
+    public async Task A_stopping_agent_waits_for_the_run_and_the_handler_registers_again()
+    {
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
+        await client.HandleJobsAsync("q", _held.HandleAsync);
+        await agent.SucceedAsync("reload");
+        string first = await client.SendJobAsync("q", "1");
+        await _held.UntilBegunAsync(1);
+        string second = await client.SendJobAsync("q", "2");
+
+        agent.Signal("TERM");
+        await TestHost.UntilAsync(
+            async () => (await agent.SucceedAsync("queue")).Contains("draining", StringComparison.Ordinal), "the drain");
+        _held.Release();
+        await agent.WaitForExitAsync();
+        Assert.Single(_held.Begun);
+        await agent.StartAsync(StoreOf(agent));
+
+        Assert.Equal(JobStatus.Succeeded, (await ResultAsync(client, second)).Status);
+        Assert.Equal([first, second], _held.Begun.Select(static job => job.Id));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_stopping_host_takes_no_job_and_finishes_or_gives_back_its_own(bool isInTime)
+    {
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
+        await using TestHost host = await StartHostAsync("Agent=" + agent.RpcAddress);
+        string id = await client.SendJobAsync("q", "1");
+        await _held.UntilBegunAsync(1);
+        string other = await client.SendJobAsync("q", "2");
+        using CancellationTokenSource timeout = new();
+
+        Task stopping = host.Host.StopAsync(timeout.Token);
+        await TestHost.UntilAsync(
+            async () => (await agent.SucceedAsync("queue", "-format=json")).Replace(" ", "", StringComparison.Ordinal)
+                .Contains("\"workers\":[]", StringComparison.Ordinal),
+            "the stop");
+        (isInTime ? _held.Release : (Action)timeout.Cancel)();
+        await stopping.WaitAsync(_long).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        Assert.Single(_held.Begun);
+        _held.Release();
+        await client.HandleJobsAsync("q", _held.HandleAsync);
+        Assert.Equal(JobStatus.Succeeded, (await ResultAsync(client, id)).Status);
+        Assert.Equal(JobStatus.Succeeded, (await ResultAsync(client, other)).Status);
+        Assert.Equal(isInTime ? [1] : [1, 1], _held.Begun.Where(job => job.Id == id).Select(static job => job.Attempt));
+    }
+
+    [Fact]
+    public async Task An_unsigned_job_of_a_protected_queue_never_reaches_the_handler()
+    {
+        AgentProcess agent = _fixture.NewAgent("a");
+        string key = "11qYAYKxCrfVS/7TyWQHOg7hcvPapiMlrwIaaPcHURo=";
+        await File.WriteAllTextAsync(agent.Folder + "/serf.json", $$$"""{"signers": {"q": ["anna:{{{key}}}"]}}""");
+        await agent.StartAsync(StoreOf(agent), $"-config-file={agent.Folder}/serf.json");
+        ISerfCluster client = await _fixture.ConnectAsync(new() { Address = agent.RpcAddress });
+        await client.HandleJobsAsync("q", _held.HandleAsync);
+
+        JobResult result = await ResultAsync(client, await client.SendJobAsync("q", "x"));
+
+        Assert.StartsWith("refused: ", result.Failure, StringComparison.Ordinal);
+        Assert.Empty(_held.Begun);
+    }
+
+    [Fact]
+    public async Task Bad_requests_are_refused_and_leave_no_handler()
+    {
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
+        AgentConnection connection = await OpenAsync(agent);
+        WorkRequest good = new() { Name = ByteString.FromText("q"), Handler = "" };
+        WorkRequest[] bad =
+        [
+            good with { Name = default }, good with { Concurrency = 65 }, good with { Concurrency = -1 },
+            good with { AttemptCount = -1 }, good with { Handler = "a\u001b[2J" }, good with { Handler = new('x', 129) },
+        ];
+        foreach (WorkRequest request in bad)
+        {
+            Assert.NotEmpty((await connection.Call(RpcCommands.Work, request)).Error);
+        }
+
+        Assert.DoesNotContain("one:", await agent.SucceedAsync("handlers"), StringComparison.Ordinal);
+        Assert.Empty((await connection.Call(RpcCommands.Work, good)).Error);
+        Assert.NotEmpty((await connection.Call(RpcCommands.Work, good)).Error);
+        Assert.NotEmpty((await connection.Call(RpcCommands.FinishJob, new() { Run = 1, Failure = "" })).Error);
+        await Assert.ThrowsAsync<ArgumentException>(() => client.WaitForJobAsync("17").AsTask());
+        connection.Close();
+    }
+
+    [Fact]
+    public async Task A_read_only_token_neither_sends_nor_takes_jobs()
+    {
+        AgentProcess agent = _fixture.NewAgent("a");
+        await File.WriteAllTextAsync(agent.Folder + "/serf.json", """{"rpc_auth": "write", "rpc_read_auth": "read"}""");
+        await agent.StartAsync(StoreOf(agent), $"-config-file={agent.Folder}/serf.json");
+        ISerfCluster reader = await _fixture.ConnectAsync(new() { Address = agent.RpcAddress, Token = "read" });
+        await AssertRefusedAsync(ClusterError.WrongToken, reader);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_agent_without_a_store_and_HashiCorp_Serf_refuse(bool isOurs)
+    {
+        await using AgentFixture fixture = new(isOurs ? AgentProcess.Ours : AgentProcess.Peer);
+        await AssertRefusedAsync(
+            ClusterError.Unsupported, await fixture.AddAsync("a", new Dictionary<string, string>(), votes: false));
+    }
+
+    [Fact]
+    public async Task An_embedded_node_refuses()
+    {
+        await using ISerfCluster node = await SerfCluster.StartAsync(new() { Name = "a", Bind = "127.0.0.1:0" });
+        await AssertRefusedAsync(ClusterError.Unsupported, node);
+        await using TestHost host = NewHost();
+        ClusterException error = await Assert.ThrowsAsync<ClusterException>(() => host.Host.StartAsync());
+        Assert.Contains("embedded node", error.Message, StringComparison.Ordinal);
+    }
+
+    private static string StoreOf(AgentProcess agent) => $"-event-store={agent.Folder}/store";
+
+    private static Task<JobResult> ResultAsync(ISerfCluster client, string id) =>
+        client.WaitForJobAsync(id).AsTask().WaitAsync(_long);
+
+    private static Task<AgentConnection> OpenAsync(AgentProcess agent) =>
+        AgentConnection.OpenAsync(AgentAddress.Parse(agent.RpcAddress), "", _long, default);
+
+    private async Task AssertRefusedAsync(ClusterError error, ISerfCluster client)
+    {
+        Task[] calls = [client.HandleJobsAsync("q", _held.HandleAsync).AsTask(), client.SendJobAsync("q", "x").AsTask()];
+        foreach (Task call in calls)
+        {
+            Assert.Equal(error, (await Assert.ThrowsAsync<ClusterException>(() => call.WaitAsync(_long))).Error);
+        }
+    }
+
+    private async Task<(AgentProcess, ISerfCluster)> StartAsync(string name, params string[] flags)
+    {
+        AgentProcess agent = _fixture.NewAgent(name);
+        await agent.StartAsync([StoreOf(agent), .. flags]);
+        return (agent, await _fixture.ConnectAsync(new() { Address = agent.RpcAddress }));
+    }
+
+    private TestHost NewHost(params string[] settings) => new(
+        "app",
+        serf =>
+        {
+            serf.Services.AddSingleton(_held);
+            serf.AddJobHandler<HeldJobs>("q");
+        },
+        settings);
+
+    private async Task<TestHost> StartHostAsync(params string[] settings)
+    {
+        TestHost host = NewHost(settings);
+        await host.Host.StartAsync();
+        return host;
+    }
+
+    /// <summary>Its runs last until the test releases them.</summary>
+    private sealed class HeldJobs : IClusterJobHandler
+    {
+        private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public ConcurrentQueue<ClusterJob> Begun { get; } = [];
+
+        public void Release() => _released.TrySetResult();
+
+        public Task UntilBegunAsync(int count) => TestHost.UntilAsync(() => Begun.Count >= count, $"{count} runs");
+
+        public async ValueTask HandleAsync(ClusterJob job, CancellationToken cancel)
+        {
+            Begun.Enqueue(job);
+            await _released.Task.WaitAsync(cancel);
+            job.Output = "did " + job.Text;
+        }
+    }
+}
