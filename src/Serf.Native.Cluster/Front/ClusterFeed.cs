@@ -131,11 +131,11 @@ internal sealed class ClusterFeed(ClusterHooks hooks)
     }
 
     /// <summary>The backend has stopped by itself. The completion, open calls and streams fail.</summary>
-    public void Fail(ClusterException failure)
+    public void Fail(ClusterException failure, LogLevel level = LogLevel.Err)
     {
         if (TryStop(failure))
         {
-            Log.Write(LogLevel.Err, "serf: " + failure.Message, failure.InnerException);
+            Log.Write(level, "serf: " + failure.Message, failure.InnerException);
             _completion.TrySetException(failure);
 
             // An application need not look at the completion.

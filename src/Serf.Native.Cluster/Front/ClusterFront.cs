@@ -7,6 +7,7 @@ using System.Threading.Tasks;
 using Serf.Cluster.Once;
 using Serf.Cluster.Queries;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Wire.Messages;
 
 namespace Serf.Native.Front;
@@ -66,8 +67,11 @@ internal sealed partial class ClusterFront(ClusterHooks hooks) : ISerfCluster
         }
         catch (Exception exception)
         {
-            Feed.Fail(exception as ClusterException
-                ?? new(ClusterError.NodeFailed, "The node did not start: " + exception.Message, exception));
+            ClusterException failure = exception as ClusterException
+                ?? new(ClusterError.NodeFailed, "The node did not start: " + exception.Message, exception);
+
+            // The caller gets the exception, and decides whether to print it.
+            Feed.Fail(failure, LogLevel.Debug);
             await backend.DisposeAsync().ConfigureAwait(false);
             throw;
         }
