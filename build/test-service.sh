@@ -1,6 +1,6 @@
 #!/bin/sh
 # test-service.sh PACKAGE [PART...]: copies the package's program to bare Debian systems, and tests the service that it
-# installs. The parts are fleet, crash and user; by default, all run. It also needs strace. systems.sh describes the
+# installs. The parts are fleet, crash, user and group; by default, all run. It also needs strace. systems.sh describes the
 # rest, and its variables.
 set -eu
 
@@ -174,9 +174,27 @@ user() {
     power_off web4
 }
 
-for part in ${*:-fleet crash user}; do
+group() {
+    say "An application's user"
+    bare 5
+    app="su app -c '/opt/serf event -rpc-addr=unix:///run/serf/serf.sock ping'"
+    check 'the socket is closed to it' "useradd app && /opt/serf init -service -signer=$signer && ! $app"
+    check 'a group without the agent is explained' "groupadd serf-rpc && usermod -aG serf-rpc app &&
+        echo '{\"rpc_group\": \"serf-rpc\"}' >/etc/serf/rpc.json && chmod 644 /etc/serf/rpc.json && ! systemctl restart serf"
+    await 'the log names the remedy' 'journalctl -u serf | grep "usermod -aG"'
+    inside 'usermod -aG serf-rpc serf; stat -c %i /run/serf >/root/inode'
+    for step in 'systemctl restart serf' 'systemctl reload serf' 'serf install -root' 'serf install -root=false'; do
+        check "it connects after '$step'" "$step && serf wait -ready && $app &&
+            [ \$(stat -c %i /run/serf) = \$(cat /root/inode) ]"
+    done
+    check 'the keyring and other users stay out' "! su app -c 'cat /var/lib/serf/keyring.json' &&
+        ! su nobody -s /bin/sh -c '/opt/serf members -rpc-addr=unix:///run/serf/serf.sock'"
+    power_off web5
+}
+
+for part in ${*:-fleet crash user group}; do
     case $part in
-    fleet | crash | user) "$part" ;;
+    fleet | crash | user | group) "$part" ;;
     *) echo "There is no part '$part'." >&2 && exit 2 ;;
     esac
 done

@@ -1,5 +1,6 @@
 using System;
 using System.Diagnostics;
+using Serf.Native.Client;
 using Serf.Native.Front;
 
 namespace Serf.Native;
@@ -7,11 +8,20 @@ namespace Serf.Native;
 /// <summary>The settings of a connection to a running agent. They are read once, when it is opened.</summary>
 public sealed class SerfClientOptions
 {
+    // An instance of its own, so that it differs from the same text that a caller has set.
+    private static readonly string _unset = new(AgentSearch.DefaultPort.AsSpan());
+
     // No property, because the configuration binder cannot bind it.
     private ClusterHooks _hooks = ClusterHooks.Default;
 
-    /// <summary>The agent's RPC address: <c>host:port</c> or <c>unix:///path</c>.</summary>
-    public string Address { get; set; } = "127.0.0.1:7373";
+    /// <summary>The agent's RPC address: <c>host:port</c>, <c>unix:///path</c> or <c>local</c>.</summary>
+    /// <remarks>
+    /// If it is not set, or is <c>local</c>, the client tries the sockets of <c>serf init</c>,
+    /// <c>/run/serf/serf.sock</c> and <c>~/.serf/serf.sock</c>, and then <c>127.0.0.1:7373</c>.
+    /// </remarks>
+    public string Address { get; set; } = _unset;
+
+    internal string Target => ReferenceEquals(Address, _unset) ? AgentSearch.Local : Address;
 
     /// <summary>The agent's RPC token, if it has one.</summary>
     public string? Token { get; set; }

@@ -8,7 +8,8 @@ namespace Serf.Native;
 public sealed class SerfHostingOptions
 {
     /// <summary>
-    /// The RPC address of an agent: <c>host:port</c> or <c>unix:///path</c>. Without one, the application is a node.
+    /// The <see cref="SerfClientOptions.Address"/> of an agent, such as <c>local</c> for the one of <c>serf init</c>.
+    /// Without one, the application is a node.
     /// </summary>
     public string? Agent { get; set; }
 

@@ -24,7 +24,14 @@ internal sealed class AgentAddress
         text ??= "";
         if (text.StartsWith(UnixScheme, StringComparison.Ordinal) && text.Length > UnixScheme.Length)
         {
-            return new(text, new UnixDomainSocketEndPoint(text[UnixScheme.Length..]));
+            try
+            {
+                return new(text, new UnixDomainSocketEndPoint(text[UnixScheme.Length..]));
+            }
+            catch (ArgumentOutOfRangeException)
+            {
+                throw new ArgumentException("The path of the agent's socket is too long.");
+            }
         }
 
         int colon = text.LastIndexOf(':');
@@ -44,10 +51,19 @@ internal sealed class AgentAddress
             }
         }
 
-        throw new ArgumentException("The agent's address must be HOST:PORT or unix://PATH.");
+        throw new ArgumentException("The agent's address must be HOST:PORT, unix://PATH or 'local'.");
     }
 
     public override string ToString() => _text;
+
+    /// <summary>Explains why a connection to this address has failed.</summary>
+    public string Describe(SocketException failure) => (_endPoint, failure.SocketErrorCode) switch
+    {
+        (UnixDomainSocketEndPoint, SocketError.AccessDenied) => "permission denied. Set the agent's rpc_group to a "
+            + "group of this user, and let that group enter the socket's directory",
+        (UnixDomainSocketEndPoint, SocketError.AddressNotAvailable) => "the socket does not exist",
+        _ => failure.Message,
+    };
 
     /// <summary>Resolves a name at each call, and tries all its addresses.</summary>
     public async Task<Socket> ConnectAsync(CancellationToken cancel)

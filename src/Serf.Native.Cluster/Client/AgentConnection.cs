@@ -74,7 +74,7 @@ internal sealed class AgentConnection
             cancel.ThrowIfCancellationRequested();
             if (exception is SocketException or OperationCanceledException)
             {
-                string reason = exception is SocketException ? exception.Message : NoAnswer(timeout);
+                string reason = exception is SocketException failure ? address.Describe(failure) : NoAnswer(timeout);
                 throw AgentErrors.Unreachable($"Cannot connect to the agent at {address}: {reason}", exception);
             }
 

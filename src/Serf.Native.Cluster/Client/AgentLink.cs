@@ -7,14 +7,15 @@ using Serf.Primitives.Diagnostics;
 
 namespace Serf.Native.Client;
 
-/// <summary>Keeps a session with the agent: connects and subscribes again, and reports the gap.</summary>
+/// <summary>Keeps a session with the agent: connects and subscribes again, and reports any gap.</summary>
 internal sealed class AgentLink
 {
     private static readonly TimeSpan _timeoutMax = TimeSpan.FromHours(24);
     private static readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(2);
 
-    private readonly AgentAddress _address;
+    private readonly AgentSearch _address;
+    private readonly EventPosition _position = new();
     private readonly string _token;
     private readonly TimeSpan _timeout;
     private readonly bool _connectsLater;
@@ -28,7 +29,7 @@ internal sealed class AgentLink
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Timeout, _timeoutMax);
         _connectsLater = options.ConnectsLater;
-        (_address, _token, _timeout) = (AgentAddress.Parse(options.Address), options.Token ?? "", options.Timeout);
+        (_address, _token, _timeout) = (AgentSearch.Of(options.Target), options.Token ?? "", options.Timeout);
     }
 
     /// <summary>How long the agent may stay silent.</summary>
@@ -62,11 +63,11 @@ internal sealed class AgentLink
     }
 
     public Task<AgentConnection> ConnectAsync(CancellationToken cancel) =>
-        AgentConnection.OpenAsync(_address, _token, _timeout, cancel);
+        _address.ConnectAsync(_token, _timeout, cancel);
 
     private async Task<AgentSession> OpenSessionAsync(ClusterFeed feed, CancellationToken cancel)
     {
-        AgentSession session = new(await ConnectAsync(cancel).ConfigureAwait(false), feed);
+        AgentSession session = new(await ConnectAsync(cancel).ConfigureAwait(false), feed, _position);
         try
         {
             session.Connection.WatchAgent(_timeout);
@@ -110,7 +111,11 @@ internal sealed class AgentLink
 
                 // Only now, so that whatever the application reloads at the gap is followed by all later events.
                 session = next;
-                feed.DeliverGap();
+                if (_position.IsBroken)
+                {
+                    feed.DeliverGap();
+                }
+
                 session.Activate();
                 _connected.TrySetResult();
                 feed.Log.Write(LogLevel.Info, $"serf: Connected to the agent at {_address}");
@@ -142,6 +147,7 @@ internal sealed class AgentLink
             _session = null;
             await session.CloseAsync().ConfigureAwait(false);
             await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _position.IsBroken = _position.Value is null;
         }
     }
 

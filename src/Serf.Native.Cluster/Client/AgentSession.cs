@@ -22,11 +22,11 @@ internal sealed class AgentSession
     private bool _isActive;
     private bool _isJoining;
 
-    public AgentSession(AgentConnection connection, ClusterFeed feed)
+    public AgentSession(AgentConnection connection, ClusterFeed feed, EventPosition position)
     {
         (Connection, _feed) = (connection, feed);
         Members = new MemberFollower(connection, OnListed);
-        Streams = new AgentStreams(connection, feed);
+        Streams = new AgentStreams(connection, feed, position);
     }
 
     /// <summary>Carries the streams, and the commands that the agent answers at once.</summary>

@@ -18,7 +18,7 @@ namespace Serf.Native.Client;
 /// other queries do not wait for this client.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle")]
-internal sealed class AgentStreams(AgentConnection connection, ClusterFeed feed)
+internal sealed class AgentStreams(AgentConnection connection, ClusterFeed feed, EventPosition position)
 {
     // A longer one does not fit into a request. The agent checks the limit of the query, which may be lower.
     private const int AnswerSizeMax = Limits.RpcRequestSizeMax - 128;
@@ -28,7 +28,12 @@ internal sealed class AgentStreams(AgentConnection connection, ClusterFeed feed)
 
     private readonly SemaphoreSlim _turn = new(1);
     private readonly Dictionary<string, ulong> _queries = [];
+    private readonly ReplayPace _pace = new(feed);
     private ulong? _events;
+
+    // The stream of events is stopped until the subscriptions have room.
+    private bool _isPaused;
+    private volatile bool _hasPositions;
 
     // The highest Lamport time on the present stream of events; 0 before its first event.
     private ulong _latestTime;
@@ -43,19 +48,71 @@ internal sealed class AgentStreams(AgentConnection connection, ClusterFeed feed)
         try
         {
             ClusterInterests interests = feed.Interests;
-            if (interests.AllEvents || interests.EventNames.Count > 0)
+            if (!interests.AllEvents && interests.EventNames.Count == 0)
             {
-                _events ??= await OpenAsync(
-                    new(ByteString.FromText("user"), IsPassive: true, WantsGaps: true), OnEvent).ConfigureAwait(false);
+                await StopEventsAsync().ConfigureAwait(false);
+                (position.Value, _latestTime, _isPaused) = (null, 0, false);
             }
-            else if (_events is { } stream)
+            else if (_events is null && !_isPaused)
             {
-                _events = null;
-                await connection.Stop(stream).ConfigureAwait(false);
-                _latestTime = 0;
+                await OpenEventsAsync().ConfigureAwait(false);
             }
 
             await UpdateQueriesAsync(interests.QueryNames).ConfigureAwait(false);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    private async Task OpenEventsAsync()
+    {
+        StreamRequest request = new(
+            ByteString.FromText("user"), IsPassive: true, WantsGaps: true, Resumes: true, Position: position.Value);
+        position.IsBroken |= request.Position is null;
+        _hasPositions = false;
+        _events = await OpenAsync(request, OnEvent).ConfigureAwait(false);
+
+        // An agent that resumes streams has sent a position by now.
+        if (!_hasPositions)
+        {
+            (position.Value, position.IsBroken) = (null, true);
+        }
+    }
+
+    private async Task StopEventsAsync()
+    {
+        if (_events is { } stream)
+        {
+            _events = null;
+            await connection.Stop(stream).ConfigureAwait(false);
+        }
+    }
+
+    private async Task PauseAsync()
+    {
+        try
+        {
+            await SetPausedAsync(true).ConfigureAwait(false);
+            await _pace.WaitAsync(connection).ConfigureAwait(false);
+            await SetPausedAsync(false).ConfigureAwait(false);
+            await (connection.Closed.IsCompleted ? Task.CompletedTask : UpdateAsync()).ConfigureAwait(false);
+        }
+        catch (ClusterException)
+        {
+            // The next session resumes the stream.
+            connection.Close();
+        }
+    }
+
+    private async Task SetPausedAsync(bool isPaused)
+    {
+        await _turn.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            _isPaused = isPaused && _events is not null;
+            await (isPaused ? StopEventsAsync() : Task.CompletedTask).ConfigureAwait(false);
         }
         finally
         {
@@ -109,9 +166,26 @@ internal sealed class AgentStreams(AgentConnection connection, ClusterFeed feed)
             feed.DeliverGap();
         }
 
-        if (record.Kind != RpcNames.Gap)
+        if (record.Position is not null)
         {
-            feed.Deliver(new ClusterEvent(record.Name.ToString(), record.Payload, Sender: null, IsGap: false));
+            (position.Value, _hasPositions) = (record.Position, true);
+        }
+
+        if (record.Kind is RpcNames.Gap or RpcNames.Position)
+        {
+            return true;
+        }
+
+        feed.Deliver(new ClusterEvent(record.Name.ToString(), record.Payload, Sender: null, IsGap: false));
+        if (!record.IsLate)
+        {
+            _pace.Reset();
+        }
+        else if (_pace.MustPause)
+        {
+            // Records that are on their way are ignored, and sent again.
+            _ = Task.Run(PauseAsync);
+            return false;
         }
 
         return true;

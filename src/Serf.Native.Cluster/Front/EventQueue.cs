@@ -44,6 +44,10 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     /// <summary>The handler runs, or has events to run for.</summary>
     public bool IsBusy => label is not null && Volatile.Read(ref _unfinishedCount) > 0 && !_handling.IsCompleted;
 
+    /// <summary>How full the buffer is, from 0 to 1.</summary>
+    public double UsedShare =>
+        Math.Max((double)Volatile.Read(ref _count) / CountMax, (double)Volatile.Read(ref _size) / SizeMax);
+
     public bool Takes(string eventName) => name is null || name == eventName;
 
     /// <param name="ended">For a handler: called once on any thread, perhaps before this returns.</param>

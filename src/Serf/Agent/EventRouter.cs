@@ -65,6 +65,7 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
             : null;
         FileHost = store is null ? null : new FileDirectory(options, mailbox, () => Handlers!.FirstNeeded);
         Node = newNode(this);
+        Streamed = store is null ? null : new StreamedEvents(store, Node, gate, log);
         Loop = new NodeLoop(Node, mailbox);
         Joins = new AgentJoins(options, Node, Loop, log, notices, port);
         Handlers = newHandlers(this);
@@ -88,6 +89,9 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
     public HandlerLink Link { get; }
 
     public IPastEvents Past { get; }
+
+    /// <summary>Null without an event store.</summary>
+    public StreamedEvents? Streamed { get; }
 
     public HistorySubscriptions History { get; }
 
@@ -142,6 +146,10 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
         _log.Write(LogLevel.Info, Describe(serfEvent));
         (int runCount, bool wasMerging) = Link.Deliver(serfEvent);
         bool isStreamed = false;
+        if (serfEvent is UserEvent userEvent)
+        {
+            Streamed?.Add(userEvent);
+        }
 
         // By index, because a session may remove itself during the call.
         for (int index = _eventSessions.Count - 1; index >= 0; index--)
@@ -158,6 +166,12 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
     void ISerfEffects.Merging(UserEvent userEvent)
     {
         Link.Merging(userEvent);
+        Streamed?.Add(userEvent);
+        for (int index = _eventSessions.Count - 1; index >= 0; index--)
+        {
+            _eventSessions[index].Merging(userEvent);
+        }
+
         RecordEvent(userEvent);
     }
 
@@ -232,6 +246,7 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
 
     private void DeliverGap(Instant now)
     {
+        Streamed?.RecordLoss();
         for (int index = _eventSessions.Count - 1; index >= 0; index--)
         {
             _eventSessions[index].DeliverGap(now);

@@ -109,7 +109,7 @@ internal sealed class SerfAgent
 
         _grantedBufferSize = sockets.GrantedBufferSize;
         _effects = new NodeEffects(sockets, _mailbox, log, metrics) { AlwaysPolls = options.Get(Settings.UdpPolling) };
-        _rpcPort = new RpcPort(options.Get(Settings.RpcAddress));
+        _rpcPort = new RpcPort(options);
         _router = new EventRouter(
             options, log, notices, _mailbox, _store, gate, Bound.Port,
             effects => NewNode(effects, serfOptions, keyring),
@@ -203,7 +203,7 @@ internal sealed class SerfAgent
     {
         ClientListener listener = _rpcPort.Take();
         NodeAddress bound = SocketText.Address(listener.Socket.LocalEndPoint);
-        if (OpenPort.WarningOf(_options, bound, RpcServer.Rights) is { } warning)
+        if ((OpenPort.WarningOf(_options, bound, RpcServer.Rights) ?? SocketAccess.RpcWarning(_options)) is { } warning)
         {
             _log.Write(LogLevel.Warn, "agent.ipc: " + warning);
         }

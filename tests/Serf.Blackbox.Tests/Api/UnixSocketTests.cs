@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Serf.Blackbox.Api;
 
-/// <summary>The RPC port as a socket file that only its owner may use.</summary>
+/// <summary>The RPC port as a socket file that by default only its owner may use.</summary>
 public sealed class UnixSocketTests : BlackboxTest
 {
     private string SocketPath => PathOf("serf.sock");
@@ -76,6 +76,34 @@ public sealed class UnixSocketTests : BlackboxTest
     }
 
     // The last of two equal flags counts.
+    [Fact]
+    public void A_group_gets_the_socket_file_after_each_start()
+    {
+        string[] group = CliResult.Of("sh", ["-c", "id -gn; id -g"]).Output.Split('\n');
+        foreach (string name in group[..2])
+        {
+            Agent agent = Start("n1", $"-rpc-addr={Address}", $"-rpc-group={name}");
+            Assert.Equal($"660 {group[1]}\n", CliResult.Of("stat", ["-c", "%a %g", SocketPath]).Output);
+            agent.Process.Send(Signal.Kill);
+            agent.Process.WaitForExit();
+        }
+    }
+
+    [Theory]
+    [InlineData("-rpc-mode=rw", "\"rw\" is not a file mode such as 0660")]
+    [InlineData("-rpc-group=no-such-group", "rpc_group \"no-such-group\" is not in /etc/group")]
+    [InlineData("-rpc-mode=0666", "Every user on this machine can control this agent")]
+    [InlineData("-rpc-group=54321", "The group of the RPC socket cannot enter")]
+    [InlineData("-rpc-group=54321 -rpc-mode=0640", "rpc_mode does not let it write")]
+    [InlineData("-rpc-group=54321 -rpc-addr=127.0.0.1:0", "rpc_addr is not a Unix socket")]
+    public void The_check_finds_a_wrong_group_or_mode(string flags, string expected)
+    {
+        string closed = Directory.CreateDirectory(PathOf("closed"), (UnixFileMode)0x1C0).FullName;
+        CliResult result = Cli(
+            ["agent", "-check", $"-bind={NextAddress()}", $"-rpc-addr=unix://{closed}/rpc", .. flags.Split(' ')]);
+        Assert.Contains(expected, result.Output + result.Error, StringComparison.Ordinal);
+    }
+
     private Agent StartOnFile(string name) => Start(name, $"-rpc-addr={Address}");
 
     private static CliResult Cli(params string[] arguments) => CliResult.Of(Binaries.Ours, arguments);

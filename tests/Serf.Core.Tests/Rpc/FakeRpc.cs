@@ -42,6 +42,8 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public IJobQueues Jobs => Queues;
 
+    public IStoredEvents? StoredEvents { get; set; }
+
     public int JoinCount { get; set; }
 
     /// <summary>When set, calls that may end later wait for <see cref="Complete"/>.</summary>

@@ -27,9 +27,9 @@ public sealed class RpcClientProtocolTests
             agent.Record(new ResponseHeader("", stream));
             Record(agent, query, new QueryRecord(RpcNames.Done, default, null));
             Record(agent, query, new QueryRecord(RpcNames.Ack, default, null));
-            Record(agent, stream, default(GapRecord));
+            Record(agent, stream, new MarkRecord(isGap: true));
             agent.Record(new ResponseHeader("", stop));
-            Record(agent, stream, default(GapRecord));
+            Record(agent, stream, new MarkRecord(isGap: true));
             Assert.Equal([query, stream, query, stream, stop], Take(calls, agent));
             Assert.Null(calls.Error);
             Assert.Equal(0, calls.OpenCount);
@@ -62,7 +62,7 @@ public sealed class RpcClientProtocolTests
         MemberInfo member = new(name, default, Tags.Empty, MemberStatus.Failed, default);
         ReceivedEvent failed = Read(new StreamRecord(new MemberEvent(SerfEventKind.MemberFailed, [member]), 0));
         Assert.Equal(("member-failed", name), (failed.Kind, Assert.Single(failed.Members).Name));
-        Assert.Equal(RpcNames.Gap, Read(default(GapRecord)).Kind);
+        Assert.Equal(RpcNames.Gap, Read(new MarkRecord(isGap: true)).Kind);
     }
 
     private static ReceivedEvent Read<TRecord>(TRecord record)

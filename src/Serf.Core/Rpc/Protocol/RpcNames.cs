@@ -21,6 +21,7 @@ internal static class RpcNames
 
     /// <summary>The kind of the stream record that stands for lost events.</summary>
     public const string Gap = "gap";
+    public const string Position = "position";
 
     /// <summary>Outcomes of <c>once</c>.</summary>
     public const string Won = "won";

@@ -174,17 +174,22 @@ internal record struct TagsRequest(Tags Set, IReadOnlyList<ByteString> Delete, T
 /// <summary>Body of <c>stream</c>.</summary>
 /// <param name="Filters">Event filters, separated by commas.</param>
 /// <param name="IsPassive">An extension: the client responds to no query, so nobody waits for it.</param>
-/// <param name="WantsGaps">An extension: asks for a <see cref="GapRecord"/> in the place of lost events.</param>
+/// <param name="WantsGaps">An extension: asks for a <see cref="MarkRecord"/> in the place of lost events.</param>
 /// <param name="WantsReports">An extension: asks for the timeouts of queries, which show that the agent knows
 /// <see cref="RespondRequest.Reason"/>.</param>
+/// <param name="Resumes">An extension: asks for the positions of user events.</param>
+/// <param name="Position">With it: the last position that the client has received.</param>
 internal record struct StreamRequest(
-    ByteString Filters, bool IsPassive = false, bool WantsGaps = false, bool WantsReports = false) : IRecord
+    ByteString Filters, bool IsPassive = false, bool WantsGaps = false, bool WantsReports = false,
+    bool Resumes = false, byte[]? Position = null) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         WantsGaps = fields.Flag(2, "Gaps"u8, WantsGaps, isOptional: true);
         IsPassive = fields.Flag(1, "Passive"u8, IsPassive, isOptional: true);
+        Position = fields.Includes(Position is not null) ? fields.Bytes(5, "Position"u8, Position) : null;
         WantsReports = fields.Flag(3, "Reports"u8, WantsReports, isOptional: true);
+        Resumes = fields.Flag(4, "Resume"u8, Resumes, isOptional: true);
         Filters = fields.Text(0, "Type"u8, Filters);
     }
 }

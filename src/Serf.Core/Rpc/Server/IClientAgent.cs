@@ -185,6 +185,9 @@ internal interface IClientAgent
     {
     }
 
+    /// <summary>Null without an event store.</summary>
+    IStoredEvents? StoredEvents => null;
+
     /// <summary>From now on <see cref="RpcSession.Deliver"/> is called with every event.</summary>
     void AttachEvents(RpcSession session);
 

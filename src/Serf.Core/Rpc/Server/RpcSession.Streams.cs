@@ -41,7 +41,7 @@ internal sealed partial class RpcSession
     private ulong _queryIdLast;
     private bool _isDroppingLogs;
     private bool _isAttached;
-    private bool _isGapDue;
+    private bool _isAwaitingRoom;
 
     /// <returns>Whether a stream of the client received the event, and the client may respond.</returns>
     public bool Deliver(SerfEvent serfEvent, Instant now)
@@ -67,7 +67,14 @@ internal sealed partial class RpcSession
         ReplyOnce("");
         foreach (EventStream stream in _streams.FindAll(static stream => stream.HasUserEvents))
         {
-            KeepGap(stream);
+            if (stream.Stored is { } stored)
+            {
+                stored.Continue();
+            }
+            else
+            {
+                KeepGap(stream);
+            }
         }
 
         SendLate(now);
@@ -80,7 +87,7 @@ internal sealed partial class RpcSession
     /// <returns>False while the client is still too slow.</returns>
     public bool SendLate(Instant now)
     {
-        if (_late is null && !_isGapDue)
+        if (_late is null && !_isAwaitingRoom)
         {
             return true;
         }
@@ -90,11 +97,11 @@ internal sealed partial class RpcSession
             return false;
         }
 
-        _isGapDue = false;
+        _isAwaitingRoom = false;
         foreach (EventStream stream in _streams.FindAll(static stream => stream.IsGapDue))
         {
             stream.IsGapDue = false;
-            Send("", stream.Sequence, default(GapRecord), isRecord: true);
+            Send("", stream.Sequence, new MarkRecord(isGap: true), isRecord: true);
         }
 
         List<MemberEvent> events = _late?.Take() ?? [];
@@ -104,7 +111,13 @@ internal sealed partial class RpcSession
             SendToAll(memberEvent, now);
         }
 
-        return true;
+        for (int index = 0; index < _streams.Count; index++)
+        {
+            _streams[index].Stored?.Continue();
+        }
+
+        // The records above may have used up the room again.
+        return !_isAwaitingRoom;
     }
 
     /// <param name="line">Whole line, time stamp first, without its final newline.</param>
@@ -135,6 +148,12 @@ internal sealed partial class RpcSession
         // By index: writing a log line may end this session.
         for (int index = 0; index < _streams.Count; index++)
         {
+            if (_streams[index].Stored is { } stored && serfEvent is UserEvent { IsStored: true } userEvent)
+            {
+                stored.Offer(userEvent, isMerging: false);
+                continue;
+            }
+
             if (!_streams[index].Matches(serfEvent))
             {
                 continue;
@@ -181,9 +200,15 @@ internal sealed partial class RpcSession
     {
         if (stream is { WantsGaps: true, IsGapDue: false })
         {
-            stream.IsGapDue = _isGapDue = true;
-            _output.AwaitRoom();
+            stream.IsGapDue = true;
+            AwaitRoom();
         }
+    }
+
+    private void AwaitRoom()
+    {
+        _isAwaitingRoom = true;
+        _output.AwaitRoom();
     }
 
     private void ReportDropped(string text, bool isLogged = false)
@@ -216,12 +241,19 @@ internal sealed partial class RpcSession
         {
             // The reply first, so that no record comes before it.
             Reply("");
-            _streams.Add(new EventStream(
-                _header.Sequence, filters, request.IsPassive, request.WantsGaps, request.WantsReports));
+            EventStream stream = new(
+                _header.Sequence, filters, request.IsPassive, request.WantsGaps, request.WantsReports);
+            _streams.Add(stream);
             if (!_isAttached)
             {
                 _isAttached = true;
                 _agent.AttachEvents(this);
+            }
+
+            if (request.Resumes && stream.HasUserEvents && _agent.StoredEvents is { } store)
+            {
+                stream.Stored = new StoredStream(this, stream, store);
+                stream.Stored.Start(request.Position);
             }
         }
     }
@@ -260,6 +292,7 @@ internal sealed partial class RpcSession
         int index = _streams.FindIndex(open => open.Sequence == stream);
         if (index >= 0)
         {
+            _streams[index].Stored = null;
             _streams.RemoveAt(index);
             DetachIfIdle();
         }
@@ -324,6 +357,7 @@ internal sealed partial class RpcSession
     private void DetachAll()
     {
         DetachMonitor();
+        _streams.ForEach(static stream => stream.Stored = null);
         _streams.Clear();
         DetachIfIdle();
         _openQueries.ForEach(_agent.AbandonQuery);
@@ -373,9 +407,15 @@ internal sealed partial class RpcSession
     {
         public bool IsGapDue { get; set; }
 
+        /// <summary>Sends the user events if the stream can be resumed. Null once the stream has ended.</summary>
+        public StoredStream? Stored { get; set; }
+
         public bool HasUserEvents => Filters.Exists(static filter => filter.Type is "*" or "user");
 
-        public bool Matches(SerfEvent serfEvent)
+        public bool Matches(SerfEvent serfEvent) => Names(serfEvent) && serfEvent.Admission?.Rejection is null;
+
+        /// <summary>The stream would get the event if its signature allowed that.</summary>
+        public bool Names(SerfEvent serfEvent)
         {
             // A predicate would be allocated for each event.
             bool isWanted = false;
@@ -384,7 +424,7 @@ internal sealed partial class RpcSession
                 isWanted = isWanted || filter.Matches(serfEvent);
             }
 
-            return isWanted && serfEvent.Admission?.Rejection is null && serfEvent is not UserEvent { Files: not null };
+            return isWanted && serfEvent is not UserEvent { Files: not null };
         }
     }
 }

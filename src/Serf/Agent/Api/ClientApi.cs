@@ -59,6 +59,8 @@ internal sealed class ClientApi(
     IJobClients? IClientAgent.JobClients =>
         _hasStore ? field ??= new JobClients(_node, settings, router.Handlers) : null;
 
+    IStoredEvents? IClientAgent.StoredEvents => router.Streamed;
+
     FileUploads IClientAgent.Uploads => _node.Files.Uploads;
 
     FileManifest? IClientAgent.ManifestOf(ByteString id) => _node.Files.ManifestOf(id);

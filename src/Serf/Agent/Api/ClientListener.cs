@@ -32,13 +32,14 @@ internal sealed class ClientListener
     /// <c>host:port</c>, where an empty host is every address, or <c>unix://PATH</c>.
     /// </param>
     /// <param name="mode">The mode of a socket file.</param>
+    /// <param name="group">The group of a socket file.</param>
     /// <exception cref="SerfException">The original's text, from <c>listen tcp</c> on.</exception>
-    public static ClientListener Open(string address, uint mode = UnixListener.OwnerOnly)
+    public static ClientListener Open(string address, uint mode = UnixListener.OwnerOnly, uint group = Libc.KeepOwner)
     {
         Check(address, out UnixEndPoint? endPoint, out NodeAddress bind);
         if (endPoint is not null)
         {
-            UnixListener file = UnixListener.Open(endPoint, mode);
+            UnixListener file = UnixListener.Open(endPoint, mode, group);
             return new ClientListener(file.Socket, file);
         }
 

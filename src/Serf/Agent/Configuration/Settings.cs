@@ -182,9 +182,21 @@ internal static class Settings
         Default = "127.0.0.1:7373",
         Flag = "rpc-addr=ADDRESS",
         Help = "Address of the RPC port. Commands such as `serf members` connect to it. Use HOST:PORT, or "
-            + "unix:///PATH for a Unix socket that only its owner can use. Unless you set a token, anyone "
-            + "who can connect controls the agent.",
+            + "unix:///PATH for a Unix socket. Unless you set a token, anyone who can connect controls the agent.",
         WrongNames = ["rpc", "rpc_port"],
+    };
+
+    public static readonly TextSetting RpcGroup = new("rpc_group", Commands)
+    {
+        Flag = "rpc-group=GROUP",
+        Help = "Group that may use the RPC Unix socket: a number, or a name in /etc/group. The agent must be a "
+            + "member, or root.",
+    };
+
+    public static readonly TextSetting RpcMode = new("rpc_mode", Commands)
+    {
+        Flag = "rpc-mode=MODE",
+        Help = "File mode of the RPC Unix socket. The default is 0600, or 0660 with `rpc_group`.",
     };
 
     public static readonly TextSetting RpcAuth = new("rpc_auth", Commands)

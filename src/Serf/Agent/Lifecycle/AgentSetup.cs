@@ -147,7 +147,8 @@ internal static class AgentSetup
     {
         string address = options.Get(Settings.RpcAddress);
         ClientListener.Check(address);
-        if (OpenPort.WarningOf(options, address, RpcServer.Rights) is { } warning)
+        string? ofFile = SocketAccess.RpcWarning(options);
+        if ((OpenPort.WarningOf(options, address, RpcServer.Rights) ?? ofFile) is { } warning)
         {
             log.Write(LogLevel.Warn, warning);
         }

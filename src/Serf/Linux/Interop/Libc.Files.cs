@@ -60,7 +60,9 @@ internal static unsafe partial class Libc
     private const int AtNoFollow = 0x100;
     private const int PathSizeMax = 4096;
     private const int LockAloneAtOnce = 2 | 4;
-    private const uint KeepOwner = uint.MaxValue;
+
+    /// <summary>In the place of a user or group: leaves it as it is.</summary>
+    public const uint KeepOwner = uint.MaxValue;
 
     public const uint AccessRun = 1;
     public const uint AccessWrite = 2;
@@ -314,6 +316,10 @@ internal static unsafe partial class Libc
     /// <returns>0, or the error number.</returns>
     public static int SetMode(string path, uint mode) => Call(&ChangeMode, path, mode);
 
+    /// <summary>Sets the group of a file, without following a link.</summary>
+    /// <returns>0, or the error number.</returns>
+    public static int SetGroup(string path, uint group) => Call(&ChangeGroup, path, group);
+
     /// <summary>Locks a file until it is closed.</summary>
     /// <returns>0, or the error number: <see cref="ErrorTryAgain"/> if it is locked already.</returns>
     public static int Lock(int descriptor) => Outcome(LockFile(descriptor, LockAloneAtOnce));
@@ -452,6 +458,11 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "fchown", SetLastError = true)]
     private static partial int ChangeOwner(int descriptor, uint user, uint group);
+
+    private static int ChangeGroup(byte* path, uint group) => ChangeOwner(path, KeepOwner, group);
+
+    [LibraryImport("libc", EntryPoint = "lchown", SetLastError = true)]
+    private static partial int ChangeOwner(byte* path, uint user, uint group);
 
     [LibraryImport("libc", EntryPoint = "fchmod")]
     private static partial int ChangeMode(int descriptor, uint mode);

@@ -100,7 +100,7 @@ internal sealed class UnixListener
     /// <exception cref="SerfException">
     /// <c>listen unix /run/serf.sock: bind: address already in use</c>
     /// </exception>
-    public static UnixListener Open(UnixEndPoint endPoint, uint mode = OwnerOnly)
+    public static UnixListener Open(UnixEndPoint endPoint, uint mode = OwnerOnly, uint group = Libc.KeepOwner)
     {
         int held = Lock(DirectoryOf(endPoint));
         try
@@ -110,7 +110,7 @@ internal sealed class UnixListener
                 Libc.RemoveFile(endPoint.Path);
             }
 
-            return new UnixListener(Bind(endPoint, mode), endPoint.Path);
+            return new UnixListener(Bind(endPoint, mode, group), endPoint.Path);
         }
         finally
         {
@@ -184,7 +184,7 @@ internal sealed class UnixListener
         }
     }
 
-    private static Socket Bind(UnixEndPoint endPoint, uint mode)
+    private static Socket Bind(UnixEndPoint endPoint, uint mode, uint group)
     {
         Socket socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
@@ -193,8 +193,18 @@ internal sealed class UnixListener
             Libc.SetMode((int)socket.Handle, mode);
             socket.Bind(endPoint);
 
+            // Nobody can connect before the socket listens, so its first group has no access.
+            int error = group != Libc.KeepOwner ? Libc.SetGroup(endPoint.Path, group) : 0;
+            if (error != 0)
+            {
+                socket.Dispose();
+                Libc.RemoveFile(endPoint.Path);
+                throw new SerfException("listen unix " + endPoint.Path + ": chown: " + Errno.Text(error)
+                    + ". The agent's user must be a member of rpc_group: usermod -aG GROUP USER");
+            }
+
             // The umask may have cleared bits of the mode.
-            int error = mode != OwnerOnly ? Libc.SetMode(endPoint.Path, mode) : 0;
+            error = mode != OwnerOnly ? Libc.SetMode(endPoint.Path, mode) : 0;
             if (error != 0)
             {
                 socket.Dispose();

@@ -7,7 +7,6 @@ using Serf.Host;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Primitives.Text;
 using Serf.Rpc.Server;
 
 namespace Serf.Agent.Api.Http;
@@ -25,8 +24,6 @@ internal sealed class HttpServer(
 {
     /// <summary>HTTP connections open at the same time, each with a read buffer.</summary>
     public const int HttpConnectionCountMax = 256;
-
-    private const int Octal = 8;
 
     public EventFeeds Feeds => feeds;
 
@@ -48,7 +45,7 @@ internal sealed class HttpServer(
         NodeMailbox mailbox)
     {
         string address = options.Get(Settings.HttpAddress);
-        ClientListener listener = ClientListener.Open(address, ModeOf(options));
+        ClientListener listener = ClientListener.Open(address, SocketAccess.ModeOf(options, Settings.HttpMode));
         NodeAddress bound = SocketText.Address(listener.Socket.LocalEndPoint);
         if ((OpenPort.WarningOf(options, bound, RightsOf(options)) ?? LocalWarningOf(options)) is { } warning)
         {
@@ -79,7 +76,7 @@ internal sealed class HttpServer(
     public static void Check(AgentOptions options, ILog log)
     {
         string address = options.Get(Settings.HttpAddress);
-        _ = ModeOf(options);
+        _ = SocketAccess.ModeOf(options, Settings.HttpMode);
         if (address.Length > 0)
         {
             ClientListener.Check(address);
@@ -109,14 +106,4 @@ internal sealed class HttpServer(
     private static string RightsOf(AgentOptions options) => options.Get(Settings.HttpControl)
         ? "control this agent and read the gossip keys over HTTP"
         : "read the cluster and send events over HTTP";
-
-    private static uint ModeOf(AgentOptions options)
-    {
-        string text = options.Get(Settings.HttpMode);
-        bool isMode = text.Length is 3 or 4 && !text.AsSpan().ContainsAnyExceptInRange('0', '7')
-            && (text.Length == 3 || text[0] == '0');
-        return isMode
-            ? Convert.ToUInt32(text, Octal)
-            : throw new SerfException($"{GoText.Quote(text)} is not a file mode such as 0660");
-    }
 }

@@ -1,4 +1,5 @@
 using System.IO;
+using Serf.Agent.Configuration;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 
@@ -14,12 +15,12 @@ internal sealed class RpcPort
     private readonly SerfException? _error;
     private ClientListener? _listener;
 
-    /// <param name="address">See <see cref="ClientListener.Open"/>.</param>
-    public RpcPort(string address)
+    public RpcPort(AgentOptions options)
     {
+        string address = options.Get(Settings.RpcAddress);
         try
         {
-            _listener = ClientListener.Open(address);
+            _listener = ClientListener.Open(address, SocketAccess.RpcMode(options), SocketAccess.RpcGroup(options));
         }
         catch (SerfException exception)
         {
