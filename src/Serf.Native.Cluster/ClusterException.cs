@@ -1,4 +1,5 @@
 using System;
+using Serf.Hosts;
 
 namespace Serf.Native;
 
@@ -7,7 +8,7 @@ namespace Serf.Native;
 /// <param name="message">The details.</param>
 /// <param name="innerException">The original exception, if there is one.</param>
 public sealed class ClusterException(ClusterError error, string message, Exception? innerException = null)
-    : Exception(message, innerException)
+    : Exception(message is null ? null : TokenText.Hide(message), innerException)
 {
     /// <summary>The cause.</summary>
     public ClusterError Error { get; } = error;

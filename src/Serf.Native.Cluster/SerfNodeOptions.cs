@@ -42,12 +42,16 @@ public sealed class SerfNodeOptions
     /// </summary>
     public TimeSpan JoinTimeout { get; set; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>The tags at the start: at most 507 bytes when encoded, less 24 with a <see cref="Lifetime"/>.</summary>
+    /// <summary>
+    /// The tags at the start: at most 507 bytes when encoded, less 24 with a <see cref="Lifetime"/>. Leave 18 more
+    /// bytes, or <c>serf run</c> takes the node for an agent.
+    /// </summary>
     public IDictionary<string, string> Tags { get; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// The gossip key in Base64, as <c>serf keygen</c> prints it. Required unless the node binds to a loopback address
-    /// or sets <see cref="AllowUnencrypted"/>. A keyring in <see cref="DataDirectory"/> takes precedence.
+    /// The gossip key in Base64, as <c>serf keygen</c> prints it; or several with commas, the primary one first; or the
+    /// content of an agent's keyring file. Required unless the node binds to a loopback address or sets
+    /// <see cref="AllowUnencrypted"/>. With a <see cref="DataDirectory"/>, a key that was removed stays removed.
     /// </summary>
     public string? EncryptionKey { get; set; }
 

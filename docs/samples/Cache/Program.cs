@@ -2,9 +2,9 @@
 // Start it with N = 1, 2 and so on:
 //
 //   dotnet run --project docs/samples/Cache -- --Database=/tmp/items \
-//     --urls=http://127.0.0.$N:8080 --Serf:Bind=127.0.0.$N --Serf:Join:0=127.0.0.1
-//   curl -X PUT -d red http://127.0.0.1:8080/items/color
-//   curl http://127.0.0.2:8080/items/color
+//     --urls=http://127.0.0.1:808$N --Serf:Bind=127.0.0.1:795$N --Serf:Join:0=127.0.0.1:7951
+//   curl -X PUT -d red http://127.0.0.1:8081/items/color
+//   curl http://127.0.0.1:8082/items/color
 
 using Cache;
 using Serf.Native;

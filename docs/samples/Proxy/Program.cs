@@ -1,7 +1,8 @@
 // A reverse proxy whose backends are the live instances of the cache sample.
 //
-//   dotnet run --project docs/samples/Proxy -- --urls=http://127.0.0.9:8080 --Serf:Bind=127.0.0.9 --Serf:Join:0=127.0.0.1
-//   curl http://127.0.0.9:8080/name
+//   dotnet run --project docs/samples/Proxy -- \
+//     --urls=http://127.0.0.1:8080 --Serf:Bind=127.0.0.1:7950 --Serf:Join:0=127.0.0.1:7951
+//   curl http://127.0.0.1:8080/name
 
 using Serf.Native;
 using Yarp.ReverseProxy.Configuration;

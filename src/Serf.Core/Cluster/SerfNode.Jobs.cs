@@ -31,6 +31,10 @@ internal sealed partial class SerfNode
         _workQueue.Configure(
             new List<HandlerRule>(handlers).ConvertAll(static rule => rule.Filter), processCountMax, now);
 
+    /// <summary>As <see cref="ConfigureJobs"/>, for a host that takes no jobs.</summary>
+    public void AnnounceHandlers(List<EventFilter> filters, Instant now) =>
+        _workQueue.Configure(filters, processCountMax: 0, now);
+
     /// <summary>
     /// Stops taking jobs, and waits until the handlers have finished theirs and other members have the open
     /// ones. Call this before a leave or a shutdown, or jobs may run again, or stay behind on this node.

@@ -25,6 +25,9 @@ internal sealed class DataDirectory : INodeDirectory, IDisposable
         _lock = Create(PathOf("lock"), FileMode.OpenOrCreate, FileShare.None);
     }
 
+    // On other Unix systems, only a write can report that its bytes have not reached the disk.
+    private static FileOptions Synced => OperatingSystem.IsLinux() ? FileOptions.None : FileOptions.WriteThrough;
+
     public byte[]? Read(string name) => SizeOf(name) switch
     {
         < 0 => null,
@@ -36,7 +39,8 @@ internal sealed class DataDirectory : INodeDirectory, IDisposable
 
     public void Append(string name, ReadOnlySpan<byte> bytes, bool syncs)
     {
-        using SafeFileHandle file = File.OpenHandle(PathOf(name), FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+        using SafeFileHandle file = File.OpenHandle(
+            PathOf(name), FileMode.Open, FileAccess.Write, FileShare.ReadWrite, syncs ? Synced : FileOptions.None);
         long size = RandomAccess.GetLength(file);
         try
         {
@@ -51,7 +55,7 @@ internal sealed class DataDirectory : INodeDirectory, IDisposable
 
         if (syncs)
         {
-            RandomAccess.FlushToDisk(file);
+            Sync(file, PathOf(name));
         }
     }
 
@@ -64,7 +68,7 @@ internal sealed class DataDirectory : INodeDirectory, IDisposable
             using (FileStream file = Create(fresh, FileMode.CreateNew, FileShare.ReadWrite))
             {
                 file.Write(content);
-                file.Flush(flushToDisk: true);
+                Sync(file.SafeFileHandle, fresh);
             }
 
             File.Move(fresh, PathOf(name), overwrite: true);
@@ -75,15 +79,41 @@ internal sealed class DataDirectory : INodeDirectory, IDisposable
             throw;
         }
 
-        // .NET cannot sync a directory. On journaling file systems, a sync of the renamed file commits its new name.
-        Append(name, [], syncs: true);
+        if (OperatingSystem.IsLinux())
+        {
+            LinuxCalls.SyncDirectory(_path);
+        }
+        else
+        {
+            // .NET cannot sync a directory. On journaling file systems, a sync of the renamed file commits its name.
+            Append(name, [], syncs: true);
+        }
     }
 
     public void Dispose() => _lock.Dispose();
 
+    private static void Sync(SafeFileHandle file, string path)
+    {
+        if (OperatingSystem.IsLinux())
+        {
+            LinuxCalls.Sync(file, path);
+        }
+        else
+        {
+            RandomAccess.FlushToDisk(file);
+        }
+    }
+
     private static FileStream Create(string path, FileMode mode, FileShare share)
     {
-        FileStreamOptions options = new() { Mode = mode, Access = FileAccess.Write, Share = share, BufferSize = 0 };
+        FileStreamOptions options = new()
+        {
+            Mode = mode,
+            Access = FileAccess.Write,
+            Share = share,
+            BufferSize = 0,
+            Options = Synced,
+        };
         if (!OperatingSystem.IsWindows())
         {
             options.UnixCreateMode = OwnerOnly;

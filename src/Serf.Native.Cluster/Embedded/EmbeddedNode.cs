@@ -175,7 +175,7 @@ internal sealed class EmbeddedNode : NodeBackend, INodeHost, IEntropy
 
         NodeFiles? files = WithDirectory(() =>
             _directoryPath is null ? null : new NodeFiles(_directory = new(_directoryPath), this, feed.Log));
-        Keyring? keyring = LoadKeys(files, feed.Log);
+        Keyring? keyring = LoadKeys(files);
         if (keyring is null && !_allowsUnencrypted && !IPAddress.IsLoopback(CallArguments.ToEndPoint(bind).Address))
         {
             throw new ArgumentException(
@@ -202,16 +202,15 @@ internal sealed class EmbeddedNode : NodeBackend, INodeHost, IEntropy
         Runner.Start(Now);
     }
 
-    private Keyring? LoadKeys(NodeFiles? files, HookQueue log)
+    private Keyring? LoadKeys(NodeFiles? files)
     {
-        Keyring? saved = WithDirectory(() => files?.ReadKeyring());
-        if (saved is not null && _settings.Key.Length > 0 && !saved.Has(_settings.Key))
+        Keyring keyring = files is null ? new() : WithDirectory(() => files.LoadKeys(_settings.Keys));
+        if (files is null)
         {
-            log.Write(LogLevel.Warn, $"serf: Ignoring EncryptionKey: the keyring in {_directoryPath} has other keys");
+            _settings.Keys.ForEach(key => keyring.Add(key));
         }
 
-        Keyring configured = new();
-        return saved ?? (configured.Add(_settings.Key) ? configured : null);
+        return keyring.IsEmpty ? null : keyring;
     }
 
     private T WithDirectory<T>(Func<T> read)

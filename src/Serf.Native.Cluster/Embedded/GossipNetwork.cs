@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Collections.Generic;
 using System.Net;
 using System.Net.Sockets;
+using Serf.Hosts;
 using Serf.Native.Front;
 using Serf.Native.Node;
 using Serf.Primitives;
@@ -23,7 +24,8 @@ internal sealed class GossipNetwork : ISwimEffects, IDisposable
 
     private const int ReceiveBufferSize = 4 * 1024 * 1024;
     private const int SendBufferSize = 1024 * 1024;
-    private const int BindAttemptCountMax = 10;
+    private const int BindAttemptCountMax = 20;
+    private const int DynamicPortMin = 49152;
 
     // All systems have the port and the IP at these offsets of a socket address.
     private const int PortOffset = 2;
@@ -37,6 +39,7 @@ internal sealed class GossipNetwork : ISwimEffects, IDisposable
     private readonly Socket _listener;
     private readonly Socket _packets;
     private readonly GossipStreams _streams;
+    private readonly UnresolvedHostFilter? _unresolved;
     private readonly SocketAddress _source;
     private readonly SocketAddress _target;
     private readonly byte[] _input = new byte[Limits.PacketSizeMax];
@@ -50,6 +53,7 @@ internal sealed class GossipNetwork : ISwimEffects, IDisposable
     {
         (_host, _log, _streams) = (host, log, new GossipStreams(host));
         (_listener, _packets) = Open(bind);
+        _unresolved = OperatingSystem.IsLinux() ? new LinuxNeighbours(_packets) : null;
         Bound = bind.WithPort((ushort)((IPEndPoint)_listener.LocalEndPoint!).Port);
         (_source, _target) = (new SocketAddress(_packets.AddressFamily), new SocketAddress(_packets.AddressFamily));
     }
@@ -116,6 +120,11 @@ internal sealed class GossipNetwork : ISwimEffects, IDisposable
             return false;
         }
 
+        if (_unresolved?.Blocks(target) == true)
+        {
+            return true;
+        }
+
         Span<byte> address = _target.Buffer.Span;
         BinaryPrimitives.WriteUInt16BigEndian(address[PortOffset..], target.Port);
         _ = IsIPv4 ? target.Canonical().WriteIp(address[IPv4Offset..]) : target.Mapped().WriteIp(address[IPv6Offset..]);
@@ -144,7 +153,8 @@ internal sealed class GossipNetwork : ISwimEffects, IDisposable
         _streams.Dispose();
     }
 
-    // With port 0 the system chooses a TCP port, which may be taken for UDP.
+    // With port 0 the system chooses a TCP port, which may be taken for UDP. Windows assigns ports in sequence, and
+    // denies access to whole ranges that Hyper-V has reserved, so further attempts take random ones.
     private static (Socket Listener, Socket Packets) Open(NodeAddress bind)
     {
         for (int attempt = 1; ; attempt++)
@@ -152,7 +162,8 @@ internal sealed class GossipNetwork : ISwimEffects, IDisposable
             Socket? listener = null;
             try
             {
-                listener = Bind(bind, SocketType.Stream, ProtocolType.Tcp);
+                ushort wanted = attempt == 1 ? (ushort)bind.Port : (ushort)Random.Shared.Next(DynamicPortMin, 1 << 16);
+                listener = Bind(bind.WithPort(wanted), SocketType.Stream, ProtocolType.Tcp);
                 listener.Listen();
                 ushort port = (ushort)((IPEndPoint)listener.LocalEndPoint!).Port;
                 Socket packets = Bind(bind.WithPort(port), SocketType.Dgram, ProtocolType.Udp);
@@ -164,7 +175,8 @@ internal sealed class GossipNetwork : ISwimEffects, IDisposable
             {
                 listener?.Dispose();
                 bool isTaken = exception.SocketErrorCode == SocketError.AddressAlreadyInUse;
-                if (!isTaken || bind.Port != 0 || attempt == BindAttemptCountMax)
+                bool isReserved = exception.SocketErrorCode == SocketError.AccessDenied;
+                if (!(isTaken || isReserved) || bind.Port != 0 || attempt == BindAttemptCountMax)
                 {
                     throw new ClusterException(
                         isTaken ? ClusterError.PortInUse : ClusterError.AddressUnavailable,

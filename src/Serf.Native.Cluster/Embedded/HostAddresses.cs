@@ -5,6 +5,7 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Serf.Hosts;
+using Serf.Native.Front;
 using Serf.Primitives;
 
 namespace Serf.Native.Embedded;
@@ -18,6 +19,7 @@ internal static class HostAddresses
     /// <exception cref="ArgumentException">The text is no address.</exception>
     public static (string Host, ushort Port) Parse(string? text, ushort defaultPort, string option)
     {
+        CallArguments.RefuseToken(text, option);
         string? error = JoinAddress.Split(text ?? "", defaultPort, out string host, out ushort port);
         host = host.Length == 0 ? "0.0.0.0" : host;
         return error is null && (JoinAddress.IsName(host) || JoinAddress.TryReadAddress(host, port, out _))

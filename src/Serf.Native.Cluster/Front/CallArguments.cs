@@ -8,6 +8,7 @@ using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Queries;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -87,9 +88,21 @@ internal static class CallArguments
     {
         ArgumentNullException.ThrowIfNull(addresses);
         List<string> all = [.. addresses];
+        all.ForEach(static address => RefuseToken(address, "A join address"));
         return all.Count == 0 || all.Exists(string.IsNullOrWhiteSpace)
             ? throw new ArgumentException("A join needs addresses, and none may be empty.", nameof(addresses))
             : all;
+    }
+
+    /// <exception cref="ArgumentException">The text has a token of <c>serf invite</c>.</exception>
+    public static void RefuseToken(string? text, string subject)
+    {
+        if (TokenText.IsIn(text ?? ""))
+        {
+            throw new ArgumentException(
+                $"{subject} has a token from 'serf invite', which only an agent can use. An embedded node needs a "
+                + "member's address in Join, and the content of its keyring file in EncryptionKey.");
+        }
     }
 
     public static Tags ToTags(IEnumerable<KeyValuePair<string, string>> tags) => Tags.From(tags.Select(tag =>
@@ -115,7 +128,10 @@ internal static class CallArguments
             ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
         foreach ((ByteString key, ByteString value) in tags.Entries)
         {
-            texts[key.ToString()] = value.ToString();
+            if (!key.Equals(EmbeddedTag.Key))
+            {
+                texts[key.ToString()] = value.ToString();
+            }
         }
 
         return new Member(name.ToString(), ToEndPoint(address), state, texts.ToImmutable());

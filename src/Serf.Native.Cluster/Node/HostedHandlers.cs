@@ -48,6 +48,13 @@ internal sealed class HostedHandlers : ILocalHandlers
         }
     }
 
+    /// <summary>The events that the handlers receive.</summary>
+    public List<EventFilter> Filters() =>
+    [
+        .. _feed.Queues.ToArray().Where(static queue => queue.Label is not null)
+            .Select(static queue => new EventFilter("user", ByteString.FromText(queue.Name ?? ""))),
+    ];
+
     public void Deliver(UserEvent userEvent)
     {
         if (!Reaches(userEvent))
@@ -68,8 +75,7 @@ internal sealed class HostedHandlers : ILocalHandlers
         found(new EventHandling(HandlersOf(userEvent).Count, JobCount: 0, IsPending: false));
 
     void ILocalHandlers.HasHandler(EventId probe, Action<bool> found) => found(
-        _feed.Queues.ToArray().Any(queue => queue.Label is not null
-            && HandlerProbe.Matches(new EventFilter("user", ByteString.FromText(queue.Name ?? "")), probe))
+        Filters().Exists(filter => HandlerProbe.Matches(filter, probe))
         || _feed.Interests.QueryNames.Any(name => HandlerProbe.For(ByteString.FromText(name), isQuery: true) == probe));
 
     void ILocalHandlers.Repeat(UserEvent userEvent, List<HandlerResult> failures, Admission? admission, Action missing)

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Operations;
 using Serf.Cluster.Queries;
@@ -32,7 +33,11 @@ internal abstract class NodeBackend : IClusterBackend
     public abstract void Post(Action<Instant> work);
 
     // The node receives everything, and the feed selects.
-    public ValueTask ListenAsync(CancellationToken cancel) => default;
+    public ValueTask ListenAsync(CancellationToken cancel)
+    {
+        Post(now => Runner.AnnounceHandlers(now));
+        return default;
+    }
 
     public ValueTask<int> JoinAsync(IReadOnlyList<string> addresses, CancellationToken cancel) => CallAsync(
         null,
@@ -132,7 +137,7 @@ internal abstract class NodeBackend : IClusterBackend
     {
         HashSet<ByteString> gone = new(delete, ByteString.Comparer);
         List<KeyValuePair<ByteString, ByteString>> kept = [.. Runner.Node.Tags.Entries];
-        kept.RemoveAll(tag => gone.Contains(tag.Key));
+        kept.RemoveAll(tag => gone.Contains(tag.Key) || tag.Key.Equals(EmbeddedTag.Key));
         Tags tags = Tags.From([.. kept, .. set.Entries]);
         if (NodeSettings.TagsError(tags, Runner.Node.Options.Lifetime) is { } tooLarge)
         {
@@ -140,7 +145,7 @@ internal abstract class NodeBackend : IClusterBackend
         }
         else
         {
-            Runner.Node.BeginSetTags(tags, call.EndChange, now);
+            Runner.Node.BeginSetTags(NodeSettings.Marked(tags, Runner.Node.Options.Lifetime), call.EndChange, now);
         }
 
         return true;

@@ -22,6 +22,7 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
 {
     private const string SnapshotName = "snapshot";
     private const string KeyringName = "keyring";
+    private const string KeyHistoryName = "key-history";
     private const string VotesName = "votes";
     private const string MembersName = "members";
     private const int KeyringWriteCountMax = 64;
@@ -34,9 +35,10 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
     private int _pendingSyncCount;
     private bool _hasGap;
     private int _keyringWriteCount;
+    private KeyHistory _keyHistory = new(null);
 
     // Each write takes the latest keys, so a change beyond the limit still reaches the file.
-    private volatile string _keyringText = "";
+    private volatile SavedKeys? _keys;
 
     // Used by the disk's thread only.
     private long _snapshotSize;
@@ -68,35 +70,44 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
 
     public VoteStore Votes { get; }
 
-    /// <returns>Null if the keys were never changed.</returns>
-    /// <exception cref="IOException">The file cannot be read, or is not a keyring.</exception>
-    public Keyring? ReadKeyring()
+    /// <summary>The saved keys, and those of the configuration that the node has never had.</summary>
+    /// <exception cref="IOException">A file cannot be read, or has another format.</exception>
+    public Keyring LoadKeys(List<byte[]> configured)
     {
-        if (_directory.Read(KeyringName) is not { } content)
+        Keyring? saved = ReadKeyring();
+        byte[]? history = saved is null ? null : _directory.Read(KeyHistoryName);
+        _keyHistory = new KeyHistory(history);
+        Keyring keyring = saved ?? new();
+
+        // Release 1.18 kept no history, so the cluster may have removed any key that its keyring lacks.
+        bool isUpgraded = saved is not null && history is null;
+        List<byte[]> unused = configured.FindAll(key => !isUpgraded && !keyring.Has(key) && !_keyHistory.Has(key));
+        unused.ForEach(key => keyring.Add(key));
+        _ = unused is [{ } first, ..] && first == configured[0] && keyring.Use(first);
+        if (configured.Count > 0 && !configured.Exists(key => keyring.Has(key)))
         {
-            return null;
+            _log.Write(
+                LogLevel.Warn,
+                "serf: Ignoring EncryptionKey: other keys have replaced it. To use it, delete the file 'keyring' in "
+                + "the DataDirectory");
         }
 
-        const string Invalid = "the file 'keyring' is not a JSON list of keys";
-        try
+        // An unused key reaches the history's file only with a change of the keyring, so each start tries it again.
+        _keyHistory.Add(keyring);
+        configured.ForEach(key => _keyHistory.Add(key));
+        if (isUpgraded)
         {
-            using JsonDocument json = JsonDocument.Parse(content);
-            Keyring keyring = new();
-            List<JsonElement> keys = [.. json.RootElement.EnumerateArray()];
-            return keys.Count > 0 && keys.TrueForAll(key => keyring.Add(key.GetBytesFromBase64()))
-                ? keyring
-                : throw new IOException(Invalid);
+            _directory.Replace(KeyHistoryName, _keyHistory.Content);
         }
-        catch (Exception exception) when (exception is JsonException or InvalidOperationException or FormatException)
-        {
-            throw new IOException(Invalid);
-        }
+
+        return keyring;
     }
 
     public void SaveKeyring(Keyring keyring, Action<string?, Instant> onSaved, Instant now)
     {
         const string Failed = "Failed to write keyring file: ";
-        _keyringText = KeyringText.Of(keyring);
+        _keyHistory.Add(keyring);
+        _keys = new SavedKeys(Encoding.ASCII.GetBytes(KeyringText.Of(keyring)), _keyHistory.Content);
         if (Interlocked.Increment(ref _keyringWriteCount) > KeyringWriteCountMax)
         {
             Interlocked.Decrement(ref _keyringWriteCount);
@@ -107,7 +118,11 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
         _host.RunOnDisk(() =>
         {
             Interlocked.Decrement(ref _keyringWriteCount);
-            string? error = Write(KeyringName, Encoding.ASCII.GetBytes(_keyringText), replaces: true, syncs: true);
+
+            // The history comes first, or a crash could bring a removed key back.
+            SavedKeys keys = _keys!;
+            string? error = Write(KeyHistoryName, keys.History, replaces: true, syncs: true)
+                ?? Write(KeyringName, keys.Keyring, replaces: true, syncs: true);
             _host.Post(end => onSaved(error is null ? null : Failed + error, end));
         });
     }
@@ -168,6 +183,31 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
 
     bool ISnapshotDisk.IsInPlace() => _directory.SizeOf(SnapshotName) >= _snapshotSize;
 
+    /// <returns>Null if the keys were never changed.</returns>
+    /// <exception cref="IOException">The file cannot be read, or is not a keyring.</exception>
+    private Keyring? ReadKeyring()
+    {
+        if (_directory.Read(KeyringName) is not { } content)
+        {
+            return null;
+        }
+
+        const string Invalid = "the file 'keyring' is not a JSON list of keys";
+        try
+        {
+            using JsonDocument json = JsonDocument.Parse(content);
+            Keyring keyring = new();
+            List<JsonElement> keys = [.. json.RootElement.EnumerateArray()];
+            return keys.Count > 0 && keys.TrueForAll(key => keyring.Add(key.GetBytesFromBase64()))
+                ? keyring
+                : throw new IOException(Invalid);
+        }
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException or FormatException)
+        {
+            throw new IOException(Invalid);
+        }
+    }
+
     private string? WriteSnapshot(ReadOnlySpan<byte> bytes, bool replaces)
     {
         string? error = Write(SnapshotName, bytes, replaces, syncs: replaces);
@@ -213,4 +253,6 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
 
         _lastError = error;
     }
+
+    private sealed record SavedKeys(byte[] Keyring, byte[] History);
 }

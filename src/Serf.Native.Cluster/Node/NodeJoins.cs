@@ -74,7 +74,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
     }
 
     public void Begin(IReadOnlyList<string> addresses, CallCompleted onCompleted) => _host.Resolve(
-        JoinList.Split(addresses), (targets, now) => _node.BeginJoin(targets, ignoreOld: true, onCompleted, now));
+        JoinList.Split(addresses), (targets, now) => KeyTrial.Join(_node, targets, onCompleted, now));
 
     public void RecordUnanswered(string error) => _unanswered = error;
 

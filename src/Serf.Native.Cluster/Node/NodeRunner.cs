@@ -95,6 +95,7 @@ internal sealed class NodeRunner : ISerfEffects
     public void Start(Instant now)
     {
         _feed.Name = Node.Name.ToString();
+        AnnounceHandlers(now);
         Node.Start(now);
         Joins.Start(now);
         UpdateFeed();
@@ -111,6 +112,15 @@ internal sealed class NodeRunner : ISerfEffects
         if (_stopAt <= now)
         {
             Node.Shutdown(now);
+        }
+    }
+
+    /// <summary>Members keep an event as a future job unless they know of a handler for it.</summary>
+    public void AnnounceHandlers(Instant now)
+    {
+        if (!HasStopped)
+        {
+            Node.AnnounceHandlers(_handlers.Filters(), now);
         }
     }
 
@@ -176,7 +186,7 @@ internal sealed class NodeRunner : ISerfEffects
             return;
         }
 
-        _feed.Log.Write(LogLevel.Warn, "serf: The keys have changed. Without a DataDirectory, a restart loses them");
+        _feed.Log.Write(LogLevel.Warn, "serf: The keys have changed. Put them into EncryptionKey before a restart");
         onSaved(null, now);
     }
 

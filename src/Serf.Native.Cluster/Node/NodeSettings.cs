@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Members;
+using Serf.Cluster.Queries;
 using Serf.Hosts;
 using Serf.Native.Front;
 using Serf.Primitives;
@@ -24,8 +25,8 @@ internal sealed class NodeSettings
         ArgumentNullException.ThrowIfNull(options);
         Name = ByteString.FromText(options.Name ?? "");
         ByteString label = ByteString.FromText(options.Label ?? "");
-        string? keyError = Base64Text.Decode(options.EncryptionKey?.Trim() ?? "", out byte[] key);
-        Key = key;
+        CallArguments.RefuseToken(options.EncryptionKey, nameof(options.EncryptionKey));
+        string? keyError = ReadKeys(options.EncryptionKey ?? "", Keys);
         Join = new(
             options.Join.Count == 0 ? [] : JoinList.Split(CallArguments.Addresses(options.Join)),
             Replays: false,
@@ -33,10 +34,9 @@ internal sealed class NodeSettings
             CountMax: 0);
         JoinTimeout = options.JoinTimeout;
         string? error = NodeName.Error(Name.Span, isStrict: false)
-            ?? (keyError is not null ? "EncryptionKey is not Base64: " + keyError
-            : key.Length > 0 && !Keyring.IsKeySize(key.Length)
-                ? $"EncryptionKey has {key.Length} bytes, and must have 16, 24 or 32."
-            : label.Length > Label.SizeMax ? $"Label has {label.Length} bytes, and the limit is {Label.SizeMax} bytes."
+            ?? keyError
+            ?? (label.Length > Label.SizeMax
+                ? $"Label has {label.Length} bytes, and the limit is {Label.SizeMax} bytes."
             : options.RetryInterval <= TimeSpan.Zero ? "RetryInterval must be above 0."
             : JoinTimeout < TimeSpan.Zero || JoinTimeout > TimeSpan.FromDays(1) ? "JoinTimeout must be 0 to 1 day."
             : !Enum.IsDefined(options.Profile) ? $"There is no profile {options.Profile}."
@@ -45,7 +45,7 @@ internal sealed class NodeSettings
                 ?? SizeError(nameof(options.QuerySizeLimit), options.QuerySizeLimit) ?? AddressError(Join.Addresses));
         if (error is not null)
         {
-            throw new ArgumentException(error, nameof(options));
+            throw new ArgumentException(TokenText.Hide(error), nameof(options));
         }
 
         Tags tags = CallArguments.ToTags(options.Tags);
@@ -54,7 +54,7 @@ internal sealed class NodeSettings
             : NodeLifetime.Unspecified;
         Cluster = new SerfOptions
         {
-            Tags = TagsError(tags, lifetime) is { } tooLarge ? throw tooLarge : tags,
+            Tags = TagsError(tags, lifetime) is { } tooLarge ? throw tooLarge : Marked(tags, lifetime),
             Lifetime = lifetime,
             RejoinsAfterLeave = lifetime == NodeLifetime.Lasting,
             CoalescePeriod = TimeSpan.Zero,
@@ -73,8 +73,8 @@ internal sealed class NodeSettings
     /// <summary>Empty for the default.</summary>
     public ByteString Name { get; }
 
-    /// <summary>Empty for none.</summary>
-    public byte[] Key { get; }
+    /// <summary>The primary key comes first. Empty for none.</summary>
+    public List<byte[]> Keys { get; } = [];
 
     public RetryJoinOptions Join { get; }
 
@@ -90,6 +90,38 @@ internal sealed class NodeSettings
             is > TagsSizeMax and int size
             ? ClusterErrors.TagsTooLarge(size, TagsSizeMax)
             : null;
+
+    /// <summary>Adds the <see cref="EmbeddedTag"/> if the application's tags leave room for it.</summary>
+    public static Tags Marked(Tags tags, NodeLifetime lifetime) =>
+        EmbeddedTag.AddTo(tags) is { } marked && TagsError(marked, lifetime) is null ? marked : tags;
+
+    // A keyring file is such a list too, with brackets and quotes.
+    private static string? ReadKeys(string list, List<byte[]> keys)
+    {
+        string[] texts = string.IsNullOrWhiteSpace(list) ? [] : list.Trim().TrimStart('[').TrimEnd(']').Split(',');
+        if (texts.Length > InternalQueries.KeyCountMax)
+        {
+            return $"EncryptionKey has {texts.Length} keys, and the limit is {InternalQueries.KeyCountMax}.";
+        }
+
+        foreach (string text in texts)
+        {
+            string subject = texts.Length == 1 ? "EncryptionKey" : $"Key {keys.Count + 1} of EncryptionKey";
+            if (Base64Text.Decode(text.Trim().Trim('"'), out byte[] key) is { } error)
+            {
+                return $"{subject} is not Base64: {error}";
+            }
+
+            if (!Keyring.IsKeySize(key.Length))
+            {
+                return $"{subject} has {key.Length} bytes, and must have 16, 24 or 32.";
+            }
+
+            keys.Add(key);
+        }
+
+        return null;
+    }
 
     private static string? SizeError(string option, int size) => size is < 1 or > Limits.UserEventSizeMax
         ? $"{option} is {size} bytes, and must be 1 to {Limits.UserEventSizeMax}."

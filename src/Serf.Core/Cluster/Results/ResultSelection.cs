@@ -69,6 +69,13 @@ internal sealed class ResultSelection(
     /// </summary>
     public EventReport Review(PendingResults pending, ClusterMember member, EventReport report)
     {
+        if (pending.Command is not null && report.State == RunState.NoHandler && EmbeddedTag.IsIn(member.Tags))
+        {
+            return pending.Target?.Names(member.Name) == true
+                ? EventReport.RefusalOfCommand(EmbeddedTag.NoCommands)
+                : report;
+        }
+
         // To an earlier release, a command is an event for other nodes. A node without a store has no handler for it.
         if (pending.Command is not null && report.State == RunState.NoHandler
             && !(member.Release.IsAtLeast118 && report.KeepsEvents)
@@ -181,9 +188,10 @@ internal sealed class ResultSelection(
 
     // A handler may change the very tags that have selected its node.
     private bool MayMatch(PendingResults pending, ByteString name, Tags? tags, bool hasChanged) =>
-        pending.Target is not { } target || (target.Nodes.Count > 0
-            ? target.Names(name)
-            : tags is null || hasChanged || !WasPresent(pending) || target.Selects(name, tags));
+        pending.Target is { Nodes.Count: > 0 } named
+            ? named.Names(name)
+            : !(pending.Command is not null && EmbeddedTag.IsIn(tags)) && (pending.Target is not { } target
+                || tags is null || hasChanged || !WasPresent(pending) || target.Selects(name, tags));
 
     private sealed record Departure(
         ByteString Name, Tags Tags, ulong KnownAt, ulong TaggedAt, ulong GoneAt, Instant At);

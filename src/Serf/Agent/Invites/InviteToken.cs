@@ -13,7 +13,7 @@ namespace Serf.Agent.Invites;
 /// <param name="Address"><c>HOST:PORT</c> of the inviter.</param>
 internal sealed record InviteToken(byte[] InviterKey, byte[] Seed, string Address)
 {
-    public const string Prefix = "serf1:";
+    public const string Prefix = TokenText.Prefix;
     public const int AddressSizeMax = 262;
 
     private const int KeysSize = BoxKey.Size + Sodium.SeedSize;

@@ -1,6 +1,5 @@
-using System;
-using System.Buffers;
 using Serf.Agent.Configuration;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -9,24 +8,8 @@ namespace Serf.Agent.Invites;
 /// <summary>Keeps a token of <c>serf invite</c> that was given as something else out of logs and replies.</summary>
 internal static class MisplacedTokens
 {
-    // A shorter text ends within the inviter's public key. A host may be named "serf1" too.
-    private const int SecretStart = 43;
-
-    private static readonly SearchValues<char> _letters =
-        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
-
-    /// <returns>The same string if it has no token.</returns>
-    public static string Hide(string text)
-    {
-        for (int start = 0; (start = text.IndexOf(InviteToken.Prefix, start, StringComparison.Ordinal)) >= 0;)
-        {
-            start += InviteToken.Prefix.Length;
-            int length = text.AsSpan(start).IndexOfAnyExcept(_letters) is >= 0 and int end ? end : text.Length - start;
-            text = length < SecretStart ? text : $"{text[..start]}(not shown){text[(start + length)..]}";
-        }
-
-        return text;
-    }
+    /// <inheritdoc cref="TokenText.Hide"/>
+    public static string Hide(string text) => TokenText.Hide(text);
 
     /// <summary>An error may quote a value or a key that could not be decoded.</summary>
     public static SerfException Hide(SerfException error) => IsIn(error.Message) || IsIn(error.Hint ?? "")
@@ -71,5 +54,5 @@ internal static class MisplacedTokens
         return null;
     }
 
-    public static bool IsIn(string text) => !ReferenceEquals(Hide(text), text);
+    public static bool IsIn(string text) => TokenText.IsIn(text);
 }

@@ -169,6 +169,7 @@ internal sealed class KeyRotation(
     {
         List<string> open = [];
         List<string> unsaved = [];
+        bool mayGoOn = true;
         foreach (MemberInfo member in node.Members().FindAll(member => member.Status == MemberStatus.Alive))
         {
             List<string>? held = report.Holders.GetValueOrDefault(member.Name);
@@ -180,12 +181,15 @@ internal sealed class KeyRotation(
             }
             else if (isRejected)
             {
-                unsaved.Add(name);
+                // An embedded node without a directory takes its keys from the application's configuration.
+                bool isStateless = EmbeddedTag.IsIn(member.Tags) && _saved.Contains(member.Name);
+                unsaved.Add(isStateless ? $"{member.Name} (embedded: set its EncryptionKey)" : name);
+                mayGoOn &= isStateless;
             }
         }
 
         string losers = string.Join(", ", unsaved);
-        if (open.Count == 0 && (unsaved.Count == 0 || request.IsForced))
+        if (open.Count == 0 && (mayGoOn || request.IsForced))
         {
             EndStep(losers);
             return false;

@@ -203,8 +203,11 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
         }
     }
 
-    public bool Matches(RpcMember member) => target.IsEverybody || target.Selects(member.Name, member.Tags)
-        || (member.HasUnknownTags && (target.Nodes.Count == 0 || target.Names(member.Name)));
+    /// <summary>A command is not for an embedded node, unless the user names it.</summary>
+    public bool Matches(RpcMember member) =>
+        (target.Command is null || !EmbeddedTag.IsIn(member.Tags) || target.Names(member.Name))
+        && (target.IsEverybody || target.Selects(member.Name, member.Tags)
+            || (member.HasUnknownTags && (target.Nodes.Count == 0 || target.Names(member.Name))));
 
     /// <summary>False if the member has answered that it has no handler.</summary>
     public bool MayHaveHandler(RpcMember member) => !NeedsHandlers || !_withoutHandler.Contains(member.Name);

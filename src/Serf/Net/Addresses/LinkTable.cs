@@ -93,11 +93,11 @@ internal static class LinkTable
     internal static Link ReadLink(byte[] message)
     {
         ReadOnlySpan<byte> attributes = message.AsSpan(LinkHeaderSize);
-        ReadOnlySpan<byte> bridge = Netlink.Find(attributes, AttributeBridge);
+        ReadOnlySpan<byte> bridge = NetlinkMessages.Find(attributes, AttributeBridge);
         return new Link(
             MemoryMarshal.Read<int>(message.AsSpan(4)),
-            Text(Netlink.Find(attributes, AttributeName)),
-            Text(Netlink.Find(Netlink.Find(attributes, AttributeInfo), AttributeInfoKind)),
+            Text(NetlinkMessages.Find(attributes, AttributeName)),
+            Text(NetlinkMessages.Find(NetlinkMessages.Find(attributes, AttributeInfo), AttributeInfoKind)),
             bridge.Length == sizeof(int) ? MemoryMarshal.Read<int>(bridge) : 0)
         {
             Flags = MemoryMarshal.Read<uint>(message.AsSpan(8)),
@@ -108,9 +108,9 @@ internal static class LinkTable
     internal static InterfaceAddress? ReadAddress(byte[] message, in Link link)
     {
         ReadOnlySpan<byte> attributes = message.AsSpan(AddressHeaderSize);
-        ReadOnlySpan<byte> ip = Netlink.Find(attributes, AttributeLocal);
-        ip = ip.IsEmpty ? Netlink.Find(attributes, AttributeAddress) : ip;
-        string label = Text(Netlink.Find(attributes, AttributeLabel));
+        ReadOnlySpan<byte> ip = NetlinkMessages.Find(attributes, AttributeLocal);
+        ip = ip.IsEmpty ? NetlinkMessages.Find(attributes, AttributeAddress) : ip;
+        string label = Text(NetlinkMessages.Find(attributes, AttributeLabel));
         bool isTentative = ip.Length == 16 && (message[2] & TentativeFlag) != 0;
         return isTentative || !NodeAddress.TryFromBytes(ip, 0, out NodeAddress address) ? null
             : AddressOn(link, label.Length > 0 ? label : link.Name, address, message[1]) with

@@ -46,14 +46,14 @@ public sealed class LinkTableTests
     {
         List<byte[]> answers = [];
 
-        Assert.True(Netlink.Split(Bytes(Bridge + Port), answers));
+        Assert.True(NetlinkMessages.Split(Bytes(Bridge + Port), answers));
         Assert.Equal(
             [
                 new Link(2, "docker0", "bridge", 0) { Flags = 0x1003 },
                 new Link(7, "veth7", "veth", 2) { Flags = 0x1003 },
             ],
             answers.ConvertAll(LinkTable.ReadLink));
-        Assert.False(Netlink.Split(Bytes(Done), answers));
+        Assert.False(NetlinkMessages.Split(Bytes(Done), answers));
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class LinkTableTests
         for (int size = 0; size < whole.Length; size++)
         {
             List<byte[]> answers = [];
-            _ = Netlink.Split(whole.AsSpan(0, size), answers);
+            _ = NetlinkMessages.Split(whole.AsSpan(0, size), answers);
             Assert.Empty(answers);
         }
     }

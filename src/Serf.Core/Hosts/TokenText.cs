@@ -1,0 +1,31 @@
+using System;
+using System.Buffers;
+
+namespace Serf.Hosts;
+
+/// <summary>Finds the tokens of <c>serf invite</c> in a text, so that no log or error shows them.</summary>
+internal static class TokenText
+{
+    public const string Prefix = "serf1:";
+
+    // A shorter text ends within the inviter's public key. A host may be named "serf1" too.
+    private const int SecretStart = 43;
+
+    private static readonly SearchValues<char> _letters =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
+
+    /// <returns>The same string if it has no token.</returns>
+    public static string Hide(string text)
+    {
+        for (int start = 0; (start = text.IndexOf(Prefix, start, StringComparison.Ordinal)) >= 0;)
+        {
+            start += Prefix.Length;
+            int length = text.AsSpan(start).IndexOfAnyExcept(_letters) is >= 0 and int end ? end : text.Length - start;
+            text = length < SecretStart ? text : $"{text[..start]}(not shown){text[(start + length)..]}";
+        }
+
+        return text;
+    }
+
+    public static bool IsIn(string text) => !ReferenceEquals(Hide(text), text);
+}
