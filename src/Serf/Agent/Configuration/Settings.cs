@@ -109,7 +109,8 @@ internal static class Settings
     {
         Flag = "encrypt=KEY",
         Help = "Gossip encryption key from \"serf keygen\". The key is 16, 24 or 32 bytes in base64, and "
-            + "must be the same on every node. Flags are visible in the process list, so prefer a file or "
+            + "must be the same on every node. In a list with commas, the first key encrypts. "
+            + "Flags are visible in the process list, so prefer a file or "
             + "the `SERF_ENCRYPT_KEY` environment variable. Event handlers do not inherit that variable.",
         IsSecret = true,
         WrongNames = ["key"],

@@ -12,28 +12,44 @@ using Serf.Wire.Crypto;
 
 namespace Serf.Agent.Keys;
 
-/// <summary>The keys at startup: one from the configuration, or those of a keyring file.</summary>
-/// <param name="configured">Empty for none. Its size is not checked yet.</param>
+/// <summary>The keys at startup: those of the configuration, or those of a keyring file.</summary>
+/// <param name="configured">The primary one first. Their sizes are not checked yet.</param>
 /// <param name="restored">The keys of the file; null for no file.</param>
-internal sealed class GossipKeys(byte[] configured, Keyring? restored)
+internal sealed class GossipKeys(List<byte[]> configured, Keyring? restored)
 {
     private const string SizeInvalid = "key size must be 16, 24 or 32 bytes";
 
     private static readonly JsonFile _file = new("keyring file", "[\"KEY\", \"KEY\"]");
 
-    public bool Exist => configured.Length > 0 || restored is not null;
+    public bool Exist => configured.Count > 0 || restored is not null;
 
-    /// <param name="key">Empty for none. Its size is not checked yet.</param>
+    /// <summary>Decodes the value of <c>encrypt_key</c>: no key, one, or several with commas between them.</summary>
+    /// <exception cref="SerfException">A key is not base64.</exception>
+    public static List<byte[]> Parse(string text)
+    {
+        string[] entries = TextFile.Bare(text).Length == 0 ? [] : text.Split(',');
+        List<byte[]> keys = [];
+        foreach (string entry in entries)
+        {
+            keys.Add(Base64Text.Decode(TextFile.Bare(entry), out byte[] key) is { } error
+                ? throw Rejection("Invalid encryption key: " + error, keys.Count, entries.Length)
+                : key);
+        }
+
+        return keys;
+    }
+
+    /// <param name="keys">The result of <see cref="Parse"/>.</param>
     /// <param name="keyringFile">Path, empty for none.</param>
     /// <exception cref="SerfException">See <see cref="StartStep.Keyring"/>.</exception>
-    public static GossipKeys Load(byte[] key, string keyringFile, ILog log)
+    public static GossipKeys Load(List<byte[]> keys, string keyringFile, ILog log)
     {
         if (keyringFile.Length == 0)
         {
-            return new GossipKeys(key, null);
+            return new GossipKeys(keys, null);
         }
 
-        if (key.Length > 0)
+        if (keys.Count > 0)
         {
             throw new SerfException("Encryption key not allowed while using a keyring");
         }
@@ -72,7 +88,7 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
     }
 
     /// <returns>Null without keys.</returns>
-    /// <exception cref="SerfException">The configured key has a wrong size.</exception>
+    /// <exception cref="SerfException">A configured key has a wrong size.</exception>
     public Keyring? ToKeyring()
     {
         if (!Exist)
@@ -81,13 +97,19 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
         }
 
         Keyring keyring = restored ?? new Keyring();
-        if (configured.Length > 0 && !keyring.Add(configured))
+        for (int index = 0; index < configured.Count; index++)
         {
-            throw Settings.EncryptKey.Reject("Failed to create memberlist: " + SizeInvalid);
+            if (!keyring.Add(configured[index]))
+            {
+                throw Rejection("Failed to create memberlist: " + SizeInvalid, index, configured.Count);
+            }
         }
 
         return keyring;
     }
+
+    private static SerfException Rejection(string error, int index, int count) =>
+        Settings.EncryptKey.Reject(count == 1 ? error : $"{error} (key {index + 1} of {count})");
 
     internal static Keyring ToKeyring(List<string> entries, string path = "")
     {

@@ -1,11 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
-using Serf.Agent.Files;
 using Serf.Agent.Keys;
 using Serf.Agent.Logging;
 using Serf.Agent.Signing;
-using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
@@ -82,8 +80,8 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
     {
         try
         {
-            _ = Base64Text.Decode(TextFile.Bare(started.Get(Settings.EncryptKey)), out byte[] key);
-            return GossipKeys.Load(key, started.Get(Settings.KeyringFile), new WarningLog()).ToKeyring();
+            List<byte[]> keys = GossipKeys.Parse(started.Get(Settings.EncryptKey));
+            return GossipKeys.Load(keys, started.Get(Settings.KeyringFile), new WarningLog()).ToKeyring();
         }
         catch (SerfException)
         {

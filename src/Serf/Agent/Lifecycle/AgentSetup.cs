@@ -6,7 +6,6 @@ using Serf.Agent.Api.Http;
 using Serf.Agent.Api.Rpc;
 using Serf.Agent.Configuration;
 using Serf.Agent.Discovery;
-using Serf.Agent.Files;
 using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Logging;
@@ -14,7 +13,6 @@ using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
-using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -52,13 +50,13 @@ internal static class AgentSetup
 
         WarningLog log = new();
         AgentNetwork? network = ResolveNetwork(options, log);
-        byte[] encryptKey = DecodeKey(options);
+        List<byte[]> encryptKeys = GossipKeys.Parse(options.Get(Settings.EncryptKey));
         _ = options.Profile;
         AgentOptions loaded = LoadTags(options, log);
 
         // Any key stands for those that the token will bring.
         GossipKeys keys =
-            options.Admission is null ? LoadKeys(loaded, encryptKey, log) : new(BoxKey.NewSeed(), restored: null);
+            options.Admission is null ? LoadKeys(loaded, encryptKeys, log) : new([BoxKey.NewSeed()], restored: null);
         StartStep.Node.Run(() =>
         {
             SerfAgent.Validate(loaded, loaded.ToSerfOptions(), keys);
@@ -93,12 +91,6 @@ internal static class AgentSetup
                 $"Invalid log format: {format}. Valid log formats are: [text json]");
     }
 
-    /// <exception cref="SerfException">The key is not base64.</exception>
-    public static byte[] DecodeKey(AgentOptions options) =>
-        Base64Text.Decode(TextFile.Bare(options.Get(Settings.EncryptKey)), out byte[] key) is { } error
-            ? throw Settings.EncryptKey.Reject("Invalid encryption key: " + error)
-            : key;
-
     /// <returns>The options with the tags of the tags file, or with the saved changes.</returns>
     /// <exception cref="SerfException">
     /// The file cannot be read, or the configuration has tags, too.
@@ -120,10 +112,10 @@ internal static class AgentSetup
     /// <exception cref="SerfException">
     /// The keyring file cannot be read, or the configuration has a key, too.
     /// </exception>
-    public static GossipKeys LoadKeys(AgentOptions options, byte[] encryptKey, ILog log)
+    public static GossipKeys LoadKeys(AgentOptions options, List<byte[]> encryptKeys, ILog log)
     {
         GossipKeys keys = StartStep.Keyring.Run(() =>
-            GossipKeys.Load(encryptKey, options.Get(Settings.KeyringFile), log));
+            GossipKeys.Load(encryptKeys, options.Get(Settings.KeyringFile), log));
         if (keys.Exist && !options.Get(Settings.EncryptVerifyIncoming))
         {
             log.Write(

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Agent;
 using Serf.Agent.Addressing;
 using Serf.Agent.Configuration;
@@ -109,12 +110,12 @@ internal sealed class AgentLifecycle(
             log.Console.Output(notice);
         }
 
-        byte[] encryptKey = AgentSetup.DecodeKey(options);
+        List<byte[]> encryptKeys = GossipKeys.Parse(options.Get(Settings.EncryptKey));
         _ = options.Profile;
         log.Console.Output("Starting Serf agent...");
         Tags configured = options.Tags;
         options = AgentSetup.LoadTags(options, log);
-        GossipKeys keys = AgentSetup.LoadKeys(options, encryptKey, log);
+        GossipKeys keys = AgentSetup.LoadKeys(options, encryptKeys, log);
         SerfAgent agent = StartStep.Node.Run(() =>
             new SerfAgent(options, network, keys, log, telemetry.Metrics, _notices));
 

@@ -40,7 +40,7 @@ public sealed class GossipKeysTests : IDisposable, ILog
     [InlineData(32)]
     public void A_configured_key_is_the_only_one_on_the_ring(int size)
     {
-        GossipKeys keys = GossipKeys.Load(new byte[size], "", this);
+        GossipKeys keys = GossipKeys.Load([new byte[size]], "", this);
 
         Assert.True(keys.Exist);
         Keyring ring = keys.ToKeyring()!;
@@ -50,12 +50,36 @@ public sealed class GossipKeysTests : IDisposable, ILog
     }
 
     [Theory]
+    [InlineData("{1}", "{1}")]
+    [InlineData(" {1}\n", "{1}")]
+    [InlineData("{2},{1}", "{2} {1}")]
+    [InlineData("{1}, {2},\n{1}\n", "{1} {2}")]
+    [InlineData(" \n", "")]
+    public void Configured_keys_keep_their_order(string text, string expected)
+    {
+        Keyring ring = GossipKeys.Load(GossipKeys.Parse(WithKeys(text)), "", this).ToKeyring() ?? new Keyring();
+
+        IEnumerable<string> keys = Enumerable.Range(0, ring.Count).Select(at => Convert.ToBase64String(ring.KeyAt(at)));
+        Assert.Equal(WithKeys(expected), string.Join(' ', keys));
+    }
+
+    [Theory]
+    [InlineData("{1},*", "Invalid encryption key: illegal base64 data at input byte 0 (key 2 of 2)")]
+    [InlineData("{1},", "Failed to create memberlist: key size must be 16, 24 or 32 bytes (key 2 of 2)")]
+    [InlineData(",{1}", "Failed to create memberlist: key size must be 16, 24 or 32 bytes (key 1 of 2)")]
+    [InlineData(",", "Failed to create memberlist: key size must be 16, 24 or 32 bytes (key 1 of 2)")]
+    public void A_wrong_or_missing_key_in_a_list_is_named_by_its_number(string text, string error) => Assert.Equal(
+        error,
+        Assert.Throws<SerfException>(
+            () => GossipKeys.Load(GossipKeys.Parse(WithKeys(text)), "", this).ToKeyring()).Message);
+
+    [Theory]
     [InlineData(1)]
     [InlineData(15)]
     [InlineData(33)]
     public void The_size_of_a_configured_key_is_checked_when_the_ring_is_made(int size)
     {
-        GossipKeys keys = GossipKeys.Load(new byte[size], "", this);
+        GossipKeys keys = GossipKeys.Load([new byte[size]], "", this);
 
         Assert.True(keys.Exist);
         Assert.Equal(
@@ -220,7 +244,7 @@ public sealed class GossipKeysTests : IDisposable, ILog
         .Replace("{2}", Second, StringComparison.Ordinal);
 
     private string RefusalOf(byte[] key, string path) =>
-        Assert.Throws<SerfException>(() => GossipKeys.Load(key, path, this)).Message;
+        Assert.Throws<SerfException>(() => GossipKeys.Load(key.Length == 0 ? [] : [key], path, this)).Message;
 
     private string Write(byte[] json)
     {
