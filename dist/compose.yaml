@@ -12,6 +12,7 @@ services:
     deploy:
       replicas: 3
     environment:
+      # One key, or two during a rotation; see docs/security.md#rotate-the-key.
       SERF_ENCRYPT_KEY: ${SERF_ENCRYPT_KEY:?set it to the output of serf keygen}
       # The name of the service resolves to all of its containers.
       SERF_AGENT_RETRY_JOIN: serf

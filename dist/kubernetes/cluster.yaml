@@ -45,6 +45,7 @@ spec:
         - name: serf
           image: registry.example.com/serf:1
           env:
+            # One key, or two during a rotation; see docs/security.md#rotate-the-key.
             - name: SERF_ENCRYPT_KEY
               valueFrom:
                 secretKeyRef: {name: serf, key: key}

@@ -1,7 +1,8 @@
-# An application with the agent as its sidecar, which joins the agents of cluster.yaml. After this command, every
-# pod serves "v2" on port 8080:
+# An application with the agent as its sidecar, which joins the agents of cluster.yaml. It needs Kubernetes 1.29.
+# After the first command, every pod serves "v2" on port 8080. The second has one pod work for three seconds:
 #
 #     kubectl exec serf-0 -- serf event -wait deploy v2
+#     kubectl exec serf-0 -- serf event -wait work 3
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -14,8 +15,8 @@ spec:
     metadata:
       labels: {app: web}
     spec:
-      # Keep SERF_AGENT_GRACE_PERIOD equal to this.
-      terminationGracePeriodSeconds: 30
+      # The sum of the preStop hook's 20 s, 15 s for the application, and SERF_AGENT_GRACE_PERIOD.
+      terminationGracePeriodSeconds: 45
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -25,61 +26,53 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      containers:
-        # Replace this container with your application. It accepts a new version on a port that only this pod can reach.
-        - name: app
-          image: docker.io/library/busybox:1.37
-          command: [sh, -ec]
-          args:
-            - |
-              mkdir -p /srv/www /srv/admin/cgi-bin
-              test -e /srv/www/index.html || echo v1 >/srv/www/index.html
-              cat >/srv/admin/cgi-bin/deploy <<'END'
-              #!/bin/sh
-              if grep '^v[0-9]' >/srv/next && mv /srv/next /srv/www/index.html
-              then printf 'Status: 200 OK\r\n\r\n'
-              else printf 'Status: 400 Bad version\r\n\r\n'
-              fi
-              END
-              chmod +x /srv/admin/cgi-bin/deploy
-              httpd -p 127.0.0.1:8081 -h /srv/admin
-              trap exit TERM
-              httpd -f -p 8080 -h /srv/www &
-              wait $!
-          ports:
-            - {name: http, containerPort: 8080}
+      initContainers:
+        # The application's hooks need the program, which is static and so runs in any image.
+        - name: copy-serf
+          image: registry.example.com/serf:1
+          command: [cp, /usr/bin/serf, /opt/serf/]
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
-            - {name: app, mountPath: /srv}
+            - {name: program, mountPath: /opt/serf}
         - name: serf
           image: registry.example.com/serf:1
+          # This makes it a sidecar: it starts before the application, and is stopped when that has ended.
+          restartPolicy: Always
           env:
             - name: SERF_ENCRYPT_KEY
               valueFrom:
                 secretKeyRef: {name: serf, key: key}
             - {name: SERF_AGENT_RETRY_JOIN, value: serf}
-            - {name: SERF_AGENT_GRACE_PERIOD, value: 30s}
+            - {name: SERF_AGENT_GRACE_PERIOD, value: 10s}
             # No deploy waits for a pod that is gone, and the agents of cluster.yaml are the voters of `serf once`.
             - {name: SERF_AGENT_EPHEMERAL, value: "true"}
             # Forget pods that are gone for good. Each member does that by itself, so all need these settings.
             - {name: SERF_AGENT_RECONNECT_TIMEOUT, value: 30s}
             - {name: SERF_AGENT_TOMBSTONE_TIMEOUT, value: 10m}
             - {name: SERF_AGENT_TAGS, value: role=web}
-            # The handler fails if the application refuses the request.
+            # Waits until the application listens, posts the payload, and fails if the application refuses it.
+            - name: CALL_APP
+              value: |
+                until wget -q -O /dev/null http://127.0.0.1:8081/ready 2>/dev/null; do sleep 1; done
+                wget -q -O - --post-data="`cat`" "http://127.0.0.1:8081/cgi-bin/$SERF_USER_EVENT?$SERF_EVENT_ID"
             - name: SERF_AGENT_EVENT_HANDLERS
-              value: user:deploy=wget -q -O - --post-data="`cat`" http://127.0.0.1:8081/cgi-bin/deploy
+              value: |
+                user:deploy,timeout:1m=eval "$CALL_APP"
+                one:work,timeout:1m,retries:2=eval "$CALL_APP"
           ports:
             - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
-          # The probes use the RPC port, which only this pod can reach.
-          readinessProbe:
+          # The probes use the RPC port, which only this pod can reach. Neither needs another member. A readiness probe
+          # with `serf wait -ready` would keep traffic from the application until the agent has joined.
+          startupProbe:
             exec:
-              command: [serf, wait, -ready, -timeout=1s]
-            periodSeconds: 2
-            timeoutSeconds: 3
+              command: [serf, wait, -alive=0, -timeout=3s]
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 30
           livenessProbe:
             exec:
               command: [serf, wait, -alive=0, -timeout=3s]
@@ -94,7 +87,61 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
+      containers:
+        # Replace this container with your application, and keep its hooks. It accepts versions and jobs on a port that
+        # only this pod can reach.
+        - name: app
+          image: docker.io/library/busybox:1.37
+          command: [sh, -ec]
+          args:
+            - |
+              mkdir -p /srv/www /srv/admin/cgi-bin
+              touch /srv/admin/ready
+              test -e /srv/www/index.html || echo v1 >/srv/www/index.html
+              cat >/srv/admin/cgi-bin/deploy <<'END'
+              #!/bin/sh
+              if grep '^v[0-9]' >/srv/next && mv /srv/next /srv/www/index.html
+              then printf 'Status: 200 OK\r\n\r\n'
+              else printf 'Status: 400 Bad version\r\n\r\n'
+              fi
+              END
+              cat >/srv/admin/cgi-bin/work <<'END'
+              #!/bin/sh
+              echo "begin $QUERY_STRING" >&2
+              if sleep "`cat`" && echo "end $QUERY_STRING" >&2
+              then printf 'Status: 200 OK\r\n\r\n'
+              else printf 'Status: 400 Bad number of seconds\r\n\r\n'
+              fi
+              END
+              chmod +x /srv/admin/cgi-bin/*
+              trap exit TERM
+              httpd -f -p 127.0.0.1:8081 -h /srv/admin &
+              httpd -f -p 8080 -h /srv/www &
+              wait $!
+          lifecycle:
+            # The agent takes no new job, and the application gets its stop signal when the running ones have ended.
+            # A hook of the sidecar would not delay that signal.
+            preStop:
+              exec:
+                command: [/opt/serf/serf, queue, -drain, -wait=20s]
+            # preStop also runs when only this container is restarted, after a failed probe.
+            postStart:
+              exec:
+                command: [/opt/serf/serf, queue, -resume]
+          ports:
+            - {name: http, containerPort: 8080}
+          readinessProbe:
+            tcpSocket: {port: http}
+            periodSeconds: 2
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: app, mountPath: /srv}
+            - {name: program, mountPath: /opt/serf, readOnly: true}
       volumes:
         - {name: app, emptyDir: {}}
         - {name: data, emptyDir: {}}
+        - {name: program, emptyDir: {}}
         - {name: tmp, emptyDir: {}}

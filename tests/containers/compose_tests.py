@@ -1,23 +1,34 @@
 """dist/compose.yaml, through docker-compose and podman's socket."""
+import contextlib
 import os
 
-from engine import KEY, ROOT, WORK, attempt, check, deploy, is_healthy, members, podman, run, server, wait_for
+from engine import (KEY, ROOT, ROTATION, WORK, attempt, check, check_rotated, check_undivided, deploy, is_healthy,
+                    members, podman, run, server, wait_for)
 
 COMPOSE = ["docker-compose", "-f", ROOT / "dist/compose.yaml"]
 
 
-def up(count: int, *options: str) -> list[str]:
+@contextlib.contextmanager
+def service():
+    socket = WORK / "podman.sock"
+    socket.unlink(missing_ok=True)
+    with server("podman", "system", "service", "--time=0", os.environ["DOCKER_HOST"]):
+        wait_for("podman listens", socket.exists)
+        yield
+
+
+def up(count: int, *options: str, keys: str = KEY) -> list[str]:
     """Returns the containers' short IDs, which are also their node names."""
-    run("env", f"SERF_ENCRYPT_KEY={KEY}", *COMPOSE, "up", "-d", "--no-build", *options)
+    run("env", f"SERF_ENCRYPT_KEY={keys}", *COMPOSE, "up", "-d", "--no-build", *options)
     names = podman("ps", "-q").split()
     check(len(names) == count, f"{len(names)} containers run instead of {count}")
     wait_for("all are healthy", lambda: all(map(is_healthy, names)))
     return names
 
 
-def scale(count: int) -> list[str]:
+def scale(count: int, keys: str = KEY) -> list[str]:
     # With podman 4, Compose would otherwise replace the containers that are already running.
-    return up(count, f"--scale=serf={count}", "--no-recreate")
+    return up(count, f"--scale=serf={count}", "--no-recreate", keys=keys)
 
 
 def deploy_to(names: list[str], version: str) -> None:
@@ -27,8 +38,7 @@ def deploy_to(names: list[str], version: str) -> None:
 
 
 def compose() -> None:
-    with server("podman", "system", "service", "--time=0", os.environ["DOCKER_HOST"]):
-        wait_for("podman listens", (WORK / "podman.sock").exists)
+    with service():
         keyless = attempt("env", "-u", "SERF_ENCRYPT_KEY", *COMPOSE, "up", "-d", "--no-build")
         check(keyless.returncode != 0 and "serf keygen" in keyless.stderr, "the cluster starts without a key")
         names = up(3)
@@ -52,4 +62,19 @@ def compose() -> None:
         deploy_to(names[::-1], "v7")
 
 
-TESTS = [compose]
+def compose_rotation() -> None:
+    with service():
+        names = up(2, "--scale=serf=2")
+        for step, keys in enumerate(ROTATION):
+            # Compose replaces containers too quickly to test the mixture, so a third one gets the keys first.
+            mixed = scale(3, keys)
+            check_undivided(mixed)
+            deploy_to(mixed, f"v{step}")
+            earlier, names = names, up(2, "--scale=serf=2", keys=keys)
+            check(not set(earlier) & set(names), "a container has kept the earlier keys")
+            check_undivided(names)
+        deploy_to(names, "v3")
+        check_rotated(names[0], names[0])
+
+
+TESTS = [compose, compose_rotation]

@@ -11,7 +11,10 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 WORK = Path("/run/test")
-KEY, WRONG_KEY = (base64.b64encode(os.urandom(32)).decode() for _ in range(2))
+KEY, NEW_KEY, WRONG_KEY = (base64.b64encode(os.urandom(32)).decode() for _ in range(3))
+# The steps of docs/security.md#rotate-the-key.
+ROTATION = [f"{KEY},{NEW_KEY}", f"{NEW_KEY},{KEY}", NEW_KEY]
+UNDECRYPTED = "keys could decrypt"
 
 
 class Failure(Exception):
@@ -70,6 +73,25 @@ def is_healthy(container: str) -> bool:
 def members(container: str, status: str) -> set[str]:
     text = podman("exec", container, "serf", "members", "-format=json", f"-status={status}")
     return {member["name"] for member in json.loads(text)["members"] or []}
+
+
+def check_undivided(containers: list[str]) -> None:
+    """All see each other, and none has ever received a message that it could not decrypt."""
+    names = {inspect(container, ".Config.Hostname") for container in containers}
+    for container in containers:
+        wait_for(f"{container} sees {names}", lambda: members(container, "alive") == names)
+        check(UNDECRYPTED not in podman("logs", container), f"{container} has lacked a key")
+
+
+def check_rotated(container: str, address: str) -> None:
+    """The cluster has only the new key, and refuses the old one."""
+    keys = json.loads(podman("exec", container, "serf", "keys", "-list", "-format=json"))["keys"]
+    check(list(keys) == [NEW_KEY], "the cluster has other keys than the new one")
+    network = inspect(container, "range $name, $_ := .NetworkSettings.Networks}}{{$name}}{{end")
+    old = attempt("podman", "run", "--rm", f"--network={network}", f"--env=SERF_ENCRYPT_KEY={KEY}", "serf", "agent",
+                  f"-join={address}")
+    check(old.returncode == 1, f"an agent with the old key ends with {old.returncode}")
+    wait_for("the refusal is logged", lambda: UNDECRYPTED in podman("logs", container))
 
 
 def join_times(container: str) -> dict[str, float]:

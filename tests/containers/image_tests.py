@@ -4,8 +4,8 @@ import shutil
 import time
 from pathlib import Path
 
-from engine import (KEY, ROOT, WORK, WRONG_KEY, check, deploy, inspect, is_healthy, join_times, members, podman, run,
-                    wait_for)
+from engine import (KEY, ROOT, WORK, WRONG_KEY, attempt, check, deploy, inspect, is_healthy, join_times, members,
+                    podman, run, wait_for)
 
 
 def create(name: str, *flags: str, options=(), key: str = KEY, image: str = "serf") -> None:
@@ -100,6 +100,25 @@ def run_lines() -> None:
     podman("exec", "second", "ls", "/data/snapshot", "/data/events")
 
 
+def join_token() -> None:
+    """A container joins a cluster from `serf init`, follows a rotation, and does not need its token again."""
+    podman("run", "-d", "--network=test", "--name=first", "--hostname=first", "--entrypoint=sh", "serf", "-ec",
+           "serf init -dir=/data/node; exec serf agent -config-dir=/data/node")
+    first = ["exec", "--env=SERF_RPC_ADDR=unix:///data/node/serf.sock", "first", "serf"]
+    podman(*first, "wait", "-ready")
+    options = ["--network=test", "--read-only", "--cap-drop=all", f"--env=SERF_JOIN_TOKEN={podman(*first, 'invite')}"]
+    for turn in ("first", "second"):
+        podman("run", "-d", "--name=second", "--hostname=second", "--volume=second:/data", *options, "serf")
+        wait_for("the container is healthy", lambda: is_healthy("second"))
+        check(members("second", "alive") == {"first", "second"}, f"the container has not joined at its {turn} start")
+        check("Encrypted: true" in podman("logs", "second"), "the gossip is not encrypted")
+        podman(*first, "keys", "-rotate")
+        podman("stop", "second")
+        podman("rm", "second")
+    third = attempt("podman", "run", "--rm", *options, "serf")
+    check(third.returncode == 1 and "token" in third.stderr, f"a used token: code {third.returncode}, {third.stderr}")
+
+
 def other_targets() -> None:
     """There is no registry here, so the program replaces the build stage, and busybox replaces Alpine."""
     (WORK / "build/build/out").mkdir(parents=True)
@@ -121,4 +140,4 @@ def other_targets() -> None:
         check(target in members("first", "left"), f"{target} has not left")
 
 
-TESTS = [start_together, health, restart, stop, run_lines, other_targets]
+TESTS = [start_together, health, restart, stop, run_lines, join_token, other_targets]

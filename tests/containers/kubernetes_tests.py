@@ -1,12 +1,15 @@
 """dist/kubernetes: the pods run under podman, and an API server validates the manifests."""
 import base64
 import copy
-import json
 import os
+import re
+import time
 
 import yaml
 
-from engine import KEY, ROOT, WORK, attempt, check, deploy, inspect, join_times, members, podman, run, server, wait_for
+from engine import (KEY, ROOT, ROTATION, WORK, attempt, check, check_rotated, check_undivided, deploy, join_times,
+                    members, podman, run, server, wait_for)
+from kubelet import Pod, set_secret
 
 MANIFESTS = ROOT / "dist/kubernetes"
 OBJECTS = {item["kind"]: item for file in MANIFESTS.glob("*.yaml") for item in yaml.safe_load_all(file.read_text())}
@@ -22,60 +25,119 @@ def pod_of(kind: str, name: str) -> dict:
     return pod
 
 
-def play(item: dict, network: str = "test") -> None:
-    # podman names the volume of an emptyDir without the pod's name, so pods would share it.
-    mounts = [mount for container in item["spec"]["containers"] for mount in container["volumeMounts"]]
-    for volume in item["spec"]["volumes"] + mounts:
-        volume["name"] += "-" + item["metadata"]["name"]
-    # It would also publish every container port on the host.
-    for container in item["spec"]["containers"]:
-        del container["ports"]
-    run("podman", "kube", "play", f"--network={network}", "-", text=yaml.safe_dump(item))
+def job_of(name: str) -> dict:
+    """The pod of sidecar.yaml, changed for a Job as docs/install.md says."""
+    pod = pod_of("Deployment", name)
+    pod["spec"]["restartPolicy"] = "Never"
+    for container in pod["spec"].get("initContainers", []) + pod["spec"]["containers"]:
+        container.pop("lifecycle", None)
+        container["env"] = [item for item in container.get("env", []) if item["name"] != "SERF_AGENT_EVENT_HANDLERS"]
+    pod["spec"]["containers"][0]["args"] = ["/opt/serf/serf wait -ready; /opt/serf/serf event -wait work 0"]
+    return pod
 
 
-def passes(container: str, kind: str, probe: str) -> bool:
-    command = OBJECTS[kind]["spec"]["template"]["spec"]["containers"][-1][probe]["exec"]["command"]
-    return attempt("podman", "exec", container, *command).returncode == 0
+def seed(number: int) -> Pod:
+    # A network alias replaces the headless service.
+    return Pod(pod_of("StatefulSet", f"serf-{number}"), "test:alias=" + OBJECTS["Service"]["metadata"]["name"]).start()
+
+
+def web(name: str) -> Pod:
+    return Pod(pod_of("Deployment", name))
+
+
+def jobs(pod: Pod, word: str) -> list[str]:
+    """The IDs of the jobs for which the application has logged `begin` or `end`."""
+    return re.findall(rf"^{word} (\S+)", attempt("podman", "logs", f"{pod.name}-app").stderr, re.MULTILINE)
 
 
 def pods() -> None:
-    for container in OBJECTS["Deployment"]["spec"]["template"]["spec"]["containers"]:
-        podman("tag", "serf", container["image"])
-    run("podman", "secret", "create", "serf", "-", text=json.dumps({"key": base64.b64encode(KEY.encode()).decode()}))
+    set_secret(KEY)
 
-    # The sidecar starts before its join name exists. A network alias replaces the headless service.
-    service = "test:alias=" + OBJECTS["Service"]["metadata"]["name"]
-    play(pod_of("Deployment", "web-a"))
-    wait_for("the sidecar runs", lambda: passes("web-a-serf", "Deployment", "livenessProbe"))
-    check(not passes("web-a-serf", "Deployment", "readinessProbe"), "the sidecar is ready while it is alone")
-    seeds = [f"serf-{n}" for n in range(OBJECTS["StatefulSet"]["spec"]["replicas"])]
-    for name in seeds:
-        play(pod_of("StatefulSet", name), service)
-    play(pod_of("Deployment", "web-b"))
-    webs = ["web-a", "web-b"]
-    for kind, names in (("StatefulSet", seeds), ("Deployment", webs)):
-        for name in names:
-            wait_for(f"{name} is ready", lambda: passes(f"{name}-serf", kind, "readinessProbe"))
-            check(passes(f"{name}-serf", kind, "livenessProbe"), f"{name} is not live")
-    check(members("serf-0-serf", "alive") == {*seeds, *webs}, "the ready pods are not one cluster")
-    seconds = join_times("web-a-serf")["serf-0"] - join_times("serf-0-serf")["serf-0"]
+    def page(name: str, client: str = "serf-0-serf") -> str:
+        return podman("exec", client, "wget", "-qO-", f"http://{name}:8080/")
+
+    # The join name does not exist yet.
+    first = web("web-a").start()
+    first.await_ready()
+    check(page("web-a", first.agent) == "v1", "the application does not serve without a cluster")
+    check(members(first.agent, "alive") == {"web-a"}, "the sidecar is not alone")
+    seeds = [seed(number) for number in range(OBJECTS["StatefulSet"]["spec"]["replicas"])]
+    second = web("web-b").start()
+    everyone = [*seeds, first, second]
+    for pod in everyone:
+        pod.await_ready()
+    check_undivided([pod.agent for pod in everyone])
+    seconds = join_times(first.agent)["serf-0"] - join_times("serf-0-serf")["serf-0"]
     print(f"  the waiting sidecar joined {seconds:.2f} s after the first agent of the service started")
     check(seconds < 3, "the sidecar joined too late")
 
-    def pages() -> list[str]:
-        return [podman("exec", "serf-0-serf", "wget", "-qO-", f"http://{name}:8080/") for name in webs]
-
-    check(pages() == ["v1", "v1"], "the application does not start with v1")
     deploy("serf-0-serf", "v2", "2 of 2 nodes succeeded")
     deploy("serf-0-serf", "nonsense", "0 of 2 nodes succeeded", code=1)
-    check(pages() == ["v2", "v2"], "the application does not serve v2")
+    check([page("web-a"), page("web-b")] == ["v2", "v2"], "the application does not serve v2")
     for port in ("7373", "7374", "8081"):
         result = attempt("podman", "exec", "serf-0-serf", "nc", "-w1", "web-a", port)
         check("refused" in result.stderr, f"another pod can reach port {port}")
 
-    podman("pod", "stop", "web-b")
-    check(inspect("web-b-serf", ".State.ExitCode") == "0", "the sidecar did not exit by itself")
+    second.stop()
     deploy("serf-0-serf", "v3", "1 of 1 nodes succeeded")
+
+
+def pod_jobs() -> None:
+    """No job fails or runs twice while pods start and stop, and a Job completes."""
+    set_secret(KEY)
+    sender = seed(0).agent
+    first, second = web("web-a"), web("web-b")
+
+    def send(seconds: int) -> None:
+        podman("exec", sender, "serf", "event", "work", seconds)
+
+    first.initialize()
+    check_undivided([sender, first.agent])
+    send(0)
+    wait_for("the agent has the job", lambda: podman("exec", sender, "serf", "queue", "-state=running", "work")
+             .count("web-a"))
+    first.start_mains()
+    wait_for("the job has waited for the application", lambda: jobs(first, "end"))
+
+    # What a kubelet does after a failed liveness probe.
+    application = first.mains[0]
+    first.hook(application, "preStop")
+    first.terminate(application, time.monotonic() + 10)
+    first.launch(application)
+
+    send(8)
+    wait_for("the restarted application works", lambda: len(jobs(first, "begin")) == 2)
+    for _ in range(2):
+        send(8)
+    first.stop()
+    check(jobs(first, "begin") == jobs(first, "end"), "the stop has interrupted a job")
+    check(len(jobs(first, "begin")) < 4, "the stopping pod has taken further jobs")
+    second.start()
+    wait_for("all jobs have ended", lambda: len(jobs(first, "end") + jobs(second, "end")) == 4)
+    begun = jobs(first, "begin") + jobs(second, "begin")
+    check(len(begun) == len(set(begun)) == 4, f"these jobs have begun: {begun}")
+    for pod in (first, second):
+        check("Error invoking script" not in podman("logs", pod.agent), f"a job has failed on {pod.name}")
+
+    Pod(job_of("job")).start().complete()
+    check(len(jobs(first, "end") + jobs(second, "end")) == 5, "the Job's event has not run")
+    wait_for("the pods have left", lambda: members(sender, "left") == {"web-a", "job"})
+
+
+def pod_rotation() -> None:
+    set_secret(KEY)
+    running = [seed(0), seed(1), web("web-0").start()]
+    check_undivided([pod.agent for pod in running])
+    for step, keys in enumerate(ROTATION, 1):
+        set_secret(keys)
+        # Both controllers restart their pods at the same time, so a sidecar can come before or after the others.
+        for index in (2, 1, 0) if step % 2 else (1, 0, 2):
+            running[index].delete()
+            running[index] = seed(index) if index < 2 else web(f"web-{step}").start()
+            running[index].await_ready()
+            check_undivided([pod.agent for pod in running])
+        deploy("serf-0-serf", f"v{step}", "1 of 1 nodes succeeded")
+    check_rotated("serf-0-serf", "serf-0")
 
 
 def manifests() -> None:
@@ -107,10 +169,25 @@ def manifests() -> None:
             pod["spec"][field] = value
             check(error in attempt(*apply, "-", text=yaml.safe_dump(pod)).stderr, f"the server misses: {error}")
 
+        # The server keeps the field, and allows probes in no other init container.
+        policy = run(*kubectl, "get", "pod/deployment", "-o=jsonpath={.spec.initContainers[-1].restartPolicy}")
+        check(policy == "Always", "the agent is not a sidecar")
+        job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "job"},
+               "spec": {"template": {"spec": job_of("job")["spec"]}}}
+        run(*apply, "-", text=yaml.safe_dump(job))
+
+        # The commands of docs/install.md#kubernetes.
+        secret = run(*kubectl, "create", "secret", "generic", "serf", f"--from-literal=key={ROTATION[0]}",
+                     "--dry-run=client", "-o", "yaml")
+        run(*kubectl, "replace", "-f", "-", text=secret)
+        stored = run(*kubectl, "get", "secret/serf", "-o=jsonpath={.data.key}")
+        check(base64.b64decode(stored).decode() == ROTATION[0], "the secret does not have both keys")
+        run(*kubectl, "rollout", "restart", "statefulset/serf", "deployment/web")
+
     service, group = OBJECTS["Service"]["spec"], OBJECTS["StatefulSet"]["spec"]
     check(service["selector"] == group["template"]["metadata"]["labels"], "the service does not select the pods")
     check(service["publishNotReadyAddresses"] and group["podManagementPolicy"] == "Parallel",
           "the first pod would wait for a second one for ever")
 
 
-TESTS = [pods, manifests]
+TESTS = [pods, pod_jobs, pod_rotation, manifests]
