@@ -74,7 +74,7 @@ def compose_rotation() -> None:
             check(not set(earlier) & set(names), "a container has kept the earlier keys")
             check_undivided(names)
         deploy_to(names, "v3")
-        check_rotated(names[0], names[0])
+        check_rotated(names[0])
 
 
 TESTS = [compose, compose_rotation]

@@ -83,15 +83,16 @@ def check_undivided(containers: list[str]) -> None:
         check(UNDECRYPTED not in podman("logs", container), f"{container} has lacked a key")
 
 
-def check_rotated(container: str, address: str) -> None:
+def check_rotated(container: str) -> None:
     """The cluster has only the new key, and refuses the old one."""
     keys = json.loads(podman("exec", container, "serf", "keys", "-list", "-format=json"))["keys"]
     check(list(keys) == [NEW_KEY], "the cluster has other keys than the new one")
-    network = inspect(container, "range $name, $_ := .NetworkSettings.Networks}}{{$name}}{{end")
+    # A name could fail to resolve for a container that has just started, which also ends a join with 1.
+    (network, settings), = json.loads(inspect(container, "json .NetworkSettings.Networks")).items()
     old = attempt("podman", "run", "--rm", f"--network={network}", f"--env=SERF_ENCRYPT_KEY={KEY}", "serf", "agent",
-                  f"-join={address}")
-    check(old.returncode == 1, f"an agent with the old key ends with {old.returncode}")
-    wait_for("the refusal is logged", lambda: UNDECRYPTED in podman("logs", container))
+                  f"-join={settings['IPAddress']}")
+    check(old.returncode == 1, f"an agent with the old key ends with {old.returncode}\n{old.stderr}")
+    wait_for(f"the refusal is logged: {old.stderr}", lambda: UNDECRYPTED in podman("logs", container))
 
 
 def join_times(container: str) -> dict[str, float]:

@@ -137,7 +137,7 @@ def pod_rotation() -> None:
             running[index].await_ready()
             check_undivided([pod.agent for pod in running])
         deploy("serf-0-serf", f"v{step}", "1 of 1 nodes succeeded")
-    check_rotated("serf-0-serf", "serf-0")
+    check_rotated("serf-0-serf")
 
 
 def manifests() -> None:
