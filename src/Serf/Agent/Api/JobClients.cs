@@ -51,7 +51,7 @@ internal sealed class JobClients(SerfNode node, LiveSettings settings, HandlerRu
         return "there are too many queues";
     }
 
-    public void Finish(int run, RunOutcome outcome) => handlers.Do(_ => handlers.Loop.FinishClientRun(run, outcome));
+    public void Finish(int run, RunOutcome outcome) => handlers.Do(_ => handlers.Loop.Clients.Finish(run, outcome));
 
     public void Stop(JobClient client) => Stop(client, isGone: false);
 
@@ -69,6 +69,6 @@ internal sealed class JobClients(SerfNode node, LiveSettings settings, HandlerRu
             settings.SetClientRules(others);
         }
 
-        handlers.Do(_ => handlers.Loop.StopClient(client, isGone));
+        handlers.Do(_ => handlers.Loop.Clients.Stop(client, isGone));
     }
 }

@@ -104,7 +104,7 @@ internal sealed partial class HandlerLoop
     public void EndJobs()
     {
         Scheduler.EndsJobs = true;
-        _clientRuns.ForEach(CancelClientRun);
+        Clients.CancelAll();
         _running.FindAll(static process => process.Script is HandlerQueue { TakesJobs: true })
             .ForEach(static process => process.Expire(Environment.TickCount64));
         foreach (HandlerQueue queue in Table.Queues)

@@ -50,9 +50,12 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         _inbox = inbox;
         _pool = new(new ProcessPolicy(this), PooledCountMax);
         Scheduler = new HandlerScheduler(observer, this, queueDepthMax, commandHost: this);
+        Clients = new ClientRuns(this, observer);
     }
 
     public HandlerScheduler Scheduler { get; }
+
+    public ClientRuns Clients { get; }
 
     /// <summary>Set before the thread starts.</summary>
     public OutputStore Outputs { get; set; } = new("", static _ => { });
@@ -183,7 +186,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         _isRunning = true;
         if (queue.Client is { } client)
         {
-            BeginClientRun(client, queue, invocation);
+            Clients.Begin(client, queue, invocation, TimeoutOf(invocation.Options));
         }
         else if (WorkerOf(queue) is { } worker)
         {
@@ -261,7 +264,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
 
     private int Timeout(long now)
     {
-        long deadline = Math.Min(WatchClientRuns(now), NextReport());
+        long deadline = Math.Min(Clients.Watch(now), NextReport());
         foreach (HandlerProcess process in _running)
         {
             deadline = Math.Min(deadline, Math.Min(process.SlowAtMilliseconds, process.LimitAtMilliseconds));

@@ -8,64 +8,65 @@ using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
 
-// The runs of jobs in connected clients: docs/protocol/rpc.md#work.
-internal sealed partial class HandlerLoop
+/// <summary>The runs of jobs in connected clients (<c>docs/protocol/rpc.md#work</c>). On the handler thread.</summary>
+internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
 {
-    private readonly List<ClientRun> _clientRuns = [];
-    private int _clientRunNumber;
+    private readonly List<ClientRun> _runs = [];
+    private int _lastNumber;
 
     /// <summary>A client has reported the end of a run.</summary>
-    public void FinishClientRun(int number, RunOutcome outcome)
+    public void Finish(int number, RunOutcome outcome)
     {
-        if (_clientRuns.Find(one => one.Number == number) is { } run)
+        if (_runs.Find(one => one.Number == number) is { } run)
         {
-            EndClientRun(run, run.IsCanceled && !outcome.IsSuccess ? run.TimedOut : outcome);
+            End(run, run.IsCanceled && !outcome.IsSuccess ? run.TimedOut : outcome);
             EndIfIdle(run.Client);
         }
     }
 
     /// <summary>A client is no longer among the handlers.</summary>
     /// <param name="isGone">It cannot finish its runs.</param>
-    public void StopClient(JobClient client, bool isGone)
+    public void Stop(JobClient client, bool isGone)
     {
         client.IsStopped = true;
-        foreach (ClientRun run in _clientRuns.FindAll(one => isGone && one.Client == client))
+        foreach (ClientRun run in _runs.FindAll(one => isGone && one.Client == client))
         {
-            EndClientRun(run, RunOutcome.Disconnected);
+            End(run, RunOutcome.Disconnected);
         }
 
         EndIfIdle(client);
     }
 
-    private void BeginClientRun(JobClient client, HandlerQueue queue, HandlerInvocation invocation)
+    /// <param name="timeout">In milliseconds; 0 for none.</param>
+    public void Begin(JobClient client, HandlerQueue queue, HandlerInvocation invocation, long timeout)
     {
         // The run has waited for its files, or for the disk.
         if (client.IsStopped)
         {
-            Scheduler.Complete(queue, invocation, new RunOutcome("the client has stopped", IsAttempt: false));
+            loop.Scheduler.Complete(queue, invocation, new RunOutcome("the client has stopped", IsAttempt: false));
             return;
         }
 
-        int number = _clientRunNumber = (_clientRunNumber % int.MaxValue) + 1;
-        _clientRuns.Add(new ClientRun(client, queue, invocation, number, TimeoutOf(invocation.Options)));
-        _observer.RunOnWorkQueue((_, _) => client.Begin(number, invocation));
+        int number = _lastNumber = (_lastNumber % int.MaxValue) + 1;
+        _runs.Add(new ClientRun(client, queue, invocation, number, timeout));
+        observer.RunOnWorkQueue((_, _) => client.Begin(number, invocation));
     }
 
     /// <summary>Cancels the runs that have timed out, and fails those that have not ended after that.</summary>
     /// <returns>When to call this again.</returns>
-    private long WatchClientRuns(long now)
+    public long Watch(long now)
     {
         long next = long.MaxValue;
-        foreach (ClientRun run in _clientRuns)
+        foreach (ClientRun run in _runs)
         {
             if (run.Deadline <= now && !run.IsCanceled)
             {
-                CancelClientRun(run);
+                Cancel(run);
             }
             else if (run.Deadline <= now)
             {
                 // The client still works on it, so the slot gets no other job.
-                CompleteClientRun(run, run.TimedOut);
+                Complete(run, run.TimedOut);
                 (run.IsCompleted, run.Deadline, run.Queue.IsActive, next) = (true, long.MaxValue, true, now);
             }
 
@@ -75,54 +76,57 @@ internal sealed partial class HandlerLoop
         return next;
     }
 
-    private void CancelClientRun(ClientRun run)
+    /// <summary>The agent stops, and has no more time for the runs.</summary>
+    public void CancelAll() => _runs.ForEach(Cancel);
+
+    private void Cancel(ClientRun run)
     {
         if (!run.IsCanceled)
         {
-            (run.IsCanceled, run.Deadline) = (true, Environment.TickCount64 + GraceMilliseconds);
-            _observer.RunOnWorkQueue((_, _) => run.Client.Cancel(run.Number));
+            (run.IsCanceled, run.Deadline) = (true, Environment.TickCount64 + loop.GraceMilliseconds);
+            observer.RunOnWorkQueue((_, _) => run.Client.Cancel(run.Number));
         }
     }
 
-    private void EndClientRun(ClientRun run, RunOutcome outcome)
+    private void End(ClientRun run, RunOutcome outcome)
     {
-        _clientRuns.Remove(run);
+        _runs.Remove(run);
         if (run.IsCompleted)
         {
             run.Queue.IsActive = false;
         }
         else
         {
-            CompleteClientRun(run, outcome);
+            Complete(run, outcome);
         }
     }
 
-    private void CompleteClientRun(ClientRun run, RunOutcome outcome)
+    private void Complete(ClientRun run, RunOutcome outcome)
     {
         EventId id = ((UserEvent)run.Invocation.Event).Id;
         if (outcome.Output is { Length: > 0 } output)
         {
-            Outputs.Append(id, run, output);
-            Outputs.Close(id, run);
+            loop.Outputs.Append(id, run, output);
+            loop.Outputs.Close(id, run);
         }
 
-        if (outcome is { Failure: { } failure, IsAttempt: true } && !Scheduler.EndsJobs)
+        if (outcome is { Failure: { } failure, IsAttempt: true } && !loop.Scheduler.EndsJobs)
         {
-            _observer.Report(
+            observer.Report(
                 LogLevel.Err,
                 $"agent: Job {id} has failed in '{run.Queue.Command}': {GoText.Quote(failure)}");
         }
 
         outcome = outcome with { Duration = Stopwatch.GetElapsedTime(run.BegunAt) };
-        _observer.Ran(run.Queue.CommandBytes, outcome.Duration);
-        Scheduler.Complete(run.Queue, run.Invocation, outcome);
+        observer.Ran(run.Queue.CommandBytes, outcome.Duration);
+        loop.Scheduler.Complete(run.Queue, run.Invocation, outcome);
     }
 
     private void EndIfIdle(JobClient client)
     {
-        if (client.IsStopped && !_clientRuns.Exists(one => one.Client == client))
+        if (client.IsStopped && !_runs.Exists(one => one.Client == client))
         {
-            _observer.RunOnWorkQueue((_, _) => client.End());
+            observer.RunOnWorkQueue((_, _) => client.End());
         }
     }
 
