@@ -25,6 +25,7 @@ LIMIT = 180
 
 answers = collections.Counter()
 errors = []
+problems = []
 ids = []
 began = time.monotonic()
 
@@ -161,7 +162,7 @@ def with_jobs(first, count, steps):
     wait_for(lambda: ledger("done").keys() >= set(numbers), "all jobs", limit=LIMIT + count / 20)
     for job in ids[::max(len(ids) // 100, 1)]:
         if (status := balanced("GET", f"/result?id={job}")) != "Succeeded":
-            raise Failure(f"the result of job {job} is {status}")
+            problems.append(f"the result of job {job} is {status}")
     for server in SERVERS:
         wait_for(lambda: '"id"' not in server.call("queue", "-list", "-format=json", "orders"), "an empty queue")
     begun = ledger("begun")
@@ -207,8 +208,8 @@ def run():
     for caller in callers:
         caller.join()
     say(f"{JOBS} jobs: none lost, {repeated} repeated. {answers.total()} requests {dict(answers)}, {len(errors)} failed")
-    problems = [*errors[:10], *(["jobs were repeated"] if repeated else []),
-                *(["not all instances have answered"] if len(answers) < len(SERVERS) else [])]
+    problems.extend([*errors[:10], *(["jobs were repeated"] if repeated else []),
+                     *(["not all instances have answered"] if len(answers) < len(SERVERS) else [])])
 
     repeated = with_jobs(JOBS, JOBS // 2, restarts("kill", signal.SIGKILL, ["instance"], ["agent"]))
     say(f"{JOBS // 2} jobs with kills: none lost, {repeated} repeated")

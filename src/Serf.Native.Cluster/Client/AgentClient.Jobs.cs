@@ -61,12 +61,16 @@ internal sealed partial class AgentClient : IJobBackend
             "expired" => JobStatus.Expired,
             _ => JobStatus.Unknown,
         };
-        return new JobResult
+
+        // After a restart, the table may have only a tombstone. The worker's event store still has the run.
+        JobResult? run = status is JobStatus.Succeeded or JobStatus.Unknown
+            ? await FindSuccessAsync(job, cancel).ConfigureAwait(false)
+            : null;
+        return run ?? new JobResult
         {
             Status = status,
             Node = string.IsNullOrEmpty(job.Node) ? null : job.Node,
             Failure = status == JobStatus.Failed ? job.Reason.ToString() : null,
-            Output = status == JobStatus.Succeeded ? await ReadOutputAsync(job, cancel).ConfigureAwait(false) : null,
         };
     }
 
@@ -158,9 +162,9 @@ internal sealed partial class AgentClient : IJobBackend
     }
 
     /// <returns>Null if no node reports a successful run in time.</returns>
-    private async Task<string?> ReadOutputAsync(RpcJob job, CancellationToken cancel)
+    private async Task<JobResult?> FindSuccessAsync(RpcJob job, CancellationToken cancel)
     {
-        TaskCompletionSource<string?> output = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource<JobResult?> output = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await _outputReads.WaitAsync(cancel).ConfigureAwait(false);
         _ = FollowAsync(_link.Current);
         return await output.Task.WaitAsync(cancel).ConfigureAwait(false);
@@ -192,10 +196,15 @@ internal sealed partial class AgentClient : IJobBackend
         bool Take(byte[] body, TaskCompletionSource ended)
         {
             RunsRecord record = AgentConnection.Read<RunsRecord>(body);
-            if (record.Node.ToString() == job.Node && (record.IsJob || record.HasRunJob)
-                && record.Results?.LastOrDefault(static run => run.Result.IsSuccess).Result is { } success)
+            string node = record.Node.ToString();
+
+            // A client that has disconnected no longer counts as a handler for jobs.
+            if ((string.IsNullOrEmpty(job.Node) || job.Node == node)
+                && record.Results?.LastOrDefault(run => run.Result.IsSuccess && (record.IsJob || record.HasRunJob
+                    || run.Result.Command.Split(' ')[0] == "client")).Result is { } success)
             {
-                output.TrySetResult(Encoding.UTF8.GetString(success.Output));
+                string text = Encoding.UTF8.GetString(success.Output);
+                output.TrySetResult(new() { Status = JobStatus.Succeeded, Node = node, Output = text });
             }
 
             return !(string.IsNullOrEmpty(record.State) && ended.TrySetResult());

@@ -120,6 +120,8 @@ public sealed class JobTests : IAsyncDisposable
         await agent.StartAsync(StoreOf(agent));
 
         Assert.Equal(JobStatus.Succeeded, (await ResultAsync(client, second)).Status);
+        JobResult before = await ResultAsync(client, first);
+        Assert.Equal((JobStatus.Succeeded, "a", "did 1"), (before.Status, before.Node, before.Output));
         Assert.Equal([first, second], _held.Begun.Select(static job => job.Id));
     }
 
