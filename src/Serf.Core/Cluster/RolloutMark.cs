@@ -17,6 +17,9 @@ internal static class RolloutMark
     /// <summary>The bytes that a mark takes while Lamport times have up to ten digits.</summary>
     public const int Size = 25;
 
+    /// <summary>The highest number of a rollout.</summary>
+    public const int NumberMax = 0xFFFF;
+
     /// <summary>A filter that every node matches. It tells a try of <c>-check</c> from other commands.</summary>
     public static KeyValuePair<ByteString, ByteString> CheckFilter { get; } =
         new(ByteString.FromText("serf-check"), ByteString.FromText(".*"));

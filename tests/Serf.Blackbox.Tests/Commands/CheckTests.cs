@@ -143,8 +143,33 @@ public sealed class CheckTests : CommandCluster
         AwaitText(() => run.Error, "to pass the check");
         run.Send(Signal.Interrupt);
 
-        AssertEnds(1, "(?s)0 of 1 nodes succeeded, 1 not begun.*twice.*web2.*To resume", ResultOf(run));
+        AssertEnds(1, "(?s)0 of 1 nodes succeeded, 1 not begun\nTo resume.*-also=web2", ResultOf(run));
         Assert.Equal(["web2"], Recorded("runs"));
+    }
+
+    [Fact]
+    public void A_newer_rollout_ends_the_wait_for_a_check()
+    {
+        Agent[] webs = Webs(2);
+        SerfProcess run = BeginAsAnna(webs[0], "-batch=1", "-check=false", "-check-timeout=1h", Mark);
+        AwaitText(() => run.Error, "to pass the check");
+
+        AssertEnds(0, "2 of 2", RunAsAnna(webs[1], "-batch=1", "true"));
+
+        AssertEnds(1, "stopped by a newer rollout from web2.*\nTo resume from the first node", ResultOf(run));
+    }
+
+    [Fact]
+    public void An_entry_node_that_stays_away_is_reported_once()
+    {
+        Agent web = Webs(1)[0];
+        SerfProcess run = BeginAsAnna(web, "-batch=1", "-restart", "-check-timeout=5s", "true");
+        AwaitText(() => run.Error, "for web1 to restart");
+        End(web, Signal.Kill);
+        CliResult result = ResultOf(run);
+
+        AssertEnds(1, "(?s)web1: failed: not back.*To resume", result);
+        Assert.DoesNotContain("Error", result.Output + result.Error, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -95,6 +95,127 @@ public sealed class RolloutOrderTests : CommandCluster
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    public void A_rollback_on_a_node_of_an_earlier_part_stops_the_resumed_rollout(string kind)
+    {
+        Agent[] webs = Fleet(2);
+        CliResult stopped = StoppedOn("web2", webs[0], kind);
+        Write("hold-web2", "");
+        SerfProcess resumed = Keep(new SerfProcess("sh", ["-c", LineOf(webs[0], stopped)]));
+        AwaitRecorded("runs", 3, Patience);
+
+        AssertEnds(0, "1 of 1", Roll(webs[0], kind, "v1", "-node=web1"));
+        File.Delete(PathOf("hold-web2"));
+
+        AssertEnds(1, "(?s)stopped by a newer.*in spite of the newer " + (kind == "run" ? "rollout" : "event"), ResultOf(resumed));
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public void A_rollout_is_not_resumed_after_a_rollback_on_a_node_that_is_down_now(string kind)
+    {
+        Agent[] webs = Fleet(3);
+        CliResult stopped = StoppedOn("web3", webs[0], kind);
+        AssertEnds(0, "1 of 1", Roll(webs[0], kind, "v1", "-node=web2"));
+        End(webs[1], Signal.Terminate);
+
+        AssertEnds(1, "something newer has run since on web2. Nothing was sent", Resume(webs[0], stopped));
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public void A_rollout_that_failed_on_its_first_node_does_not_overwrite_a_newer_one(string kind)
+    {
+        Agent[] webs = Fleet(2);
+        CliResult stopped = StoppedOn("web1", webs[0], kind);
+        AssertEnds(0, "2 of 2", Roll(webs[0], kind, "v3"));
+
+        AssertEnds(1, "something newer has run since on web1, web2. Nothing was sent", Resume(webs[0], stopped));
+    }
+
+    [Theory]
+    [InlineData("event", false)]
+    [InlineData("event", true)]
+    [InlineData("run", true)]
+    [InlineData("run", false, "-check=true")]
+    public void The_same_resume_command_runs_no_node_again(string kind, bool hasFiles, params string[] flags)
+    {
+        Agent[] webs = Fleet(3);
+        CliResult stopped = StoppedOn("web2", webs[2], kind, hasFiles ? [Archive(size: 10)] : flags);
+
+        AssertEnds(0, "2 of 2", Resume(webs[2], stopped));
+        AssertEnds(0, "2 of 2", Resume(webs[2], stopped));
+
+        Assert.Equal("1 2 2 3", Runs());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void After_an_interrupt_only_the_wait_is_repeated(bool restarts)
+    {
+        Agent[] webs = Fleet(2);
+        string flag = restarts ? "-restart" : $"-check=[ -e {PathOf("up")} ]";
+        SerfProcess rollout = Begin(webs[0], "run", Words("run", "v2", "-node=web2", flag));
+        AwaitText(() => rollout.Error, "Waiting up to");
+        rollout.Send(Signal.Interrupt);
+        SerfProcess resumed = Keep(new SerfProcess("sh", ["-c", LineOf(webs[0], ResultOf(rollout))]));
+        AwaitText(() => resumed.Error, "Waiting up to");
+
+        Write("up", "");
+        if (restarts)
+        {
+            Restart(webs, 1);
+        }
+
+        AssertEnds(0, (restarts ? "web2: restarted" : "web2: check passed") + ".*\n1 of 1", ResultOf(resumed));
+        Assert.Equal("2", Runs());
+    }
+
+    [Theory]
+    [InlineData("true", "has not restarted")]
+    [InlineData("kill -INT $PPID", "not back")]
+    public void A_node_that_has_failed_to_restart_goes_first(string command, string failure)
+    {
+        Agent[] webs = Fleet(2);
+        AssertEnds(1, failure, RunAsAnna(webs[0], "-batch=1", "-restart", "-check-timeout=5s", command));
+        if (command != "true")
+        {
+            webs[1].Process.WaitForExit(Patience);
+            Return("web2", webs[0]);
+        }
+
+        AssertEnds(0, "Batch 1 of 2: web2\n", Roll(webs[0], "run", "v1", "-dry-run"));
+    }
+
+    [Theory]
+    [InlineData("-skip=web3", 1, "a newer 'deploy' event has run on web1, web2, web4. Nothing was retried")]
+    [InlineData("-node=web4", 0, "Hint: a newer 'deploy' event has run on web4\n")]
+    [InlineData(null, 0, "Hint: this retries one batch only. Its rollout has not begun on web4;")]
+    public void The_retry_of_a_batch_looks_at_the_other_nodes(string? newer, int exitCode, string text)
+    {
+        Agent[] webs = Fleet(4);
+        string id = StoppedOn("web3", webs[0], "event").Output.Split("Event ")[^1].Split('\n')[0];
+        Assert.True(newer is null || Roll(webs[0], "event", "v3", newer).ExitCode == 0);
+
+        AssertEnds(exitCode, text, webs[0].Cli("event", $"-retry={id}"));
+        Assert.Equal(2 - exitCode, Recorded("runs").Count(node => node == "web3"));
+    }
+
+    [Fact]
+    public void Skipped_nodes_may_be_a_list_and_stay_out_of_a_resumed_or_restarted_rollout()
+    {
+        Agent[] webs = Fleet(4);
+        CliResult stopped = StoppedOn("web4", webs[0], "event", "-skip=web1,web2");
+        AssertEnds(0, "1 of 1", Roll(webs[0], "event", "v1", "-node=web1"));
+        AssertEnds(0, "1 of 1", Resume(webs[0], stopped));
+        AssertEnds(0, "1 of 1", Roll(webs[0], "event", "v1", "-node=web3"));
+
+        AssertEnds(1, "(?s)since on web3\\..*-batch=1 -skip=web1 -skip=web2 deploy", Resume(webs[0], stopped));
+        Assert.Equal("3 4 1 4 3", Runs());
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
     public void A_node_whose_result_comes_late_does_not_run_twice(string kind)
     {
         Agent[] webs = Fleet(2);
@@ -169,6 +290,7 @@ public sealed class RolloutOrderTests : CommandCluster
     [InlineData("Invalid value for -resume", "-batch=1", "-resume=1-2")]
     [InlineData("-skip needs a node name", "-batch=1", "-skip=")]
     [InlineData("need -batch", "-skip=web1")]
+    [InlineData("no member is named 'wbe1'; did you mean 'web1'", "-batch=1", "-skip=wbe1")]
     public void A_wrong_flag_sends_nothing(string error, params string[] flags)
     {
         AssertEnds(1, error, Fleet(1)[0].Cli(["event", .. flags, "deploy"]));
@@ -190,6 +312,15 @@ public sealed class RolloutOrderTests : CommandCluster
 
     private CliResult Roll(Agent agent, string kind, string version, params string[] flags) =>
         agent.Cli([kind, .. Words(kind, version, flags)]);
+
+    private CliResult StoppedOn(string node, Agent agent, string kind, params string[] flags)
+    {
+        Write("broken-" + node, "");
+        CliResult stopped = Roll(agent, kind, "v2", flags);
+        File.Delete(PathOf("broken-" + node));
+        AssertEnds(1, node + ": failed", stopped);
+        return stopped;
+    }
 
     private Agent Web(int number, Agent? other) =>
         Node($"web{number}", other, AllowsAnna, "-tag=role=web", $"-event-handler=user:deploy=sh {PathOf("step.sh")}");

@@ -312,6 +312,11 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         List<RpcMember> members = selection.All();
         selection.WarnOfOldAgent(members);
+        if (isRetry)
+        {
+            RetryCheck.Run(context, client, _retry.Value);
+        }
+
         members = isRetry ? [] : members.FindAll(selection.Matches);
         selection.WarnOfPartialMatches(members);
         selection.MentionLeft(members);

@@ -24,6 +24,24 @@ internal sealed class TargetFlags(FlagSet flags)
     /// <summary>A value of <c>-node</c> may be several names. Only the member list can tell.</summary>
     public bool HasLists => _nodes.Value.Exists(static value => value.AsSpan().ContainsAny(Separators));
 
+    /// <summary>Splits the values of a flag that takes nodes, unless a member has such a name.</summary>
+    /// <param name="members">Null leaves lists of names as they are.</param>
+    public static List<string> NamesIn(List<string> values, List<RpcMember>? members)
+    {
+        List<string> names = [];
+        foreach (string value in values)
+        {
+            string[] parts = value.Split(Separators.ToCharArray(), StringSplitOptions.RemoveEmptyEntries);
+
+            // A list without names stays as it is and matches no member: an empty list would select them all.
+            bool isList = parts.Length > 0 && members?.Exists(member => member.Name.ToString() == value) == false;
+            names.AddRange(isList ? parts : [value]);
+        }
+
+        HashSet<string> seen = [];
+        return names.FindAll(seen.Add);
+    }
+
     /// <param name="members">Null leaves lists of names as they are.</param>
     /// <exception cref="CommandException">A filter would not select what it seems to.</exception>
     public EventTarget Read(List<RpcMember>? members = null)
@@ -42,18 +60,7 @@ internal sealed class TargetFlags(FlagSet flags)
             }
         }
 
-        List<string> names = [];
-        foreach (string value in _nodes.Value)
-        {
-            string[] parts = value.Split(Separators.ToCharArray(), StringSplitOptions.RemoveEmptyEntries);
-
-            // A list without names stays as it is and matches no member: an empty list would select them all.
-            bool isList = parts.Length > 0 && members?.Exists(member => member.Name.ToString() == value) == false;
-            names.AddRange(isList ? parts : [value]);
-        }
-
-        HashSet<string> seen = [];
-        return EventTarget.Of(names.FindAll(seen.Add).ConvertAll(ByteString.FromText), filters);
+        return EventTarget.Of(NamesIn(_nodes.Value, members).ConvertAll(ByteString.FromText), filters);
     }
 
     private static string? MistakeIn(string tag, string expression)

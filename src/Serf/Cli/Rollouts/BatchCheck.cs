@@ -4,6 +4,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Results;
 using Serf.Cli.Run;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Primitives.Text;
@@ -50,6 +51,9 @@ internal sealed class BatchCheck(
 
     /// <inheritdoc cref="CheckSender.PayloadSize"/>
     public int PayloadSize => checks.PayloadSize;
+
+    /// <inheritdoc cref="IBatchSender.HasLostEntry"/>
+    public bool HasLostEntry { get; private set; }
 
     private string ReturnFlag => flags.AwaitsReboot ? "-reboot" : "-restart";
 
@@ -103,6 +107,35 @@ internal sealed class BatchCheck(
         outcome.Add(node, isHeld ? new(RunState.Waiting, []) : report);
     }
 
+    /// <inheritdoc cref="IBatchSender.TryAdopt"/>
+    /// <param name="asked">The command that has asked for the node's identity before the batch; null for none.</param>
+    public bool TryAdopt(string node, EventId batch, EventId? asked, EventReport report, EventOutcome outcome)
+    {
+        bool hasRun = report.IsSuccess || (flags.AwaitsReturn && HeldNode.IsCutOff(report, hasBegun: false));
+        if (hasRun && flags.AwaitsReturn)
+        {
+            if (asked is not { } id
+                || !checks.Read(id.ToString(), CheckSender.SilenceTime, CheckSender.SilenceTime)
+                    .TryGetValue(node, out EventReport? told)
+                || checks.IdentityIn(told) is not { } identity)
+            {
+                return false;
+            }
+
+            _identities[node] = identity;
+        }
+
+        if (hasRun)
+        {
+            Take(node, batch.ToString(), report, hasBegun: false, outcome);
+        }
+
+        return hasRun;
+    }
+
+    /// <inheritdoc cref="IBatchSender.LacksOnlyCheck"/>
+    public bool LacksOnlyCheck(string node) => !flags.AwaitsReturn && Holds(node);
+
     /// <summary>Whether the rollout goes on with a new connection, because the agent was expected to go.</summary>
     public bool Survives(RpcClientException exception)
     {
@@ -111,7 +144,8 @@ internal sealed class BatchCheck(
     }
 
     /// <summary>Waits until each node that is held back has succeeded or failed.</summary>
-    public void Await(EventOutcome outcome)
+    /// <param name="hasConflict">Ends the wait without a verdict, because the rollout must stop.</param>
+    public void Await(EventOutcome outcome, Func<bool> hasConflict)
     {
         _untold.ForEach(node => node.Fail(context, isJson, outcome, ReturnFlag));
         _untold.Clear();
@@ -125,8 +159,14 @@ internal sealed class BatchCheck(
         long remindsAt = Environment.TickCount64 + ReminderInterval;
         _end = Environment.TickCount64 + (long)flags.Timeout.TotalMilliseconds;
         _pause = PauseMin;
-        for (Try(outcome); _held.Count > 0 && Environment.TickCount64 < _end; Try(outcome))
+        while (Try(outcome, hasConflict) && _held.Count > 0)
         {
+            if (Environment.TickCount64 >= _end)
+            {
+                GiveUp(outcome);
+                return;
+            }
+
             if (Environment.TickCount64 >= remindsAt)
             {
                 remindsAt = Environment.TickCount64 + ReminderInterval;
@@ -137,15 +177,24 @@ internal sealed class BatchCheck(
             client.Sleep(TimeSpan.FromMilliseconds(Math.Min(Math.Max(_pause, _quietTime), left)));
             _pause = Math.Min(_pause * 3 / 2, PauseMax);
         }
-
-        _held.ForEach(
-            node => node.Fail(context, isJson, outcome, IsBack(node) ? flags.Check : ReturnFlag, flags.Timeout));
-        _held.Clear();
     }
 
     private static List<string> NamesOf(List<HeldNode> nodes) => nodes.ConvertAll(static one => one.Name);
 
     private bool IsBack(HeldNode node) => node.IsBack || !flags.AwaitsReturn;
+
+    private void GiveUp(EventOutcome outcome)
+    {
+        List<string> names = NamesOf(_held);
+        _held.ForEach(
+            node => node.Fail(context, isJson, outcome, IsBack(node) ? flags.Check : ReturnFlag, flags.Timeout));
+        _held.Clear();
+        HasLostEntry = !_isConnected;
+        if (_isConnected)
+        {
+            checks.RecordTimeout(context, names);
+        }
+    }
 
     private void Remind()
     {
@@ -157,12 +206,17 @@ internal sealed class BatchCheck(
         }
     }
 
-    private void Try(EventOutcome outcome)
+    /// <returns>False at a conflict.</returns>
+    private bool Try(EventOutcome outcome, Func<bool> hasConflict)
     {
         _quietTime = 0;
         try
         {
             List<HeldNode> alive = Alive(out int memberCount);
+            if (hasConflict())
+            {
+                return false;
+            }
 
             // The member list costs no event, so it is polled often.
             _pause = alive.Count == 0 ? PauseMin : _pause;
@@ -174,6 +228,8 @@ internal sealed class BatchCheck(
             _pause = PauseMin;
             _held.ForEach(node => node.Explain(NotBack, exception.Message));
         }
+
+        return true;
     }
 
     private List<HeldNode> Alive(out int memberCount)

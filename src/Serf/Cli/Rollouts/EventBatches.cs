@@ -34,6 +34,7 @@ internal sealed class EventBatches(
     private readonly Dictionary<string, string> _idOfNode = [];
     private readonly List<string> _batchIds = [];
     private readonly RolloutConflicts? _conflicts = newer is null ? null : new(newer);
+    private HashSet<string> _watched = [];
     private string _id = "";
     private SentCommand? _command;
 
@@ -63,9 +64,32 @@ internal sealed class EventBatches(
 
     public bool HasChecks => Check is not null;
 
+    public bool HasLostEntry => Check?.HasLostEntry == true;
+
     public RolloutHistory History => field ??= new(context, client, request, follow);
 
     public string? IdOf(string node) => _idOfNode.GetValueOrDefault(node);
+
+    public void Resume(ulong number, ulong time) => _conflicts?.Resume(number, time);
+
+    public bool TryAdopt(string node, EventId batch, EventReport report, EventOutcome outcome)
+    {
+        if (Check is not null)
+        {
+            return !History.TimedOut.Contains(node)
+                && Check.TryAdopt(node, batch, History.IdentityBefore(node, batch), report, outcome);
+        }
+
+        bool counts = report is { IsSuccess: true, ReplacedBy: null };
+        if (counts)
+        {
+            outcome.Add(node, report);
+        }
+
+        return counts;
+    }
+
+    public bool LacksOnlyCheck(string node) => Check?.LacksOnlyCheck(node) == true;
 
     public List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members)
     {
@@ -136,7 +160,7 @@ internal sealed class EventBatches(
             // The check asks for the result again.
         }
 
-        Check?.Await(outcome);
+        Check?.Await(outcome, HasConflict);
     }
 
     public void Refresh(List<string> nodes, bool waits, EventOutcome outcome)
@@ -163,7 +187,7 @@ internal sealed class EventBatches(
             });
         }
 
-        Check?.Await(outcome);
+        Check?.Await(outcome, HasConflict);
     }
 
     public void AwaitStops(EventOutcome outcome) => Commands?.AwaitStops(isJson, (node, report) =>
@@ -198,7 +222,13 @@ internal sealed class EventBatches(
         }
     }
 
-    public string? FindConflict(HashSet<string> nodes) => _conflicts?.Find(client, nodes);
+    public string? FindConflict(HashSet<string> nodes)
+    {
+        _watched = nodes;
+        return _conflicts?.Find(client, nodes);
+    }
+
+    private bool HasConflict() => FindConflict(_watched) is not null;
 
     private void FollowBatch(EventOutcome outcome)
     {

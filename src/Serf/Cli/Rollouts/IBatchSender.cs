@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Rpc.Protocol;
 
@@ -22,11 +23,28 @@ internal interface IBatchSender
     /// <summary>The success of a node's command is not yet the success of the node.</summary>
     bool HasChecks => false;
 
+    /// <summary>The entry node has not come back, and its result says so.</summary>
+    bool HasLostEntry => false;
+
     /// <summary>Null for queries, which leave no results.</summary>
     RolloutHistory? History => null;
 
     /// <returns>The ID of the batch that the node was in; null for none.</returns>
     string? IdOf(string node) => null;
+
+    /// <summary>Goes on with an earlier part of the rollout.</summary>
+    /// <param name="number">The number in the mark of the batches.</param>
+    /// <param name="time">Whatever others send after this Lamport time is newer than the rollout.</param>
+    void Resume(ulong number, ulong time)
+    {
+    }
+
+    /// <summary>Counts a node's result for a batch of an earlier part. <see cref="Refresh"/> runs the checks.</summary>
+    /// <returns>False if the node needs a new batch.</returns>
+    bool TryAdopt(string node, EventId batch, EventReport report, EventOutcome outcome) => false;
+
+    /// <summary>The node's command has succeeded, and a resumed rollout would repeat only the check.</summary>
+    bool LacksOnlyCheck(string node) => false;
 
     /// <summary>Has the nodes fetch the files of the event, if it has any.</summary>
     /// <returns>The reports of the nodes that could not, except those that were down before.</returns>

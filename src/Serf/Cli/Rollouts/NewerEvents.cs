@@ -57,6 +57,9 @@ internal sealed class NewerEvents(Func<RpcClient> connect, string name, bool isC
         }
     }
 
+    /// <summary>Watches for events after this Lamport time, even before the first send.</summary>
+    public void WatchAfter(ulong time) => _firstTime = time + 1;
+
     /// <summary>Adds the last batch of each earlier rollout, whose command may still run.</summary>
     public void ReadEarlier(RpcClient client) => Read(client, _since - CommandMilliseconds);
 
@@ -86,7 +89,7 @@ internal sealed class NewerEvents(Func<RpcClient> connect, string name, bool isC
             (_client, _awaited) = (null, null);
         }
 
-        if (_client is null && _own.Count > 0)
+        if (_client is null && _firstTime != ulong.MaxValue)
         {
             Read(client, _since);
         }

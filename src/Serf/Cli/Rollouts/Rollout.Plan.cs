@@ -36,12 +36,13 @@ internal sealed partial class Rollout
         CheckPlace(members);
         members = members.FindAll(member => !selection.IsGoneForGood(member) || flags.Also.Contains(NameOf(member)));
         _done.UnionWith(members.FindAll(IsLeftOut).ConvertAll(NameOf));
-        _done.UnionWith(flags.Skip);
+        _done.UnionWith(_skip);
 
         // An agent of HashiCorp Serf shows no releases, and has no history.
         if (sender.History is { } history && members.Exists(static member => member.Release is { Length: > 0 }))
         {
-            history.Read(members.FindAll(CanRun).ConvertAll(NameOf), selection.FailedLast);
+            List<RpcMember> asked = members.FindAll(flags.Resume.Length > 0 ? selection.MayHaveHandler : CanRun);
+            history.Read(asked.ConvertAll(NameOf), selection.FailedLast);
             CheckEarlierPart(history, members);
         }
 

@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
 using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
@@ -14,6 +15,16 @@ internal sealed partial class Rollout
 {
     // The selected nodes that this part of the rollout leaves out.
     private readonly HashSet<string> _done = [];
+
+    // Those of them that earlier parts have finished. They still belong to the rollout.
+    private readonly List<string> _finished = [];
+
+    // The names of -skip, and those of them that the user has left out, not an earlier part.
+    private List<string> _skip = [];
+    private List<string> _spared = [];
+
+    // The batches since the stop that have had the same content, as when a resume command is run again.
+    private readonly List<EventId> _later = [];
 
     // The batches that a later part must ask about: those of -resume, and the last one.
     private readonly List<string> _earlier = [];
@@ -44,33 +55,69 @@ internal sealed partial class Rollout
                 $"'{_after}' is not among the selected members; the rollout takes the names that sort after it"));
         }
 
-        if (flags.Skip.FindAll(name => !names.Contains(name)) is { Count: > 0 } strangers)
+        ReadSkip();
+        if (_skip.FindAll(name => !names.Contains(name)) is { Count: > 0 } strangers)
         {
             Warn("these names of -skip are not among the selected members", strangers);
         }
     }
 
-    /// <summary>Makes sure that the nodes which are left out have what this part sends.</summary>
+    private void ReadSkip()
+    {
+        List<RpcMember> all = flags.Skip.Count > 0 ? selection.All() : [];
+        List<string> names = all.ConvertAll(NameOf);
+        _skip = TargetFlags.NamesIn(flags.Skip, all);
+
+        // A resume command may name a node that has been removed since.
+        _spared = flags.Resume.Length == 0 ? _skip : [];
+        if (_spared.Find(name => !names.Contains(name)) is { } unknown)
+        {
+            string meant = NearestName.Of(unknown, names) is { } near ? $"; did you mean '{near}'?" : "";
+            throw new CommandException(VisibleText.Of($"Error: -skip: no member is named '{unknown}'{meant}"));
+        }
+    }
+
+    /// <summary>Makes sure that the finished nodes have what this part sends, and that no node has newer.</summary>
     private void CheckEarlierPart(RolloutHistory history, List<RpcMember> members)
     {
-        List<string> done = members.FindAll(selection.MayHaveHandler).ConvertAll(NameOf).FindAll(_done.Contains);
-        _since = done.Count > 0 ? 0 : null;
+        List<string> nodes = members.FindAll(selection.MayHaveHandler).ConvertAll(NameOf);
+        _since = nodes.Exists(_done.Contains) ? 0 : null;
         if (flags.Resume.Length == 0)
         {
             return;
         }
 
-        if (IdIn(flags.Resume[0]).Hash != history.Content)
+        (EventId first, EventId last) = (IdIn(flags.Resume[1]), IdIn(flags.Resume[^1]));
+        _spared = history.Unreached(_skip, first);
+        nodes.RemoveAll(_spared.Contains);
+        List<string> done = nodes.FindAll(_done.Contains);
+        bool isChanged = IdIn(flags.Resume[0]).Hash != history.Content;
+        if (isChanged)
         {
             Refuse("the files, the command or the payload have changed since the rollout began on", done);
+        }
+        else
+        {
+            history.Recognize(last);
+        }
+
+        sender.Resume(history.RecognizeSuccessors(first), ulong.Max(history.LatestTime, last.Time));
+        Refuse("something newer has run since on", nodes.FindAll(node => history.IsOvertaken(node, last)));
+        _finished.AddRange(done);
+        foreach (string node in nodes.FindAll(node => !_done.Contains(node) && history.HasMovedOn(node, last)))
+        {
+            _since ??= 0;
+            _later.AddRange(_later.Contains(history.LastOf(node)) ? [] : [history.LastOf(node)]);
+        }
+
+        if (isChanged)
+        {
             return;
         }
 
         _since = IdIn(flags.Resume[0]).Time;
         _earlier.AddRange(flags.Resume[1..]);
-        EventId last = IdIn(_earlier[^1]);
-        Refuse("something newer has run since on", done.FindAll(node => history.IsOvertaken(node, last)));
-        List<string> joined = history.Unnamed(done.FindAll(node => !flags.Skip.Contains(node)), _since.Value)
+        List<string> joined = history.Unnamed(done.FindAll(node => !_skip.Contains(node)), _since.Value)
             .FindAll(node => members.Exists(member => ClusterSelection.IsAlive(member) && NameOf(member) == node));
         if (joined.Count > 0)
         {
@@ -83,18 +130,20 @@ internal sealed partial class Rollout
     {
         if (nodes.Count > 0)
         {
-            string line = flags.ResumeCommand(command, [], new EventOutcome(expectation));
             throw new CommandException("Error: " + reason + " " + VisibleText.Of(NameList.Of(nodes))
-                + ". Nothing was sent. To accept that, remove -resume. To start from the first node:\n  " + line);
+                + ". Nothing was sent. To accept that, remove -resume. To start from the first node:\n  "
+                + RestartCommand());
         }
     }
+
+    private string RestartCommand() => flags.ResumeCommand(
+        command, _spared.ConvertAll(static node => "-skip=" + node), new EventOutcome(expectation));
 
     /// <summary>Gives no second batch to nodes that have succeeded since, or still have the first one to run.</summary>
     private void TakeLateResults(bool waits)
     {
-        foreach (string batch in _earlier)
+        foreach (EventId id in (List<EventId>)[.. _earlier.ConvertAll(IdIn), .. _later])
         {
-            EventId id = IdIn(batch);
             RolloutHistory history = sender.History!;
             List<string> open = _rest.ConvertAll(NameOf).FindAll(node => !history.HasMovedOn(node, id));
             SortedDictionary<string, EventReport> reports = history.ReportsOf(id, waits: false);
@@ -105,19 +154,35 @@ internal sealed partial class Rollout
                 reports = history.ReportsOf(id, waits: true);
             }
 
-            List<string> taken = open.FindAll(node => reports.GetValueOrDefault(node) switch
-            {
-                { State: RunState.Waiting } or { State: RunState.Down, KeepsEvents: true } => true,
-                { IsSuccess: true, ReplacedBy: null } => !sender.HasChecks,
-                _ => false,
-            });
+            List<string> taken = open.FindAll(node => reports.GetValueOrDefault(node)
+                is { State: RunState.Waiting } or { State: RunState.Down, KeepsEvents: true });
             taken.ForEach(node => _outcome.Add(node, reports[node]));
+            taken.AddRange(open.FindAll(node => !taken.Contains(node)
+                && reports.TryGetValue(node, out EventReport? report) && sender.TryAdopt(node, id, report, _outcome)));
             _rest.RemoveAll(member => taken.Contains(NameOf(member)));
             if (taken.Count > 0)
             {
                 Warn("these members have had their batch, and its result counts", taken);
             }
         }
+    }
+
+    /// <summary>Runs the checks that the nodes of an earlier part still owe.</summary>
+    /// <returns>As <see cref="RunBatches"/>; null to go on.</returns>
+    private string? AwaitAdopted()
+    {
+        if (_outcome.Reports.Count == 0)
+        {
+            return null;
+        }
+
+        if (FindConflict() is { } conflict)
+        {
+            return conflict;
+        }
+
+        sender.Refresh([], waits: false, _outcome);
+        return FindConflict() ?? (_rest.Count > 0 && FailureCount() > _failureCountMax ? "" : null);
     }
 
     private void RecordBegun(RpcMember member)
@@ -158,7 +223,7 @@ internal sealed partial class Rollout
         {
             bool isAfter = ByteString.FromText(node) > after;
             bool isDone = !open.Contains(node) && (_done.Contains(node) || _outcome.Reports.ContainsKey(node));
-            if (isDone && (isAfter || flags.Skip.Contains(node)))
+            if (isDone && (isAfter || _skip.Contains(node)))
             {
                 place.Add("-skip=" + node);
             }
@@ -196,9 +261,9 @@ internal sealed partial class Rollout
         if (_hasConflict)
         {
             // The newer event may have reached nodes that had finished.
-            string line = flags.ResumeCommand(command, [], new EventOutcome(expectation));
-            string other = sender.IsQuery ? "rollout" : "event";
-            context.Error.Write($"To resume from the first node, in spite of the newer {other}:\n  {line}\n");
+            string other = IsKeptForDown ? "event" : "rollout";
+            context.Error.Write(
+                $"To resume from the first node, in spite of the newer {other}:\n  {RestartCommand()}\n");
         }
         else if (failed.Count + _rest.Count > 0)
         {
@@ -208,6 +273,7 @@ internal sealed partial class Rollout
             open.RemoveAll(node =>
                 _outcome.Reports[node].State == RunState.NotRun || (IsCommand && _downAtStart.Contains(node)));
             open.RemoveAll(_rest.ConvertAll(NameOf).Contains);
+            open.RemoveAll(sender.LacksOnlyCheck);
             open.AddRange(failed.FindAll(node => _outcome.Reports.GetValueOrDefault(node)?.IsFromNewAgent == true));
             if (open.Count > 0 && !sender.IsQuery)
             {

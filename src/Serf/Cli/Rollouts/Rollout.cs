@@ -51,7 +51,7 @@ internal sealed partial class Rollout(
         string? error;
         try
         {
-            error = SpreadFiles() ?? RunBatches(client);
+            error = AwaitAdopted() ?? SpreadFiles() ?? RunBatches(client);
         }
         catch (RpcClientException) when (client.IsInterrupted)
         {
@@ -61,6 +61,11 @@ internal sealed partial class Rollout(
         {
             PrintSummary();
             PrintResume();
+            if (sender.HasLostEntry)
+            {
+                return 1;
+            }
+
             throw;
         }
 
@@ -95,6 +100,7 @@ internal sealed partial class Rollout(
     /// <returns>Null if the batches may begin.</returns>
     private string? SpreadFiles()
     {
+        int failedBefore = FailureCount();
         foreach ((string node, EventReport report) in _rest.Count > 0 ? sender.Prepare(_rest) : [])
         {
             // A node that has returned refuses this transfer, and fetches the files with its batch.
@@ -117,7 +123,8 @@ internal sealed partial class Rollout(
             _rest.RemoveAll(member => !keepsPlace && NameOf(member) == node);
         }
 
-        return FailureCount() > _failureCountMax ? "not all nodes have the files, so no handler was started" : null;
+        bool hasFailed = FailureCount() > Math.Max(_failureCountMax, failedBefore);
+        return hasFailed ? "not all nodes have the files, so no handler was started" : null;
     }
 
     /// <returns>Null if all batches have run; else why not, or nothing if the summary shows that.</returns>
@@ -136,7 +143,8 @@ internal sealed partial class Rollout(
             List<string> busy = AwaitRoom(current);
             if (busy.Count >= _size)
             {
-                return $"the batch size allows no more nodes while these may still run: {NameList.Of(busy)}";
+                return FindConflict()
+                    ?? $"the batch size allows no more nodes while these may still run: {NameList.Of(busy)}";
             }
 
             if (number > 1 && flags.Pause.Wait(context, client))
@@ -163,6 +171,11 @@ internal sealed partial class Rollout(
             string names = VisibleText.Of(NameList.Of(batches[0].Members.ConvertAll(NameOf)));
             context.Error.Write($"Batch {number} of {number + batches.Count - 1}: {names}\n");
             RunBatch(batches[0].Members);
+            if (FindConflict() is { } newer)
+            {
+                return newer;
+            }
+
             current = Survey();
             current = _rest.Count > 0 && FailureCount() <= _failureCountMax ? Update(current) : current;
         }
@@ -181,7 +194,7 @@ internal sealed partial class Rollout(
 
     private string? FindConflict()
     {
-        string? conflict = sender.FindConflict(_nodes);
+        string? conflict = sender.FindConflict([.. _nodes, .. _finished]);
         _hasConflict = conflict is not null;
         return conflict;
     }

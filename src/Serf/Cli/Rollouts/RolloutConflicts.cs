@@ -26,10 +26,20 @@ internal sealed class RolloutConflicts(NewerEvents history)
     private string? _disorder;
     private bool _hasReadEarlier;
 
+    // A resumed rollout has compared its nodes with the events up to this Lamport time.
+    private ulong _resumedAt = ulong.MaxValue;
+
     /// <summary>See <see cref="RolloutMark"/>.</summary>
-    public EventId Rollout { get; private set; } = new(0, (ulong)Random.Shared.Next(1, 0x10000));
+    public EventId Rollout { get; private set; } = new(0, (ulong)Random.Shared.Next(1, RolloutMark.NumberMax + 1));
 
     private string Kind => history.IsCommand ? "rollout" : "'" + history.Name + "' event";
+
+    /// <inheritdoc cref="IBatchSender.Resume"/>
+    public void Resume(ulong number, ulong time)
+    {
+        (Rollout, _resumedAt) = (new(0, number), time);
+        history.WatchAfter(time);
+    }
 
     /// <inheritdoc cref="NewerEvents.RecordOwn"/>
     public void RecordOwn(string id)
@@ -120,8 +130,8 @@ internal sealed class RolloutConflicts(NewerEvents history)
     private static bool MayRun(EventReport report) => report.IsCounted
         && !(report.Results.Count > 0 && report.LastResults.TrueForAll(static result => result.Kind.IsRefusal));
 
-    private bool IsNewer(HistoryEntry other) =>
-        Rollout.Time > 0 && EventId.Compare(other.Rollout == default ? other.Id : other.Rollout, Rollout) > 0;
+    private bool IsNewer(HistoryEntry other) => (other.Id.Time > _resumedAt && other.Rollout != Rollout)
+        || (Rollout.Time > 0 && EventId.Compare(other.Rollout == default ? other.Id : other.Rollout, Rollout) > 0);
 
     private bool IsOpen(HistoryEntry other, EventReport report) => report.State == RunState.Waiting
         || (report.State == RunState.Unknown && (!history.IsCommand

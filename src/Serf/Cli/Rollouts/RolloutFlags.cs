@@ -23,8 +23,8 @@ internal sealed class RolloutFlags(FlagSet flags)
           -after=NODE               Resume -batch after this node name. Default: none.
           -also=NODE                Include this earlier node when resuming with -after.
                                     May be repeated. Default: none.
-          -skip=NODE                Leave this node out of -batch. May be repeated.
-                                    Default: none.
+          -skip=NODE                Leave this node out of -batch. May be repeated, or
+                                    be a list with commas. Default: none.
           -resume=STATE             What a stopped -batch has sent, as it prints it.
                                     Default: none.
         """;

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Cli.Run;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
@@ -20,20 +21,55 @@ internal sealed class RolloutHistory(
     // A busy store has many events of one name, and each costs a round trip.
     private const int EventCountMax = 10_000;
     private const int AskMillisecondsMax = 10_000;
+
+    // A node is asked for its identity right before its batch. An answer from long before proves nothing.
+    private const int IdentityMillisecondsMax = 60_000;
     private static readonly TimeSpan _age = TimeSpan.FromDays(30);
 
     private readonly List<HistoryEntry> _events = [];
+    private readonly List<HistoryEntry> _identities = [];
 
-    // For each node: the last event that it has begun, apart from checks.
+    // The Lamport times of the transfers. A rollout with files is named after its transfer.
+    private readonly HashSet<ulong> _transfers = [];
+
+    // The numbers of the rollouts that are known to have sent this content.
+    private readonly HashSet<ulong> _numbers = [];
+    private bool _hasFiles = request.Target?.Files is not null;
+
+    // For each node: the last event that it has begun, or may have begun and cannot tell, apart from checks.
     private readonly Dictionary<string, HistoryEntry> _last = [];
 
     /// <summary>The nodes on which the last event has failed, or has not ended.</summary>
     public HashSet<string> Failed { get; } = [];
 
+    /// <summary>The nodes that were not back and healthy within <c>-check-timeout</c> of their last batch.</summary>
+    public HashSet<string> TimedOut { get; } = [];
+
+    /// <summary>The Lamport time up to which the history was read.</summary>
+    public ulong LatestTime { get; private set; }
+
     /// <summary>A hash of the payload and the files.</summary>
     public ulong Content => EventId.Of(0, (request.Target?.Files?.Id ?? default).Span, request.Payload).Hash;
 
-    /// <summary>Asks these live nodes for their results, newest event first.</summary>
+    /// <summary>Passes on the entries of the last 30 days.</summary>
+    /// <param name="name">Empty for all.</param>
+    public static void ReadEntries(RpcClient client, string name, Action<HistoryEntry> take)
+    {
+        long since = (DateTimeOffset.UtcNow - _age).ToUnixTimeMilliseconds();
+        client.Call(RpcCommands.History, new HistoryRequest(since, name, Follow: false));
+        client.EndRecordsWithin(TimeSpan.FromMinutes(5));
+        bool isOver = client.Follow<HistoryRecord>(record =>
+        {
+            take(record.Entry);
+            return !record.IsEnd;
+        });
+        if (!isOver)
+        {
+            throw new RpcClientException(RpcClient.ConnectionEnded, isAway: true);
+        }
+    }
+
+    /// <summary>Asks these nodes for their results, newest event first.</summary>
     /// <param name="failed">Counts for the nodes whose last event this agent does not know.</param>
     public void Read(List<string> nodes, HashSet<string> failed)
     {
@@ -52,6 +88,13 @@ internal sealed class RolloutHistory(
                 continue;
             }
 
+            if (isCheck && CheckSender.IsTimeout(entry.Payload))
+            {
+                TimedOut.UnionWith(open.FindAll(node => Names(entry, node) && judged.Add(node)));
+                Failed.UnionWith(TimedOut);
+                continue;
+            }
+
             if (Environment.TickCount64 > end)
             {
                 Hint.Write(context, "there was no time to read all earlier results, so the order may miss failures");
@@ -60,12 +103,17 @@ internal sealed class RolloutHistory(
 
             foreach ((string node, EventReport report) in ReportsOf(entry.Id, waits: false))
             {
-                if (HasBegun(report) && open.Contains(node) && judged.Add(node))
+                if (!IsDecisive(report) || !open.Contains(node))
+                {
+                    continue;
+                }
+
+                if (judged.Add(node) && HasBegun(report))
                 {
                     _ = report.IsSuccess ? Failed.Remove(node) : Failed.Add(node);
                 }
 
-                if (IsDecisive(report) && !(isCheck && HasBegun(report)) && open.Remove(node) && HasBegun(report))
+                if (!isCheck && open.Remove(node) && report.State is not (RunState.JoinedLater or RunState.Foreign))
                 {
                     _last[node] = entry;
                 }
@@ -87,9 +135,46 @@ internal sealed class RolloutHistory(
         _last.TryGetValue(node, out HistoryEntry? last) && last.Id.Time > id.Time;
 
     /// <summary>Whether somebody else has sent the node something that may differ, after this batch.</summary>
-    public bool IsOvertaken(string node, EventId batch) => HasMovedOn(node, batch)
-        && (_last[node].Rollout == default || _last[node].Rollout != _events.Find(one => one.Id == batch)?.Rollout)
-        && (request.Target?.Files is not null || !_last[node].Payload.AsSpan().SequenceEqual(request.Payload));
+    public bool IsOvertaken(string node, EventId batch) => HasMovedOn(node, batch) && !HasContent(node);
+
+    /// <summary>Whether the node's last event is known to have this payload and these files.</summary>
+    public bool HasContent(string node) => _last.TryGetValue(node, out HistoryEntry? last) && HasPayload(last)
+        && (_numbers.Contains(last.Rollout.Hash) || !(_hasFiles || _transfers.Contains(last.Rollout.Time)));
+
+    /// <summary>The rollout of this batch has sent this content.</summary>
+    public void Recognize(EventId batch)
+    {
+        if (Find(batch) is { Rollout.Hash: > 0 } entry)
+        {
+            _numbers.Add(entry.Rollout.Hash);
+            _hasFiles |= _transfers.Contains(entry.Rollout.Time);
+        }
+    }
+
+    /// <summary>The history does not tell files apart, so resumed parts know each other by their number.</summary>
+    /// <param name="batch">The first one in <c>-resume</c>.</param>
+    /// <returns>The number of all parts that follow it with this content.</returns>
+    public ulong RecognizeSuccessors(EventId batch)
+    {
+        ulong number = 1 + ((Content ^ batch.Hash) % RolloutMark.NumberMax);
+        _numbers.Add(number);
+        return number;
+    }
+
+    /// <returns>The default for none.</returns>
+    public EventId LastOf(string node) => _last.GetValueOrDefault(node)?.Id ?? default;
+
+    /// <returns>The command by which the node has told its identity before this batch; null if unknown.</returns>
+    public EventId? IdentityBefore(string node, EventId batch) => Find(batch) is { } entry
+        ? _identities.FindLast(one => one.Id.Time < batch.Time && Names(one, node)
+            && Math.Abs(entry.At - one.At) < IdentityMillisecondsMax)?.Id
+        : null;
+
+    /// <returns>Those of the nodes that no part of this batch's rollout has named; none if that is unknown.</returns>
+    public List<string> Unreached(List<string> nodes, EventId batch) => Find(batch) is { Rollout.Time: > 0 } first
+        ? nodes.FindAll(node => !_events.Exists(one => one.Id.Time >= first.Rollout.Time && Names(one, node)
+            && one.Payload.AsSpan().SequenceEqual(first.Payload)))
+        : [];
 
     /// <returns>Those of the nodes that no event has named since that Lamport time; none if that is unknown.</returns>
     public List<string> Unnamed(List<string> nodes, ulong since) => _events.Exists(one => one.Id.Time == since)
@@ -127,28 +212,35 @@ internal sealed class RolloutHistory(
         || (report is { State: RunState.Ended, IsFromNewAgent: false }
             && !report.LastResults.TrueForAll(static result => result.Kind.IsRefusal));
 
+    private static void Keep(List<HistoryEntry> entries, HistoryEntry entry)
+    {
+        entries.Add(entry);
+        entries.RemoveRange(0, entries.Count > 2 * EventCountMax ? EventCountMax : 0);
+    }
+
+    private HistoryEntry? Find(EventId id) => _events.Find(one => one.Id == id);
+
+    private bool HasPayload(HistoryEntry entry) => entry.Payload.AsSpan().SequenceEqual(request.Payload);
+
     private void ReadEvents()
     {
         bool isCommand = request.Target?.Command is not null;
-        long since = (DateTimeOffset.UtcNow - _age).ToUnixTimeMilliseconds();
-        client.Call(RpcCommands.History, new HistoryRequest(since, request.Name.ToString(), Follow: false));
-        client.EndRecordsWithin(TimeSpan.FromMinutes(5));
-        bool isOver = client.Follow<HistoryRecord>(record =>
+        ReadEntries(client, request.Name.ToString(), entry =>
         {
-            HistoryEntry entry = record.Entry;
+            LatestTime = Math.Max(LatestTime, entry.IsOfEvent ? entry.Id.Time : 0);
             if (isCommand ? IsBatch(entry) || IsCheck(entry) : entry.Kind == HistoryEntry.Event)
             {
-                _events.Add(entry);
-                _events.RemoveRange(0, _events.Count > 2 * EventCountMax ? EventCountMax : 0);
+                Keep(_events, entry);
             }
-
-            return !record.IsEnd;
+            else if (entry.Kind == HistoryEntry.CommandEvent && CheckSender.AsksIdentity(entry.Payload))
+            {
+                Keep(_identities, entry);
+            }
+            else if (entry.Kind == HistoryEntry.Fetch)
+            {
+                _transfers.Add(entry.Id.Time);
+            }
         });
-        if (!isOver)
-        {
-            throw new RpcClientException(RpcClient.ConnectionEnded, isAway: true);
-        }
-
         _events.Sort(static (one, other) => EventId.Compare(one.Id, other.Id));
     }
 }

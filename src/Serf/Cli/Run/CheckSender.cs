@@ -27,6 +27,9 @@ internal sealed class CheckSender(RpcClient client, SignFlag sign, HealthFlags f
     private const string Identify =
         "read s </proc/$PPID/stat;set -- ${s##*)};echo;echo \"$(cat " + BootIdPath + ")/$PPID/${20}\"";
 
+    // Sent as a last check. Its place in the history is what counts, because the node may be away.
+    private const string Timeout = "false # timed out";
+
     private static readonly RemoteCommand _options = new(TrySeconds);
 
     /// <summary>The longest wait for one try, with the time to kill it.</summary>
@@ -37,7 +40,12 @@ internal sealed class CheckSender(RpcClient client, SignFlag sign, HealthFlags f
 
     /// <summary>The bytes of the longest command.</summary>
     public int PayloadSize =>
-        Math.Max(ByteText.ToBytes(flags.Check).Length, flags.AwaitsReturn ? Identify.Length : 0);
+        Math.Max(ByteText.ToBytes(flags.Check).Length, flags.AwaitsReturn ? Identify.Length : Timeout.Length);
+
+    public static bool AsksIdentity(byte[]? command) => ByteText.FromBytes(command) == Identify;
+
+    /// <summary>Whether the command is that of <see cref="RecordTimeout"/>.</summary>
+    public static bool IsTimeout(byte[]? command) => ByteText.FromBytes(command) == Timeout;
 
     /// <summary>Refuses a rollout that could not be checked, before it changes anything.</summary>
     /// <exception cref="CommandException">The check is too long.</exception>
@@ -94,6 +102,19 @@ internal sealed class CheckSender(RpcClient client, SignFlag sign, HealthFlags f
     public Dictionary<string, EventReport> Check(List<string> nodes, TimeSpan limit) =>
         Run(flags.Check, TargetOf(nodes, isCheck: true), limit, SilenceTime);
 
+    /// <summary>Tells later rollouts that these nodes have failed, although their command has succeeded.</summary>
+    public void RecordTimeout(CliContext context, List<string> nodes)
+    {
+        try
+        {
+            _ = Send(Timeout, TargetOf(nodes, isCheck: true));
+        }
+        catch (RpcClientException exception) when (!exception.IsAway)
+        {
+            Hint.Write(context, "the next rollout will not know of this failure: " + exception.Message);
+        }
+    }
+
     /// <returns>The last report of each node on a command.</returns>
     public Dictionary<string, EventReport> Read(string id, TimeSpan limit, TimeSpan silence)
     {
@@ -123,10 +144,13 @@ internal sealed class CheckSender(RpcClient client, SignFlag sign, HealthFlags f
         }
     }
 
-    private Dictionary<string, EventReport> Run(string command, EventTarget target, TimeSpan limit, TimeSpan silence)
+    private Dictionary<string, EventReport> Run(string text, EventTarget target, TimeSpan limit, TimeSpan silence) =>
+        Read(Send(text, target), limit, silence);
+
+    private string Send(string command, EventTarget target)
     {
         EventRequest request =
             new(RemoteCommand.EventName, ByteText.ToBytes(command), Coalesce: false, lifetime) { Target = target };
-        return Read(client.Publish(sign.Sign(request)), limit, silence);
+        return client.Publish(sign.Sign(request));
     }
 }
