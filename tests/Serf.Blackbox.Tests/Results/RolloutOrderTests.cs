@@ -90,7 +90,7 @@ public sealed class RolloutOrderTests : CommandCluster
         File.Delete(PathOf("broken-web2"));
         AssertEnds(0, "2 of 2", Roll(webs[0], kind, "v1"));
 
-        AssertEnds(1, "something newer has run since on web1. Nothing was sent", Resume(webs[0], stopped));
+        AssertEnds(1, "something newer has run since on web1, web2. Nothing was sent", Resume(webs[0], stopped));
     }
 
     [Theory]
