@@ -123,7 +123,10 @@ internal sealed class JobConnection(
         FinishJobRequest end = new() { Run = record.Run, Failure = "", Releases = _givesBack };
         try
         {
-            await (end.Releases ? default : handler(job, cancel)).ConfigureAwait(false);
+            if (!end.Releases)
+            {
+                await handler(job, cancel).ConfigureAwait(false);
+            }
         }
         catch (Exception) when (_givesBack)
         {

@@ -143,7 +143,8 @@ public sealed class JobTests : IAsyncDisposable
                 .Contains("\"workers\":[]", StringComparison.Ordinal),
             "the stop");
         (isInTime ? _held.Release : (Action)timeout.Cancel)();
-        await stopping.WaitAsync(_long).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await stopping.WaitAsync(_long).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
         Assert.Single(_held.Begun);
         _held.Release();

@@ -190,8 +190,8 @@ internal static class Settings
     public static readonly TextSetting RpcGroup = new("rpc_group", Commands)
     {
         Flag = "rpc-group=GROUP",
-        Help = "Group that may use the RPC Unix socket: a number, or a name in /etc/group. The agent must be a "
-            + "member, or root.",
+        Help = "Group that may use the RPC Unix socket. Give a number, or a name in /etc/group. The agent must be "
+            + "a member, or root.",
     };
 
     public static readonly TextSetting RpcMode = new("rpc_mode", Commands)

@@ -58,8 +58,6 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
 
           $ serf agent -node=web1 -bind=10.0.0.11 -join=10.0.0.10 -tag role=web \
               -event-handler='user:deploy=/opt/deploy.sh'
-          $ serf agent -join=10.0.0.10 -event-handler='query:load=uptime' \
-              -event-handler='member-join,member-leave,member-failed=/opt/update-lb'
         """;
 
     /// <summary>The flags are generated from the settings table.</summary>
