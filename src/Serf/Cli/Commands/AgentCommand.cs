@@ -56,8 +56,8 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
 
         Examples:
 
-          $ serf agent -node=web1 -bind=10.0.0.11 -join=10.0.0.10 -tag role=web \
-              -event-handler='user:deploy=/opt/deploy.sh'
+          $ serf agent -bind=10.0.0.11 -event-handler='user:deploy=/opt/deploy.sh'
+          $ serf agent -join=10.0.0.11 -tag role=web -event-handler='query:load=uptime'
         """;
 
     /// <summary>The flags are generated from the settings table.</summary>

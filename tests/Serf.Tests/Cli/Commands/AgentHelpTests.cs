@@ -40,7 +40,7 @@ public sealed class AgentHelpTests
                 .Select(line => line.Split('\'')[1]),
         ];
 
-        Assert.Equal(3, specifications.Length);
+        Assert.Equal(2, specifications.Length);
         Assert.All(specifications, specification =>
         {
             AgentMachine machine = new(() => "h", _ => true);
