@@ -17,6 +17,7 @@ internal sealed class ClusterService(
     ISerfCluster cluster,
     IOptions<SerfHostingOptions> options,
     IEnumerable<HandlerRegistration> handlers,
+    IEnumerable<JobRegistration> jobHandlers,
     IServiceProvider services) : IHostedLifecycleService
 {
     // For handlers that were canceled. One that ignores its token must not block the exit.
@@ -78,6 +79,14 @@ internal sealed class ClusterService(
     private async Task OpenAsync()
     {
         ClusterFront? front = cluster as ClusterFront;
+        bool isEmbedded = front is { Backend: null }
+            ? string.IsNullOrEmpty(options.Value.Agent)
+            : front is { Backend: not IJobBackend };
+        if (isEmbedded && jobHandlers.Any())
+        {
+            throw ClusterErrors.NoJobs();
+        }
+
         foreach ((string? name, Type handler) in handlers.Distinct())
         {
             _running.Add(await (front ?? throw NoHandlers())

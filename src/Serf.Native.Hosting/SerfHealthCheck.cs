@@ -1,10 +1,11 @@
 using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Serf.Native.Front;
 
 namespace Serf.Native;
 
-/// <summary>Reports whether this instance is in a cluster of the expected size.</summary>
+/// <summary>Reports whether this instance is in a cluster of the expected size, and can take its jobs.</summary>
 internal sealed class SerfHealthCheck(ISerfCluster cluster, int aliveMin) : IHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken) =>
@@ -19,6 +20,11 @@ internal sealed class SerfHealthCheck(ISerfCluster cluster, int aliveMin) : IHea
                 : state == ClusterState.Joining ? "The node has not joined a cluster yet"
                 : "Not connected to the agent";
             return HealthCheckResult.Unhealthy(problem, cluster.Completion.Exception?.InnerException);
+        }
+
+        if (cluster is ClusterFront { Backend: IJobBackend { HandlerRefusal: { } refusal } })
+        {
+            return HealthCheckResult.Unhealthy(refusal);
         }
 
         int alive = 0;

@@ -49,7 +49,7 @@ public static class SerfHostingExtensions
 
     /// <summary>
     /// Adds the check <c>serf</c>, which is meant for readiness. It is unhealthy until the node has joined, if it has
-    /// stopped, and without a connection to the agent.
+    /// stopped, without a connection to the agent, and while the agent refuses a handler for jobs.
     /// </summary>
     /// <param name="checks">The health checks of a host with <c>AddSerf</c>.</param>
     /// <param name="aliveMin">With fewer alive members, including this one, the check is degraded.</param>

@@ -13,7 +13,7 @@ internal static class Examples
             EncryptionKey = key,
             Tags = { ["role"] = "web" },
         });
-        await using ISerfCluster client = await SerfCluster.ConnectAsync(new() { Address = "127.0.0.1:7373" });
+        await using ISerfCluster client = await SerfCluster.ConnectAsync(new());
     }
 
     public static async Task QueryAsync(ISerfCluster cluster)

@@ -23,12 +23,15 @@ internal sealed partial class AgentClient : IJobBackend
 
     // The session in which each name was last seen to be a queue.
     private readonly ConcurrentDictionary<ByteString, AgentSession> _queues = new(ByteString.Comparer);
+    private readonly ConcurrentDictionary<JobWorker, string> _refusals = new();
+
+    public string? HandlerRefusal => _refusals.Values.FirstOrDefault();
 
     public async ValueTask<IJobWorker> HandleJobsAsync(
         WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler, ClusterFeed feed,
         CancellationToken cancel)
     {
-        JobWorker worker = new(_link, work, handler, feed);
+        JobWorker worker = new(_link, work, handler, feed, _refusals);
         await worker.StartAsync(cancel).ConfigureAwait(false);
         return worker;
     }
@@ -72,6 +75,17 @@ internal sealed partial class AgentClient : IJobBackend
             Node = string.IsNullOrEmpty(job.Node) ? null : job.Node,
             Failure = status == JobStatus.Failed ? job.Reason.ToString() : null,
         };
+    }
+
+    // The agent keeps the last bytes of an output, which can begin with up to three of a character's four.
+    private static string DecodeTail(ReadOnlySpan<byte> output)
+    {
+        for (int skipped = 0; skipped < 3 && output is [>= 0x80 and < 0xC0, ..]; skipped++)
+        {
+            output = output[1..];
+        }
+
+        return Encoding.UTF8.GetString(output);
     }
 
     /// <summary>Makes a call that may be repeated, and repeats it if the agent is lost.</summary>
@@ -203,7 +217,7 @@ internal sealed partial class AgentClient : IJobBackend
                 && record.Results?.LastOrDefault(run => run.Result.IsSuccess && (record.IsJob || record.HasRunJob
                     || run.Result.Command.Split(' ')[0] == "client")).Result is { } success)
             {
-                string text = Encoding.UTF8.GetString(success.Output);
+                string text = DecodeTail(success.Output);
                 output.TrySetResult(new() { Status = JobStatus.Succeeded, Node = node, Output = text });
             }
 

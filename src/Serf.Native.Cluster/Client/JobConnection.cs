@@ -18,15 +18,18 @@ internal sealed class JobConnection(
     AgentConnection connection, WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler,
     ClusterFeed feed)
 {
+    // After this time, the agent no longer waits for a run that it has canceled.
+    private static readonly TimeSpan _cancelTimeout = TimeSpan.FromSeconds(2);
+
     private readonly Lock _lock = new();
     private readonly string _queue = work.Name.ToString();
-    private readonly Dictionary<int, CancellationTokenSource> _runs = [];
+    private readonly Dictionary<int, (string Id, CancellationTokenSource Source)> _runs = [];
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ulong _sequence;
     private bool _isOver;
     private volatile bool _givesBack;
 
-    /// <summary>No further job comes, and no handler runs.</summary>
+    /// <summary>No further job comes, and each run has ended or is released.</summary>
     public Task Ended => _ended.Task;
 
     /// <summary>Registers the handler. After an exception the connection is closed.</summary>
@@ -62,10 +65,25 @@ internal sealed class JobConnection(
             }
 
             _givesBack = true;
-            foreach (CancellationTokenSource run in _runs.Values)
+            foreach ((_, CancellationTokenSource run) in _runs.Values)
             {
                 _ = run.CancelAsync();
             }
+        }
+    }
+
+    /// <summary>Gives back the jobs whose handlers still run. The agent would count a disconnect as a crash.</summary>
+    public void Release()
+    {
+        lock (_lock)
+        {
+            foreach (int run in _runs.Keys)
+            {
+                _ = connection.Call(RpcCommands.FinishJob, new() { Run = run, Failure = "", Releases = true });
+            }
+
+            _runs.Clear();
+            _ = _isOver && _ended.TrySetResult();
         }
     }
 
@@ -97,11 +115,12 @@ internal sealed class JobConnection(
             {
                 case WorkRecord.Job:
                     // Without a timer, the source needs no disposal, which could overtake its cancellation.
-                    CancellationTokenSource run = _runs[record.Run] = new();
+                    CancellationTokenSource run = new();
+                    _runs[record.Run] = (record.Id, run);
                     _ = Task.Run(() => RunAsync(record, run.Token));
                     break;
-                case WorkRecord.Cancel:
-                    _ = _runs.GetValueOrDefault(record.Run)?.CancelAsync();
+                case WorkRecord.Cancel when _runs.TryGetValue(record.Run, out (string, CancellationTokenSource) open):
+                    _ = CancelAsync(record.Run, open);
                     break;
                 case WorkRecord.End:
                     End();
@@ -110,6 +129,21 @@ internal sealed class JobConnection(
         }
 
         return true;
+    }
+
+    private async Task CancelAsync(int number, (string Id, CancellationTokenSource Source) run)
+    {
+        string job = $"serf: Job {run.Id} of '{_queue}'";
+        feed.Log.Write(LogLevel.Warn, $"{job} is canceled: it has timed out, or the agent stops");
+        _ = run.Source.CancelAsync();
+        await Task.Delay(_cancelTimeout).ConfigureAwait(false);
+        lock (_lock)
+        {
+            if (_runs.ContainsKey(number))
+            {
+                feed.Log.Write(LogLevel.Warn, $"{job} ignores its cancellation, and keeps its slot until it returns");
+            }
+        }
     }
 
     private async Task RunAsync(WorkRecord record, CancellationToken cancel)

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Threading;
 using System.Threading.Tasks;
@@ -9,14 +10,15 @@ using Serf.Rpc.Protocol;
 namespace Serf.Native.Client;
 
 /// <summary>Keeps a handler for jobs registered, over the agent's restarts, until it is stopped.</summary>
+/// <param name="refusals">Has the reason for as long as the agent refuses this handler.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The token sources have no timer, and runs may still use them")]
 internal sealed class JobWorker(
-    AgentLink link, WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler, ClusterFeed feed)
-    : IJobWorker
+    AgentLink link, WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler, ClusterFeed feed,
+    ConcurrentDictionary<JobWorker, string> refusals) : IJobWorker
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(250);
 
-    // How long canceled handlers have to end, so that their jobs go back without counting as a crash.
+    // How long canceled handlers have to end, before their jobs go to other workers.
     private static readonly TimeSpan _cancelTimeout = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -84,6 +86,8 @@ internal sealed class JobWorker(
             {
                 current.GiveBack("the handler has no more time");
                 await current.Ended.WaitAsync(_cancelTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                current.Release();
+                await current.Ended.WaitAsync(link.Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             current.Close();
@@ -99,11 +103,13 @@ internal sealed class JobWorker(
             {
                 await Task.Delay(logged.Length == 0 ? _pause : 8 * _pause, stop).ConfigureAwait(false);
                 JobConnection opened = await OpenAsync(stop).ConfigureAwait(false);
+                refusals.TryRemove(this, out _);
                 feed.Log.Write(LogLevel.Info, $"serf: Taking jobs of '{work.Name}'");
                 return opened;
             }
             catch (OperationCanceledException)
             {
+                refusals.TryRemove(this, out _);
                 return null;
             }
             catch (ClusterException exception)
@@ -111,7 +117,8 @@ internal sealed class JobWorker(
                 if (exception.Error != ClusterError.AgentUnreachable && exception.Message != logged)
                 {
                     logged = exception.Message;
-                    feed.Log.Write(LogLevel.Err, $"serf: Cannot take jobs of '{work.Name}': {logged}");
+                    string refusal = refusals[this] = $"Cannot take jobs of '{work.Name}': {logged}";
+                    feed.Log.Write(LogLevel.Err, $"serf: {refusal}");
                 }
             }
         }

@@ -8,6 +8,9 @@ namespace Serf.Native.Front;
 /// <summary>An <see cref="IClusterBackend"/> that has work queues.</summary>
 internal interface IJobBackend
 {
+    /// <summary>Why a handler takes no jobs; null unless the agent refuses one.</summary>
+    string? HandlerRefusal { get; }
+
     /// <returns>The ID of the job.</returns>
     ValueTask<string> SendJobAsync(OutgoingEvent job, CancellationToken cancel);
 

@@ -6,6 +6,9 @@ using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Serf.Library.Tests.Hosting;
 using Serf.Native;
 using Serf.Native.Client;
@@ -155,6 +158,86 @@ public sealed class JobTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Stops_do_not_count_against_a_job_that_ignores_its_token()
+    {
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
+        _held.IgnoresToken = true;
+        string id = await client.SendJobAsync("q", "x");
+        for (int stop = 1; stop <= 3; stop++)
+        {
+            await using TestHost host = await StartHostAsync("Agent=" + agent.RpcAddress);
+            await _held.UntilBegunAsync(stop);
+            await host.Host.StopAsync(new CancellationToken(canceled: true)).WaitAsync(_long).ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        _held.Release();
+        await client.HandleJobsAsync("q", _held.HandleAsync);
+        Assert.Equal(JobStatus.Succeeded, (await ResultAsync(client, id)).Status);
+        Assert.Equal([1, 1, 1, 1], _held.Begun.Select(static job => job.Attempt));
+    }
+
+    [Fact]
+    public async Task A_timeout_is_logged_and_so_is_a_handler_that_ignores_it()
+    {
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
+        await using TestHost host = await TestHost.StartAsync("app", null, "Agent=" + agent.RpcAddress);
+        await host.Cluster.HandleJobsAsync(
+            "q", (job, _) => _held.HandleAsync(job, default), new() { Timeout = TimeSpan.FromMilliseconds(100) });
+
+        string id = await client.SendJobAsync("q", "x");
+
+        foreach (string text in (string[])[$"{id} of 'q' is canceled", $"{id} of 'q' ignores its cancellation"])
+        {
+            await TestHost.UntilAsync(
+                () => host.Lines.Any(
+                    line => line.Level == LogLevel.Warning && line.Text.Contains(text, StringComparison.Ordinal)),
+                text);
+        }
+
+        _held.Release();
+    }
+
+    [Fact]
+    public async Task A_host_is_unhealthy_while_its_agent_refuses_the_handler()
+    {
+        (AgentProcess agent, _) = await StartAsync("a");
+        await using TestHost host = await StartHostAsync("Agent=" + agent.RpcAddress);
+
+        agent.Kill();
+        await agent.StartAsync();
+        await TestHost.UntilAsync(
+            async () => (await host.Get<HealthCheckService>().CheckHealthAsync()).Entries["serf"]
+                is { Status: HealthStatus.Unhealthy, Description: { } text }
+                && text.StartsWith("Cannot take jobs of 'q'", StringComparison.Ordinal),
+            "the refusal");
+
+        agent.Kill();
+        await agent.StartAsync(StoreOf(agent));
+        await TestHost.UntilAsync(async () => await host.HealthAsync() != HealthStatus.Unhealthy, "the handler");
+    }
+
+    [Fact]
+    public async Task An_output_that_is_cut_begins_with_a_whole_character()
+    {
+        (_, ISerfCluster client) = await StartAsync("a");
+        await client.HandleJobsAsync(
+            "long",
+            static (job, _) =>
+            {
+                job.Output = Faces(2000) + job.Text;
+                return default;
+            });
+
+        foreach (string end in (string[])["a", "ab", "abc", "abcd"])
+        {
+            Assert.Equal(Faces(1023) + end, (await ResultAsync(client, await client.SendJobAsync("long", end))).Output);
+        }
+
+        static string Faces(int count) => string.Concat(Enumerable.Repeat("\U0001F600", count));
+    }
+
+    [Fact]
     public async Task An_unsigned_job_of_a_protected_queue_never_reaches_the_handler()
     {
         AgentProcess agent = _fixture.NewAgent("a");
@@ -219,9 +302,12 @@ public sealed class JobTests : IAsyncDisposable
     {
         await using ISerfCluster node = await SerfCluster.StartAsync(new() { Name = "a", Bind = "127.0.0.1:0" });
         await AssertRefusedAsync(ClusterError.Unsupported, node);
-        await using TestHost host = NewHost();
+        StartWitness witness = new();
+        await using TestHost host = new(
+            "app", serf => serf.AddJobHandler<HeldJobs>("q").Services.AddHostedService(_ => witness));
         ClusterException error = await Assert.ThrowsAsync<ClusterException>(() => host.Host.StartAsync());
         Assert.Contains("embedded node", error.Message, StringComparison.Ordinal);
+        Assert.False(witness.HasStarted);
     }
 
     private static string StoreOf(AgentProcess agent) => $"-event-store={agent.Folder}/store";
@@ -264,12 +350,27 @@ public sealed class JobTests : IAsyncDisposable
         return host;
     }
 
+    private sealed class StartWitness : IHostedService
+    {
+        public bool HasStarted { get; private set; }
+
+        public Task StartAsync(CancellationToken cancellationToken)
+        {
+            HasStarted = true;
+            return Task.CompletedTask;
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+
     /// <summary>Its runs last until the test releases them.</summary>
     private sealed class HeldJobs : IClusterJobHandler
     {
         private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public ConcurrentQueue<ClusterJob> Begun { get; } = [];
+
+        public bool IgnoresToken { get; set; }
 
         public void Release() => _released.TrySetResult();
 
@@ -278,7 +379,7 @@ public sealed class JobTests : IAsyncDisposable
         public async ValueTask HandleAsync(ClusterJob job, CancellationToken cancel)
         {
             Begun.Enqueue(job);
-            await _released.Task.WaitAsync(cancel);
+            await _released.Task.WaitAsync(IgnoresToken ? default : cancel);
             job.Output = "did " + job.Text;
         }
     }
