@@ -231,7 +231,10 @@ public sealed class JobTests : IAsyncDisposable
 
         foreach (string end in (string[])["a", "ab", "abc", "abcd"])
         {
-            Assert.Equal(Faces(1023) + end, (await ResultAsync(client, await client.SendJobAsync("long", end))).Output);
+            JobResult result = await ResultAsync(client, await client.SendJobAsync("long", end));
+
+            // Escaped, because the test runner loses a failure whose message has half a surrogate pair.
+            Assert.Equal(Uri.EscapeDataString(Faces(1023) + end), Uri.EscapeDataString(result.Output!));
         }
 
         static string Faces(int count) => string.Concat(Enumerable.Repeat("\U0001F600", count));
