@@ -42,6 +42,7 @@ public sealed partial class PageTests : BlackboxTest
         string[] shown =
         [
             .. File.ReadLines(Path.Combine(root, page))
+                .TakeWhile(line => !line.StartsWith("## ", StringComparison.Ordinal))
                 .Where(line => line.StartsWith("    ", StringComparison.Ordinal))
                 .Select(line => TimeOrId().Replace(line.Trim(), "*")),
         ];

@@ -53,7 +53,7 @@ public sealed class LostOutputTests : BlackboxTest
     public void A_monitor_that_is_stuck_in_a_pipe_ends_at_an_interrupt()
     {
         Agent agent = Start("n1");
-        string payload = new('x', 480);
+        string payload = new('x', 450);
         CliResult result = Shell(
             $$"""
             mkfifo '{{PathOf("pipe")}}'

@@ -35,6 +35,9 @@ public sealed partial class FakeSshTests : CommandCluster
     {
         string sign = $"-sign={PathOf("anna")}";
         _web.Run("event", "-wait", Archive(), "deploy", "v0");
+
+        // The plan of a rollout depends on whether the last one has failed.
+        Assert.Equal(1, _web.Cli("run", sign, "-batch=1", "--", "false").ExitCode);
         string[] commands =
         [
             "members", "members -format=json", "members -name=(", "rtt nobody", "keys -list", "queue", "wait -alive=1",

@@ -103,6 +103,7 @@ public sealed class CrossArgumentTests : CrossTest
                 "the original does not say what a duration looks like"),
             new("serf (version -h|-h -v|-x version)", Side.Cli, @"(?s)(?<=\Astatus \d\n).*", "HELP\n",
                 "the original's version has no help text"),
+            AllowedDifference.Hint("members -rpc-addr=[0-9.]+", "an address without a port may be meant for ssh"),
             .. AllowedDifference.Usage("serf .*|.* -h", Side.Cli),
             new("serf .*", Side.Cli,
                 @"(?m)^(unknown (command|flag) |a command is missing|One of -install|At least one of -set).*$",
@@ -120,7 +121,8 @@ public sealed class CrossArgumentTests : CrossTest
             {
                 CliResult result = corner.RunWith(Nowhere(), arguments);
                 Xunit.Assert.Matches("^[A-Za-z0-9+/]{43}=\n$", result.Output);
-                Xunit.Assert.Equal((string.Empty, 0), (result.Error, result.ExitCode));
+                Xunit.Assert.Matches(arguments.Length == 1 ? @"\A\z" : @"\A(Warning: the arguments .*\n)?\z", result.Error);
+                Xunit.Assert.Equal(0, result.ExitCode);
             }
         }
     }
