@@ -15,7 +15,7 @@ public static class Coverage
     public const int Size = 1 << 15;
 
     /// <summary>The largest number of blocks.</summary>
-    public const int BlockCountMax = 1 << 16;
+    public const int BlockCountMax = 1 << 17;
 
     private static readonly byte[] _map = new byte[Size];
     private static readonly bool[] _blocks = new bool[BlockCountMax];
