@@ -6,7 +6,6 @@ using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Rollouts;
 
