@@ -34,6 +34,9 @@ internal sealed class QueueShutdown(
     private IncomingCall? _lastCall;
     private bool _isHandedOver;
 
+    // No member that was asked has stored the table, so claims must go on asking this node.
+    private bool _hasHandoverFailed;
+
     private bool IsIdle => attempts.Held.Count == 0 && collisions.IsIdle;
 
     /// <inheritdoc cref="SerfNode.FinishJobs"/>
@@ -87,7 +90,7 @@ internal sealed class QueueShutdown(
         // A table that is being fetched is worth more than the limit, which is meant for the runs.
         if ((isTold && _isHandedOver) || (_endAt <= now && (_isHandedOver || !IsIdle)))
         {
-            if (IsIdle && behind == 0)
+            if (IsIdle && behind == 0 && !_hasHandoverFailed)
             {
                 registry.Traits |= HelloTraits.Stopped;
                 registry.OnChanged(now);
@@ -108,7 +111,7 @@ internal sealed class QueueShutdown(
             ?? stores.Find(static _ => true);
         if (next is null || _asked.Count >= HandoverCountMax)
         {
-            _isHandedOver = true;
+            (_isHandedOver, _hasHandoverFailed) = (true, _asked.Count > 0);
             WarnOfJobs();
             return;
         }
