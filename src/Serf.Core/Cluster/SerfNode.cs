@@ -237,7 +237,7 @@ internal sealed partial class SerfNode
         _broadcasts.Start(now);
         Swim.Start(now);
         _events.Stored?.CatchUp.Start(now);
-        _workQueue.Start(now);
+        _workQueue.Start(WasAlone(now), now);
         Files.Start(_storeEnd, now);
         _succession.Start(now);
         _reconnect.Start(_node.Snapshot?.KnownPeers, now);
@@ -506,6 +506,11 @@ internal sealed partial class SerfNode
     }
 
     internal static string Text(ulong value) => value.ToString(CultureInfo.InvariantCulture);
+
+    // A node that has retired has forgotten its members, but its store still has their lineage.
+    private bool WasAlone(Instant now) => Absent.AreLastPeersStored && (Absent.HasBeenInCluster
+        ? Absent.IsLastMember(now)
+        : !Absent.ExpectsAny(now) && _events.Stored is { Writer.Lineages.Count: 0 });
 
     private void SetClocks(LamportClock memberClock, SnapshotLog? snapshot)
     {

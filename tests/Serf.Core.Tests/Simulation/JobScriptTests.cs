@@ -34,6 +34,26 @@ public sealed class JobScriptTests
         Assert.Equal(1, script.World.Report.Excuses[JobExcuses.AgainAsNobodyKnew]);
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public void A_restarted_worker_waits_for_its_cluster_only_if_it_had_one(int count, bool runs)
+    {
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Store]).Found(count);
+        SimJob first = script.Send(0);
+        script.RunUntil(() => first.Turns is [{ IsDone: true }]);
+        script.Run(3);
+        Assert.All(Enumerable.Range(0, count), slot => script.Agent(slot).Kill(isPowerLost: true));
+        script.StartAlone(0);
+        script.Run(6);
+
+        SimJob job = script.Send(0);
+        script.Run(2);
+
+        Assert.Equal(runs, job.Turns is [{ IsDone: true }]);
+        Assert.Single(first.Turns);
+    }
+
     [Fact]
     public void A_worker_whose_journal_has_lost_a_failure_takes_it_from_an_earlier_release()
     {

@@ -89,6 +89,9 @@ internal sealed class JobScript
     /// <param name="joins">False to wait for <see cref="Join"/>.</param>
     public void Start(int slot, bool joins = true) => _jobs.Start(Machine(slot), isLoner: !joins);
 
+    /// <summary>Starts a machine whose configuration has no join address.</summary>
+    public void StartAlone(int slot) => _jobs.Start(Machine(slot), isLoner: true, mayWorkAlone: true);
+
     public void Join(int slot) => _jobs.Join(Agent(slot));
 
     /// <inheritdoc cref="JobRecorder.Send"/>

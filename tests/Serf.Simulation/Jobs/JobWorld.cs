@@ -287,7 +287,7 @@ internal sealed class JobWorld
     public SimAgent Start(Machine machine, bool isLoner, bool mayWorkAlone = false)
     {
         bool isFirst = machine.LifeCount == 0;
-        bool expectsPeers = !isFirst || (machine.Slot > 0 && !mayWorkAlone);
+        bool expectsPeers = !mayWorkAlone && (!isFirst || machine.Slot > 0);
         machine.Start(expectsPeers);
         SimAgent agent = machine.Agent!;
         agent.Host.HasJoined = isFirst && machine.Slot == 0;

@@ -160,9 +160,10 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _requester.Wake(now);
     }
 
-    public void Start(Instant now)
+    /// <param name="wasAlone">The last run has left no member behind that could have run this node's jobs.</param>
+    public void Start(bool wasAlone, Instant now)
     {
-        _guard.Start(Node.Options.ExpectsPeers || _eventState.HasPast, now);
+        _guard.Start(Node.Options.ExpectsPeers || (_eventState.HasPast && !wasAlone), now);
         if (_scanner is null)
         {
             return;
