@@ -92,6 +92,45 @@ public sealed class CompetingRolloutTests : CommandCluster
         Assert.Equal(exitCode == 1, retry.Output.Contains("has run here", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("-wait", false, "web1=v2", true)]
+    [InlineData("-wait", true, "web1=v2", true)]
+    [InlineData("-batch=1", true, "web1=v2", true)]
+    [InlineData("-wait", true, "web1=v2 web1=v1", false)]
+    [InlineData("-wait", true, "web3=v2", false)]
+    [InlineData("-coalesce=false", false, "web1=v2", false)]
+    public void A_node_that_the_newer_version_has_not_reached_refuses_the_retry_of_any_client(
+        string flag, bool restarts, string later, bool isRefused)
+    {
+        string handler = $"-event-handler=user:deploy=test ! -e {Folder}/$SERF_SELF_NAME.broken && {Install("$(cat)")}";
+        string socket = PathOf("http.sock");
+        Agent first = Node("web1", null, handler, $"-http-addr=unix://{socket}");
+        Agent[] webs = [first, Node("web2", first, handler), Node("web3", first, handler)];
+        Array.ForEach(webs, one => Array.ForEach(webs, other => AwaitStatus(one, other, "alive")));
+        Write("web2.broken", "");
+        string id = first.Cli("event", "-wait", flag, "-node=web1", "-node=web2", "deploy", "v1").Output
+            .Split("Event ")[^1].Split('\n')[0];
+        File.Delete(PathOf("web2.broken"));
+        foreach (string[] sent in later.Split(' ').Select(one => one.Split('=')))
+        {
+            webs[1].Run("event", "-wait", $"-node={sent[0]}", "deploy", sent[1]);
+        }
+
+        if (restarts)
+        {
+            End(webs[1], Signal.Terminate);
+            webs[1] = Return("web2", first);
+            Array.ForEach(webs, one => Array.ForEach(webs, other => AwaitStatus(one, other, "alive")));
+        }
+
+        using HttpPort port = new(socket);
+        string answer = port.Post($"/v1/events/{id}/retry?wait=60s&counts=true", "").Body;
+
+        Assert.Contains(isRefused ? "was sent to web1;" : "\"success\":true", answer, StringComparison.Ordinal);
+        Assert.Equal(isRefused ? 1 : 0, first.Cli("event", $"-retry={id}").ExitCode);
+        Assert.Equal(!isRefused, File.Exists(PathOf("web2.version")));
+    }
+
     [Fact]
     public void Other_files_with_the_same_payload_are_another_version()
     {

@@ -188,17 +188,19 @@ public sealed class RolloutOrderTests : CommandCluster
     }
 
     [Theory]
-    [InlineData("-skip=web3", 1, "a newer 'deploy' event has run on web1, web2, web4. Nothing was retried")]
-    [InlineData("-node=web4", 0, "Hint: a newer 'deploy' event has run on web4\n")]
-    [InlineData(null, 0, "Hint: this retries one batch only. Its rollout has not begun on web4;")]
-    public void The_retry_of_a_batch_looks_at_the_other_nodes(string? newer, int exitCode, string text)
+    [InlineData("web3", "-skip=web3", 1, "web3: .*refused: the newer event .* was sent to web")]
+    [InlineData("web3", "-node=web1", 1, "web3: .*refused: the newer event .* was sent to web1;")]
+    [InlineData("web1", "-skip=web1", 1, "web1: .*refused: the newer event .* was sent to web")]
+    [InlineData("web3", "-node=web4", 0, "Hint: this has retried one batch only. Its version is not on web4;")]
+    [InlineData("web3", null, 0, "Hint: this has retried one batch only. Its version is not on web4;")]
+    public void The_retry_of_a_batch_looks_at_the_other_nodes(string failed, string? newer, int exitCode, string text)
     {
         Agent[] webs = Fleet(4);
-        string id = StoppedOn("web3", webs[0], "event").Output.Split("Event ")[^1].Split('\n')[0];
+        string id = StoppedOn(failed, webs[0], "event").Output.Split("Event ")[^1].Split('\n')[0];
         Assert.True(newer is null || Roll(webs[0], "event", "v3", newer).ExitCode == 0);
 
         AssertEnds(exitCode, text, webs[0].Cli("event", $"-retry={id}"));
-        Assert.Equal(2 - exitCode, Recorded("runs").Count(node => node == "web3"));
+        Assert.Equal(2 - exitCode, Recorded("runs").Count(node => node == failed));
     }
 
     [Fact]

@@ -77,10 +77,10 @@ internal sealed class AgentStore : IStoreRunner, IStoredResults
         return _ => found(userEvent, results);
     });
 
-    public void FindNewerRun(UserEvent userEvent, Action<EventId?> found) => Run((store, _) =>
+    public void FindVersions(EventVersions versions, Action done) => Run((store, _) =>
     {
-        EventId? newer = store.FindNewerRun(userEvent);
-        return _ => found(newer);
+        versions.RunHere = store.FindNewerRun(versions.Retried, versions.Add);
+        return _ => done();
     });
 
     // On a full disk the result is lost.

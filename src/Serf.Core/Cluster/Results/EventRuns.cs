@@ -19,9 +19,6 @@ internal sealed class EventRuns(UserEvent userEvent)
     /// <summary>The newer event that a coalesced one has given way to.</summary>
     public EventId ReplacedBy { get; set; }
 
-    /// <summary>A newer version that has run here, as found in the store; null for none.</summary>
-    public EventId? OutdatedBy { get; set; }
-
     /// <summary>Null if no handler has received the event since the agent's start.</summary>
     public RunOrder.Place? Place { get; set; }
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 
@@ -46,23 +47,23 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         if (entry.Event.Command is not null)
         {
             found(Rejected(ReportOfCommand(entry), FailureText.Refusal("a command is never repeated")));
+            return;
         }
-        else if (stored is not null && IsVersion(entry.Event) && retry.Number != entry.LastRetry
-            && entry.OutdatedBy is null && entry.Results.Exists(static result => !result.IsSuccess))
+
+        EventVersions versions = new(entry.Event, needsSignature: entry.Event.Admission is not null);
+        if (stored is not null && IsVersion(entry.Event) && retry.Number != entry.LastRetry
+            && entry.Results.Exists(static result => !result.IsSuccess))
         {
             // The memory has neither the events before the agent's start, nor those long ago.
-            stored.FindNewerRun(entry.Event, newer =>
-            {
-                entry.OutdatedBy = newer;
-                Begin();
-            });
+            stored.FindVersions(versions, Begin);
         }
         else
         {
             Begin();
         }
 
-        void Begin() => handlers.Describe(entry.Event, handling => RetryHandlers(entry, handling, retry, found));
+        void Begin() =>
+            handlers.Describe(entry.Event, handling => RetryHandlers(entry, versions, handling, retry, found));
     });
 
     public void Stop(EventId id, Signature signature)
@@ -149,7 +150,8 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         }
     }
 
-    private void RetryHandlers(EventRuns entry, EventHandling handling, RetryRequest retry, Action<EventReport> found)
+    private void RetryHandlers(
+        EventRuns entry, EventVersions versions, EventHandling handling, RetryRequest retry, Action<EventReport> found)
     {
         string? jobRejection = _jobs.Retry(entry.Event.Id, retry);
         EventReport report = ReportOfHandlers(entry, handling);
@@ -169,7 +171,7 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         }
 
         Admission? admission = gate?.AdmitRetry(entry.Event, retry.Signature, clock.WallTime);
-        if ((admission?.Rejection ?? Outdated(entry)) is { } rejection)
+        if ((admission?.Rejection ?? Outdated(versions, report.IsJob)) is { } rejection)
         {
             found(Rejected(report, FailureText.Refusal(rejection)));
             return;
@@ -185,7 +187,7 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         });
 
         // The number is used up, so this only reports.
-        handlers.Describe(entry.Event, later => RetryHandlers(entry, later, retry, found));
+        handlers.Describe(entry.Event, later => RetryHandlers(entry, versions, later, retry, found));
     }
 
     // A job is never replaced, so a retry of it must not reach the job of the newer event.
@@ -202,9 +204,24 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         }
     }
 
-    // The retry would undo the newer event on this node alone.
-    private string? Outdated(EventRuns entry) => IsVersion(entry.Event)
-        && (_order.NewerThan(entry.Event) is [.., { } newest] ? newest.Event.Id : entry.OutdatedBy) is { } newer
-            ? $"the newer event {newer} has run here; to go back, send this one again"
-            : null;
+    // The retry would undo a newer event on this node, or leave this node behind the others with a success.
+    private string? Outdated(EventVersions versions, bool isJob)
+    {
+        if (!IsVersion(versions.Retried))
+        {
+            return null;
+        }
+
+        foreach (EventRuns entry in _entries.Values)
+        {
+            versions.Add(entry.Event);
+        }
+
+        EventId? here = _order.NewerThan(versions.Retried) is [.., { } newest] ? newest.Event.Id : versions.RunHere;
+        string? reason = here is { } newer ? $"the newer event {newer} has run here"
+            : isJob ? null
+            : versions.Refusal(node.MembersOfCluster(clock.Now).FindAll(member =>
+                member.Name != node.Name && (member.Status == MemberStatus.Alive || member.IsExpected)));
+        return reason is null ? null : reason + "; to go back, send this one again";
+    }
 }

@@ -50,9 +50,9 @@ internal interface IStoredResults
     /// <param name="found">Called on that thread, with null for an event that is not there.</param>
     void FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found);
 
-    /// <summary>Looks for a newer version of an event that a handler has run for. On the node's thread.</summary>
-    /// <param name="found">Called on that thread, with null for none.</param>
-    void FindNewerRun(UserEvent userEvent, Action<EventId?> found);
+    /// <summary>Adds the stored versions of an event. On the node's thread.</summary>
+    /// <param name="done">Called on that thread. Until then, another one may use the versions.</param>
+    void FindVersions(EventVersions versions, Action done);
 
     /// <summary>Writes the result of a run after the last event. Any thread.</summary>
     void Add(EventId id, HandlerResult result);

@@ -33,8 +33,9 @@ internal sealed partial class EventStore
         return found;
     }
 
+    /// <param name="visit">Receives the events of that name since this one, or its rollout, and some before.</param>
     /// <returns>The last event that outdates this one and that a handler has run for; null for none.</returns>
-    public EventId? FindNewerRun(UserEvent userEvent)
+    public EventId? FindNewerRun(UserEvent userEvent, Action<UserEvent> visit)
     {
         EventId? found = null;
         HashSet<EventId> newer = [];
@@ -43,8 +44,11 @@ internal sealed partial class EventStore
         {
             if (EventRecord.TryRead(record, out EventRecord eventRecord))
             {
-                _ = eventRecord.Name.StartsWith(userEvent.Name.Span) && eventRecord.ToEvent(position) is { } other
-                    && userEvent.IsOutdatedBy(other) && newer.Add(other.Id);
+                if (eventRecord.Name.StartsWith(userEvent.Name.Span) && eventRecord.ToEvent(position) is { } other)
+                {
+                    visit(other);
+                    _ = userEvent.IsOutdatedBy(other) && newer.Add(other.Id);
+                }
             }
             else if (AuxiliaryRecords.TryRead(record, out EventId id, out VarintReader parts) && newer.Remove(id)
                 && HandlerResult.Read(ref parts) is { IsFetchOnly: false } result)

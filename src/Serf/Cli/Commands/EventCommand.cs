@@ -312,11 +312,6 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         List<RpcMember> members = selection.All();
         selection.WarnOfOldAgent(members);
-        if (isRetry)
-        {
-            RetryCheck.Run(context, client, _retry.Value);
-        }
-
         members = isRetry ? [] : members.FindAll(selection.Matches);
         selection.WarnOfPartialMatches(members);
         selection.MentionLeft(members);
@@ -332,6 +327,10 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         if (exitCode != 0)
         {
             KeptEvents.Report(context, client, [follow.Id], printer.Verdict);
+        }
+        else if (isRetry)
+        {
+            RetryHint.Write(context, client, follow.Id);
         }
 
         return exitCode;

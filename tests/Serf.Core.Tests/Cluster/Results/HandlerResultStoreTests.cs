@@ -251,7 +251,7 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
 
     void IStoredResults.FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found) => found(_storedEvent, [.. _stored]);
 
-    void IStoredResults.FindNewerRun(UserEvent userEvent, Action<EventId?> found) => found(null);
+    void IStoredResults.FindVersions(EventVersions versions, Action done) => done();
 
     void IStoredResults.Add(EventId id, HandlerResult result) => _stored.Add(result);
 

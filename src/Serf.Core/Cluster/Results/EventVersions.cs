@@ -1,0 +1,78 @@
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// Finds a newer version that outdates a failed event (<c>docs/protocol/commands.md#counted-nodes</c>). Every node
+/// receives every event, so it can tell what the others were sent. One thread at a time uses this.
+/// </summary>
+/// <param name="retried">The failed event.</param>
+/// <param name="needsSignature">Unsigned events of the name start no handler.</param>
+internal sealed class EventVersions(UserEvent retried, bool needsSignature)
+{
+    // The last event for each target. Their order has no effect.
+    private readonly Dictionary<ByteString, UserEvent> _last = new(ByteString.Comparer);
+
+    // The other batches of the event's rollout.
+    private readonly List<UserEvent> _batches = [];
+
+    public UserEvent Retried => retried;
+
+    /// <summary>A newer version that a handler of this node has run for; null for none.</summary>
+    public EventId? RunHere { get; set; }
+
+    /// <summary>Takes any event, in any order, also twice.</summary>
+    public void Add(UserEvent other)
+    {
+        if (other.Name != retried.Name || other.Id == retried.Id || other.Command is not null
+            || other.Files is { IsFetchOnly: true } || (needsSignature && other.Signature is null))
+        {
+            return;
+        }
+
+        if (other.Rollout != default && other.Rollout == retried.Rollout)
+        {
+            _batches.Add(other);
+        }
+        else if (_last.GetValueOrDefault(other.MergeName, retried).IsBefore(other))
+        {
+            _last[other.MergeName] = other;
+        }
+    }
+
+    /// <param name="others">The other members.</param>
+    /// <returns>Why the retry would leave mixed versions; null if it would not.</returns>
+    public string? Refusal(List<MemberInfo> others)
+    {
+        // A rollout that has stopped in its first batch has not named the nodes that it was meant for.
+        EventTarget? target = retried.Rollout != default && _batches.Count == 0
+            ? retried.Target!.WithNodes([])
+            : retried.Target;
+        foreach (MemberInfo member in others)
+        {
+            if ((Selects(target, member) || _batches.Exists(batch => Selects(batch.Target, member)))
+                && LastFor(member) is { } last && retried.IsOutdatedBy(last))
+            {
+                return $"the newer event {last.Id} was sent to {member.Name}";
+            }
+        }
+
+        return null;
+    }
+
+    private static bool Selects(EventTarget? target, MemberInfo member) =>
+        target is null || target.IsEverybody || target.Selects(member.Name, member.Tags);
+
+    private UserEvent? LastFor(MemberInfo member)
+    {
+        UserEvent? last = null;
+        foreach (UserEvent one in _last.Values)
+        {
+            last = last?.IsBefore(one) != false && Selects(one.Target, member) ? one : last;
+        }
+
+        return last;
+    }
+}
