@@ -24,7 +24,7 @@ public sealed class LifetimeTests : InviteTest
     }
 
     [Fact]
-    public void A_retired_server_stays_out_until_its_file_is_deleted()
+    public void The_service_of_a_retired_server_stays_out_until_its_file_is_deleted()
     {
         (Machine web1, Machine web2) = Pair();
         string file = Path.Combine(web1.Folder, "snapshot.retired");
@@ -33,8 +33,10 @@ public sealed class LifetimeTests : InviteTest
 
         Assert.Equal(0, web1.Process.WaitForExit(Patience));
         AwaitDeploy(web2, "1 of 1");
-        CliResult start = web1.Cli("agent", $"-config-dir={web1.Folder}");
+        string[] agent = [Binaries.Ours, "agent", $"-config-dir={web1.Folder}"];
+        CliResult start = CliResult.Of("setsid", ["-w", .. agent]);
         Assert.Equal(78, start.ExitCode);
+        Assert.Equal(78, CliResult.Of("env", [$"NOTIFY_SOCKET={web1.Folder}/notify", .. agent]).ExitCode);
         Assert.All(
             [web1.Process.Output, start.Output, Check(web1), web1.Join(web2.Invite()).Error],
             text => Assert.Contains($"delete {file} and start", text, StringComparison.Ordinal));
@@ -44,6 +46,21 @@ public sealed class LifetimeTests : InviteTest
         AwaitDeploy(web2, "2 of 2");
         Stop(web1);
         Fail(web2.Cli("event", "-wait=3s", "deploy", "2"), "web1", "1 of 2");
+    }
+
+    [Fact]
+    public void A_start_by_hand_ends_a_retirement_and_keeps_the_server_drained()
+    {
+        (Machine web1, Machine web2) = Pair();
+        web1.Run("tags", "-set", "drain=yes");
+        Retire(web1);
+
+        web1.Start().AwaitAlive(2);
+
+        web2.AwaitAlive(2);
+        Assert.StartsWith("web1 ", web2.Run("members", "-status=alive", "-tag=drain=yes"), StringComparison.Ordinal);
+        Assert.Contains("had retired this node", web1.Process.Output, StringComparison.Ordinal);
+        Assert.False(File.Exists(Path.Combine(web1.Folder, "snapshot.retired")));
     }
 
     [Fact]

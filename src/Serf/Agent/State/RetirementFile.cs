@@ -1,8 +1,10 @@
+using System;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster.Members;
 using Serf.Linux.Interop;
+using Serf.Linux.Runtime;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.State;
@@ -22,8 +24,15 @@ internal sealed class RetirementFile(AgentConfig config)
         : config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "retired")
         : "";
 
-    /// <summary>Why the agent must not start; null if it may.</summary>
+    /// <summary>Why no service and no setup may bring the node back; null if it is not retired.</summary>
     public string? Refusal => IsKept && Exists ? Explanation : null;
+
+    /// <summary>
+    /// The process is the child of init, or of a container's engine, or a supervisor has given it a process group.
+    /// A shell does that only on a terminal.
+    /// </summary>
+    public static bool IsSupervised =>
+        Libc.ParentProcess() <= 1 || (Libc.GroupOf(0) == Environment.ProcessId && !Terminal.HasControlling());
 
     private bool IsKept => config.Lifetime == NodeLifetime.Lasting && _path.Length > 0;
 
@@ -61,10 +70,11 @@ internal sealed class RetirementFile(AgentConfig config)
     }
 
     /// <summary>The node is a member again.</summary>
-    public void Remove()
+    public void Remove(ILog log)
     {
         if (Exists)
         {
+            log.Write(LogLevel.Warn, "agent: 'serf leave' had retired this node. It now returns to the cluster");
             Libc.RemoveFile(_path);
         }
     }

@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using System.Threading;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
+using Serf.Linux.Runtime;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Client;
@@ -70,17 +71,9 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
         }
     }
 
-    private static bool HasTerminal()
-    {
-        int terminal = Libc.OpenFile("/dev/tty", Libc.OpenNonBlocking);
-        bool isOpen = terminal >= 0;
-        Descriptors.Close(ref terminal);
-        return isOpen;
-    }
-
     private SshProcess LogIn()
     {
-        bool hasTerminal = HasTerminal();
+        bool hasTerminal = Terminal.HasControlling();
         List<string> arguments =
             ["-T", "-a", "-x", "-oClearAllForwardings=yes", "-oRemoteCommand=none", "-oServerAliveInterval=15"];
         arguments.AddRange(mayPrompt ? [] : ["-oBatchMode=yes"]);

@@ -90,7 +90,7 @@ internal sealed class AgentLifecycle(
         PrintWarnings(options);
         log.Level = AgentSetup.CheckLog(options);
         _retirement = new RetirementFile(options.Config);
-        if (_retirement.Refusal is { } refusal)
+        if (_retirement.Refusal is { } refusal && (_manager is not null || RetirementFile.IsSupervised))
         {
             log.Console.Error(refusal);
             context.CopyToError(log.Console.Format(LogLevel.Err, refusal));
@@ -122,7 +122,7 @@ internal sealed class AgentLifecycle(
         // A change that the configuration has overridden must not return with an earlier configuration.
         _ = options.ChangedTags?.Save(configured, options.Tags);
         agent.Start();
-        _retirement.Remove();
+        _retirement.Remove(log);
         try
         {
             StartStep.Discovery.Run(agent.StartDiscovery);

@@ -22,7 +22,7 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
           Other members mark the node as "left" rather than "failed" and do not try to
           reconnect to it.
 
-          This retires a node that "serf init" or "serf join" has set up: its agent
+          This retires a node that "serf init" or "serf join" has set up: its service
           refuses to start until you delete the file that it names. To only stop such a
           node, send its agent SIGTERM, or run "systemctl stop serf".
 

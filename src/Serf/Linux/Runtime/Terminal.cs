@@ -55,6 +55,15 @@ internal sealed unsafe partial class Terminal : IDisposable
         }
     }
 
+    /// <summary>Whether the process has a controlling terminal.</summary>
+    public static bool HasControlling()
+    {
+        int terminal = Libc.OpenFile("/dev/tty", Libc.OpenNonBlocking);
+        bool isOpen = terminal >= 0;
+        Descriptors.Close(ref terminal);
+        return isOpen;
+    }
+
     /// <summary>
     /// Asks on the controlling terminal, whatever stdin is, and reads a line without echo. Ctrl-C ends the
     /// line and does not raise a signal, so that the echo is always restored.
