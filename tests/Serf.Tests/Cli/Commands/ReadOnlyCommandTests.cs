@@ -39,8 +39,8 @@ public sealed class ReadOnlyCommandTests : IDisposable
         Assert.Equal(1, run.Status);
         Assert.Contains("Permission denied: the token is read-only", run.Output + run.Error, StringComparison.Ordinal);
 
-        // A rollout first asks which nodes have a handler.
-        Assert.DoesNotContain(_server.Calls, call => !call.StartsWith("runs 0-", StringComparison.Ordinal));
+        // A rollout first asks which nodes have a handler, and reads the history.
+        Assert.All(_server.Calls, call => Assert.Matches("^(runs 0-|history )", call));
     }
 
     [Theory]
