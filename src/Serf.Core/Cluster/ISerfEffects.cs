@@ -91,6 +91,11 @@ internal interface ISerfEffects
     {
     }
 
+    /// <summary>The join with a peer from the snapshot has failed.</summary>
+    void RejoinFailed(NodeAddress peer, string error, Instant now)
+    {
+    }
+
     /// <summary>The node has learned that a job has ended, here or elsewhere. The event store has the
     /// entry already.</summary>
     void JobEnded(HistoryEntry done)

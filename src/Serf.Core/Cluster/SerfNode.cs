@@ -291,9 +291,11 @@ internal sealed partial class SerfNode
     /// only itself.
     /// </summary>
     /// <param name="ignoreOld">User events older than the join are not delivered.</param>
+    /// <param name="onFailed">Receives the error of each target that fails. It must not call the node.</param>
     public void BeginJoin(
-        IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallCompleted onCompleted, Instant now) =>
-        _operations.Joins.Begin(targets, ignoreOld, onCompleted, now);
+        IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallCompleted onCompleted, Instant now,
+        Action<string>? onFailed = null) =>
+        _operations.Joins.Begin(targets, ignoreOld, onCompleted, now, onFailed);
 
     /// <param name="retires">The node will not return. Otherwise its lifetime decides whether it is expected.</param>
     public void BeginLeave(CallCompleted onCompleted, Instant now, bool retires = false) => _operations.Leave.Begin(

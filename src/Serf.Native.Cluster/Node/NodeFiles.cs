@@ -83,7 +83,10 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
         bool isUpgraded = saved is not null && history is null;
         List<byte[]> unused = configured.FindAll(key => !isUpgraded && !keyring.Has(key) && !_keyHistory.Has(key));
         unused.ForEach(key => keyring.Add(key));
-        _ = unused is [{ } first, ..] && first == configured[0] && keyring.Use(first);
+
+        // A saved primary key that is still configured stays: the cluster may not have the new one yet.
+        _ = unused is [{ } first, ..] && first == configured[0]
+            && !configured.Exists(key => keyring.KeyAt(0).SequenceEqual(key)) && keyring.Use(first);
         if (configured.Count > 0 && !configured.Exists(key => keyring.Has(key)))
         {
             _log.Write(

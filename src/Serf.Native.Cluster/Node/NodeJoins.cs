@@ -36,7 +36,10 @@ internal sealed class NodeJoins : JoinRetry.IHost
         _retry = _addresses.Count == 0 ? null : new JoinRetry(this, options, isOptional: true);
         _lookups = new StartupLookups(node, () => _addresses, host.Resolve);
         _hasNoAddress = _retry is null;
+        Keys = new KeyTrial(node);
     }
+
+    public KeyTrial Keys { get; }
 
     public ILog Log { get; }
 
@@ -47,8 +50,8 @@ internal sealed class NodeJoins : JoinRetry.IHost
     public bool IsLastMember => _node.Absent.IsLastMember(_host.Now);
 
     /// <summary>The node has met another one, or has tried its last peers and has no address to wait for.</summary>
-    public bool HasJoined =>
-        field = field || !IsAlone || ((_hasNoAddress || (_hasTried && IsLastMember)) && !_node.IsRejoining);
+    public bool HasJoined => field = field || !IsAlone
+        || ((_hasNoAddress || (_hasTried && IsLastMember)) && !_node.IsRejoining && !Keys.IsRejoining);
 
     public Instant NextDeadline => Instant.Min(_retry?.NextDeadline ?? Instant.Never, _lookups.NextDeadline);
 
@@ -73,8 +76,8 @@ internal sealed class NodeJoins : JoinRetry.IHost
         _lookups.Advance(now);
     }
 
-    public void Begin(IReadOnlyList<string> addresses, CallCompleted onCompleted) => _host.Resolve(
-        JoinList.Split(addresses), (targets, now) => KeyTrial.Join(_node, targets, onCompleted, now));
+    public void Begin(IReadOnlyList<string> addresses, CallCompleted onCompleted, bool isConfigured = false) =>
+        _host.Resolve(JoinList.Split(addresses), (targets, now) => Keys.Join(targets, isConfigured, onCompleted, now));
 
     public void RecordUnanswered(string error) => _unanswered = error;
 
@@ -95,7 +98,9 @@ internal sealed class NodeJoins : JoinRetry.IHost
     void JoinRetry.IHost.BeginJoin(JoinRetry retry, RetryJoinOptions options, LogLevel level)
     {
         _unanswered = null;
-        Begin(options.Addresses, (error, count, now) =>
+        Begin(options.Addresses, Ended, isConfigured: true);
+
+        void Ended(string? error, int count, Instant now)
         {
             _hasNoAddress |= error is null && _unanswered is null;
             _hasTried = true;
@@ -110,7 +115,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
             }
 
             retry.Ended(error, count, now);
-        });
+        }
     }
 
     void JoinRetry.IHost.GiveUp() => Invariant.Holds(false, "a join without a limit never gives up");

@@ -194,6 +194,9 @@ internal sealed class NodeRunner : ISerfEffects
 
     public void JoinUnanswered(string error) => Joins.RecordUnanswered(error);
 
+    public void RejoinFailed(NodeAddress peer, string error, Instant now) =>
+        Joins.Keys.OnRejoinFailed(peer, error, now);
+
     public void NameLost() => Failure = new ClusterException(
         ClusterError.NameConflict, $"The node has stopped, because another member has the name '{Node.Name}'.");
 

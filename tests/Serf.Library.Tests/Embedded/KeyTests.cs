@@ -4,6 +4,7 @@ using System.Linq;
 using System.Security.Cryptography;
 using System.Threading.Tasks;
 using Serf.Library.Tests.Client;
+using Serf.Library.Tests.Hosting;
 using Serf.Native;
 using Xunit;
 
@@ -34,6 +35,49 @@ public sealed class KeyTests
 
         await node.PublishAsync("e", "readable");
         Assert.Equal("readable", (await nodes.RunAsync(events.FirstAsync(static one => !one.IsGap))).Text);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_removed_key_is_given_up_although_the_node_itself_or_its_twin_accepts_it(bool hasTwin)
+    {
+        await using NodeFixture nodes = new();
+        ISerfCluster seed = await nodes.StartAsync(Options("seed", New));
+        IEventSubscription events = await seed.SubscribeAsync("e");
+        SerfNodeOptions options = Options("app", Old + "," + New);
+        options.Bind = options.Bind.Replace(":0", $":{Random.Shared.Next(10_000, 30_000)}", StringComparison.Ordinal);
+        options.Join.Add(
+            hasTwin ? NodeFixture.AddressOf(await nodes.StartAsync(Options("twin", Old + "," + New))) : options.Bind);
+        options.Join.Add(NodeFixture.AddressOf(seed));
+
+        ISerfCluster node = await nodes.StartAsync(options);
+
+        await TestHost.UntilAsync(() => node.Members.TryGet("seed", out _), "the seed");
+        await node.PublishAsync("e", "readable");
+        Assert.Equal("readable", (await nodes.RunAsync(events.FirstAsync(static one => !one.IsGap))).Text);
+    }
+
+    // The node has saved the old key, and has no address to join.
+    [Theory]
+    [InlineData(New + "," + Old, Old)]
+    [InlineData(New + "," + Old, New)]
+    [InlineData(New, Old)]
+    public async Task A_node_rejoins_its_last_peer_with_whichever_key_that_has(string configured, string clusterKey)
+    {
+        await using NodeFixture nodes = new();
+        ISerfCluster seed = await nodes.StartAsync(Options("seed", clusterKey));
+        string folder = Directory.CreateDirectory(nodes.FolderOf("app")).FullName;
+        await File.WriteAllTextAsync(folder + "/keyring", $"[\"{Old}\"]");
+        await File.WriteAllTextAsync(folder + "/key-history", _history);
+        await File.WriteAllTextAsync(folder + "/snapshot", $"alive: seed {NodeFixture.AddressOf(seed)}\n");
+        SerfNodeOptions options = Options("app", configured);
+        options.DataDirectory = folder;
+
+        ISerfCluster node = await nodes.StartAsync(options);
+
+        await TestHost.UntilAsync(() => node.State == ClusterState.Joined, "the join");
+        Assert.True(node.Members.TryGet("seed", out _));
     }
 
     [Fact]

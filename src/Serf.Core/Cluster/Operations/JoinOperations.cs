@@ -30,7 +30,9 @@ internal sealed class JoinOperations(
     public override Instant Deadline =>
         Node.IsAlive && _joins.TryPeek(out Join? join) ? join.NextContact : Instant.Never;
 
-    public void Begin(IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallCompleted onCompleted, Instant now)
+    public void Begin(
+        IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallCompleted onCompleted, Instant now,
+        Action<string>? onFailed)
     {
         if (!Node.IsAlive)
         {
@@ -38,7 +40,7 @@ internal sealed class JoinOperations(
             return;
         }
 
-        _joins.Enqueue(new Join(targets, ignoreOld, onCompleted));
+        _joins.Enqueue(new Join(targets, ignoreOld, onCompleted) { OnFailed = onFailed });
         if (_joins.Count == 1)
         {
             Advance(now);
@@ -153,6 +155,7 @@ internal sealed class JoinOperations(
     private void Fail(Join join, int index, string error)
     {
         join.Errors[index] = error;
+        join.OnFailed?.Invoke(error);
         Node.Log.Write(LogLevel.Debug, "memberlist: " + error);
     }
 
@@ -190,6 +193,8 @@ internal sealed class JoinOperations(
     private sealed class Join(IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallCompleted onCompleted)
     {
         public CallCompleted OnCompleted { get; } = onCompleted;
+
+        public Action<string>? OnFailed { get; init; }
 
         public IReadOnlyList<JoinTarget> Targets { get; } = targets;
 

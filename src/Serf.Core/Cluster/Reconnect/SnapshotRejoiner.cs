@@ -164,6 +164,10 @@ internal sealed class SnapshotRejoiner(
             {
                 Node.Log.Write(LogLevel.Info, $"serf: Re-joined to previously known node: {Shown(peer.Known)}");
             }
+            else
+            {
+                Node.Later(end => Node.Effects.RejoinFailed(peer.Known.Address, error, end));
+            }
 
             End(peer, at);
         });
