@@ -54,7 +54,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public object? Worker { get; set; }
 
     /// <inheritdoc cref="HandlerRule.Client"/>
-    public JobClient? Client { get; set; }
+    public JobClient? Client { get; init; }
 
     /// <summary>The outcome of the last run, <c>ok</c> or the reason of its failure; empty before the
     /// first.</summary>

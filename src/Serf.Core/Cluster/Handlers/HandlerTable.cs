@@ -69,8 +69,11 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
             int first = FirstSlotOf(handler, handlers);
             for (int slot = first; slot < first + (handler.Options.Concurrency ?? 1); slot++)
             {
+                // A new client may have the name of one that has left a job in its slot.
                 HandlerQueue queue =
-                    known.GetValueOrDefault((handler.Group, slot)) ?? NewQueue(handler, slot);
+                    known.GetValueOrDefault((handler.Group, slot)) is { } old && old.Client == handler.Client
+                        ? old
+                        : NewQueue(handler, slot);
                 known[(handler.Group, slot)] = queue;
                 if (queue.Filters.Count == 0)
                 {
@@ -81,7 +84,6 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                 queue.Options[handler.Filter] =
                     handler.Options.Or(queue.Options.GetValueOrDefault(handler.Filter));
                 queue.IsOnce |= handler.IsOnce;
-                queue.Client = handler.Client;
             }
         }
 
@@ -232,6 +234,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         IsWorker = handler.IsWorker,
         TakesJobs = handler.Filter.IsForJobs,
         SlotNumber = slot,
+        Client = handler.Client,
     };
 
     private List<HandlerCheckpoint> AllCheckpoints()
