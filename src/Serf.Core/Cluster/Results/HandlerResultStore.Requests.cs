@@ -88,7 +88,7 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         foreach (EventRuns entry in _entries.Values)
         {
             UserEvent one = entry.Event;
-            if (one.LamportTime >= (last?.Event.LamportTime ?? 0)
+            if ((last is null || EventId.Compare(last.Event.Id, one.Id) < 0)
                 && entry.Results.Exists(static result => !result.IsFetchOnly && !result.Kind.IsRefusal)
                 && HandlerProbe.For(one.Name, isQuery: false) == probe
                 && (one.Command is null || one.Rollout != default || RolloutMark.IsCheck(one.Target?.ToString() ?? "")))
