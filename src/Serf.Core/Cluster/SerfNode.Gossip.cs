@@ -97,7 +97,7 @@ internal sealed partial class SerfNode : ISwimObserver
             case SerfMessageType.OutputRequest when OutputRequest.Read(body) is { } output:
                 _node.Later(at =>
                 {
-                    Commands.OnAsked(output.Id, at);
+                    Commands.OnAsked(output.Id, at, call);
                     _outputs.Responder.HandleCall(output, call);
                 });
                 return true;
@@ -108,7 +108,7 @@ internal sealed partial class SerfNode : ISwimObserver
                 _events.Stored?.Server.Respond(wanted, incoming);
                 return true;
             case SerfMessageType.ResultRequest when hasHeader && ResultRequest.TryRead(body, out ResultRequest asked):
-                Commands.OnAsked(asked.Id, Swim.Now);
+                Commands.OnAsked(asked.Id, Swim.Now, call);
                 _results.HandleRequest(asked, relay: null, incoming);
                 return true;
             case SerfMessageType.EventBatch when hasHeader:

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Swim.PushPull;
 
 namespace Serf.Cluster.Results;
 
@@ -70,11 +71,16 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
     }
 
     /// <summary>A member has asked for the results or the output of an event.</summary>
-    public void OnAsked(EventId id, Instant now)
+    /// <param name="call">The member asks for as long as this is open. Null for a packet.</param>
+    public void OnAsked(EventId id, Instant now, StreamCall? call = null)
     {
         foreach (Entry entry in _commands)
         {
-            entry.WantedAt = entry.Event.Id == id ? now : entry.WantedAt;
+            if (entry.Event.Id == id)
+            {
+                entry.WantedAt = now;
+                KeepFor(entry, call);
+            }
         }
     }
 
@@ -118,13 +124,22 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
         }
     }
 
+    private void KeepFor(Entry entry, StreamCall? call)
+    {
+        if (call is { IsClosed: false })
+        {
+            entry.CallCount++;
+            call.OnClosed += () => (entry.CallCount, entry.WantedAt) = (entry.CallCount - 1, Node.Swim.Now);
+        }
+    }
+
     private void Forget(Instant now)
     {
         // In a large cluster, a round takes a millisecond for each member.
         TimeSpan round = TimeSpan.FromMilliseconds(members.Count);
         TimeSpan quiet = QuietRoundCount * (round > ResultRouter.PollInterval ? round : ResultRouter.PollInterval);
         _commands.RemoveAll(one => now >= Instant.Min(one.Limit, _cutAt)
-            || (!one.IsRunning && now >= one.WantedAt + quiet
+            || (!one.IsRunning && one.CallCount == 0 && now >= one.WantedAt + quiet
                 && !results.IsWatching(watch => watch.Id == one.Event.Id)));
     }
 
@@ -140,6 +155,9 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
 
         /// <summary>The last sign that a client waits.</summary>
         public Instant WantedAt { get; set; }
+
+        /// <summary>Responses that are on their way over TCP.</summary>
+        public int CallCount { get; set; }
 
         /// <summary>No client delays the agent beyond this.</summary>
         public Instant Limit { get; set; } = Instant.Never;

@@ -128,7 +128,7 @@ internal sealed class OutputFollower(
         if (_open.Count > 0 && !sink.HasRoomForOutput)
         {
             _fullAt = now;
-            Remind(now);
+            Remind(_open, now);
             DueAt = now + _fullSink.DelayAfter(_fullCount++ / 4);
             return;
         }
@@ -154,6 +154,12 @@ internal sealed class OutputFollower(
 
         DueAt = isCut ? now + _burstDelay : Earliest(_open, static source => source.AskAt);
         DueAt = _hasAllReports ? Instant.Min(DueAt, _endsAt) : DueAt;
+        if (_uncalled.Count > 0)
+        {
+            Remind(_uncalled, now);
+            DueAt = Instant.Min(DueAt, _remindAt);
+        }
+
         if (_hasAllReports && _open.Count == 0 && !IsOver)
         {
             IsOver = true;
@@ -182,17 +188,18 @@ internal sealed class OutputFollower(
     }
 
     // A stopping agent leaves when nobody asks about its command any more.
-    private void Remind(Instant now)
+    private void Remind(IEnumerable<OutputSource> waiting, Instant now)
     {
-        if (now < _remindAt || Watch.Command is null || sink.IsReadOnly)
+        if (now < _remindAt)
         {
             return;
         }
 
         _remindAt = now + PauseOf(ResultRouter.PollInterval * 0.75, factor: 4);
-        foreach (OutputSource source in _open.FindAll(source => source.IsEnding && source.Name != Node.Name))
+        foreach (OutputSource source in Watch.Command is null || sink.IsReadOnly ? [] : waiting)
         {
-            if (members.Find(source.Name.Span) is { Status: MemberStatus.Alive, Release.IsAtLeast119: true } member)
+            if (source.IsEnding && source.Name != Node.Name
+                && members.Find(source.Name.Span) is { Status: MemberStatus.Alive, Release.IsAtLeast119: true } member)
             {
                 router.Request(member, OutputRequest.ReminderOf(source.Id), now, mayBeHeld: true);
             }

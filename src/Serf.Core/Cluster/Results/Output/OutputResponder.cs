@@ -74,7 +74,7 @@ internal sealed class OutputResponder(
         int size = _openSize + StreamSize <= OpenSizeMax / 2 && !call.IsClosed ? StreamSize : 0;
         _openSize += size;
         int stepCount = 2;
-        call.OnClosed = EndStep;
+        call.OnClosed += EndStep;
         Read(request, size, (piece, _) =>
         {
             using ByteBuffer message = new();
