@@ -9,10 +9,10 @@ public static partial class SerfCluster
 {
     /// <summary>Connects to a running agent: Serf.Native or HashiCorp Serf.</summary>
     /// <remarks>
-    /// If the connection is lost later, the client connects again by itself. Until then, calls fail with
-    /// <see cref="ClusterError.AgentUnreachable"/>. Subscriptions then get the events that they have missed if the
-    /// agent has an event store, and otherwise a gap. With HashiCorp Serf, claims and events for selected members fail
-    /// with <see cref="ClusterError.Unsupported"/>.
+    /// If the connection is lost later, the client connects again by itself. Until then, calls for jobs wait, and
+    /// others fail with <see cref="ClusterError.AgentUnreachable"/>. Subscriptions then get the events that they have
+    /// missed if the agent has an event store, and otherwise a gap. With HashiCorp Serf, jobs, claims and events for
+    /// selected members fail with <see cref="ClusterError.Unsupported"/>.
     /// </remarks>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
     /// <exception cref="ClusterException">

@@ -12,7 +12,8 @@ namespace Serf.Native;
 
 /// <summary>Takes jobs from the end of the application's start to the beginning of its stop.</summary>
 internal sealed class JobService(
-    ISerfCluster cluster, IEnumerable<JobRegistration> handlers, IServiceScopeFactory scopes) : IHostedLifecycleService
+    ISerfCluster cluster, IEnumerable<JobRegistration> handlers, IServiceScopeFactory scopes,
+    IHostApplicationLifetime lifetime) : IHostedLifecycleService
 {
     private readonly List<IJobWorker> _workers = [];
     private Task _stopped = Task.CompletedTask;
@@ -27,6 +28,9 @@ internal sealed class JobService(
                 .HandleJobsAsync(work, (job, cancel) => RunAsync(handler, job, cancel), cancellationToken)
                 .ConfigureAwait(false));
         }
+
+        // Other services may stop before this one, and take their time.
+        lifetime.ApplicationStopping.Register(() => _ = StoppingAsync(CancellationToken.None));
     }
 
     /// <summary>The running jobs end while other services prepare their stop.</summary>

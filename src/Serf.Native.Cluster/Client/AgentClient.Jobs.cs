@@ -14,30 +14,28 @@ namespace Serf.Native.Client;
 // Sending jobs, and waiting for their ends.
 internal sealed partial class AgentClient : IJobBackend
 {
-    // A sender waits this long for an agent that restarts, and a job is looked for this long.
-    private static readonly TimeSpan _jobPatience = TimeSpan.FromSeconds(30);
-
-    private readonly SemaphoreSlim _declarations = new(1);
+    private readonly Lock _probeLock = new();
     private readonly SemaphoreSlim _jobReads = new(16);
     private readonly SemaphoreSlim _outputReads = new(32);
+    private readonly ConcurrentDictionary<JobWorker, string?> _workers = new();
 
-    // The session in which each name was last seen to be a queue.
-    private readonly ConcurrentDictionary<ByteString, AgentSession> _queues = new(ByteString.Comparer);
-    private readonly ConcurrentDictionary<JobWorker, string> _refusals = new();
+    /// <summary>A sender waits this long for an agent that restarts, and a job is looked for this long.</summary>
+    public TimeSpan JobPatience { get; set; } = TimeSpan.FromSeconds(30);
 
-    public string? HandlerRefusal => _refusals.Values.FirstOrDefault();
+    public string? HandlerRefusal => _workers.Values.FirstOrDefault(static refusal => refusal is not null);
 
     public async ValueTask<IJobWorker> HandleJobsAsync(
         WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler, ClusterFeed feed,
         CancellationToken cancel)
     {
-        JobWorker worker = new(_link, work, handler, feed, _refusals);
+        JobWorker worker = new(_link, work, handler, feed, _workers);
         await worker.StartAsync(cancel).ConfigureAwait(false);
         return worker;
     }
 
     public async ValueTask<string> SendJobAsync(OutgoingEvent job, CancellationToken cancel)
     {
+        long start = Stopwatch.GetTimestamp();
         RpcResponse reply = await RetryOverloadAsync(_publishes, PublishAsync, cancel).ConfigureAwait(false);
         return AgentErrors.IsTooLarge(reply)
             ? throw ClusterErrors.Invalid(job, reply.Error)
@@ -45,17 +43,22 @@ internal sealed partial class AgentClient : IJobBackend
 
         async Task<RpcResponse> PublishAsync()
         {
-            AgentSession session = await WhenConnectedAsync(
-                current => DeclareAsync(current, job.Name, cancel), _jobPatience, cancel).ConfigureAwait(false);
-            return await session.Connection.Call(RpcCommands.Publish, new(job.Name, job.Payload, Coalesce: false))
-                .ConfigureAwait(false);
+            AgentSession session =
+                await WhenConnectedAsync(CheckAsync, start, JobPatience, cancel).ConfigureAwait(false);
+            EventRequest request = new(job.Name, job.Payload, Coalesce: false) { IsJob = true };
+            return await session.Connection.Call(RpcCommands.Publish, request).ConfigureAwait(false);
         }
+
+        async Task<AgentSession> CheckAsync(AgentSession session) =>
+            (await ProbeQueuesAsync(session, cancel).ConfigureAwait(false)).Declares
+                ? session
+                : throw new ClusterException(ClusterError.Unsupported, "The agent is too old to take clients' jobs.");
     }
 
     public async ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel)
     {
         RpcJob job = await WhenConnectedAsync(
-            session => AwaitEndAsync(session, id, cancel), TimeSpan.MaxValue, cancel).ConfigureAwait(false);
+            session => AwaitEndAsync(session, id, cancel), start: 0, TimeSpan.MaxValue, cancel).ConfigureAwait(false);
         JobStatus status = job.State switch
         {
             "succeeded" => JobStatus.Succeeded,
@@ -89,70 +92,46 @@ internal sealed partial class AgentClient : IJobBackend
     }
 
     /// <summary>Makes a call that may be repeated, and repeats it if the agent is lost.</summary>
+    /// <param name="patience">Counts from the start, or from the loss of the agent if that is later.</param>
     private async Task<T> WhenConnectedAsync<T>(
-        Func<AgentSession, Task<T>> call, TimeSpan patience, CancellationToken cancel)
+        Func<AgentSession, Task<T>> call, long start, TimeSpan patience, CancellationToken cancel)
     {
-        for (long start = Stopwatch.GetTimestamp(); ;)
+        while (true)
         {
             try
             {
                 return await call(NativeSession("work queues")).ConfigureAwait(false);
             }
-            catch (ClusterException exception)
-                when (exception.Error == ClusterError.AgentUnreachable && Stopwatch.GetElapsedTime(start) < patience)
+            catch (ClusterException exception) when (exception.Error == ClusterError.AgentUnreachable
+                && Stopwatch.GetElapsedTime(Math.Max(start, _link.LostAt)) < patience)
             {
                 await Task.Delay(PauseMillisecondsMax, cancel).ConfigureAwait(false);
             }
         }
     }
 
-    // Before its first worker, a name is no queue, and a handler for all events would consume the job.
-    private async Task<AgentSession> DeclareAsync(AgentSession session, ByteString name, CancellationToken cancel)
+    /// <summary>Checks that the agent has work queues. All calls of a session share the answer.</summary>
+    private async Task<QueueList> ProbeQueuesAsync(AgentSession session, CancellationToken cancel)
     {
-        if (IsDeclared())
+        Task<QueueList> probe;
+        lock (_probeLock)
         {
-            return session;
+            probe = session.QueueProbe = session.QueueProbe is { IsFaulted: false } known ? known : AskAsync();
         }
 
-        await _declarations.WaitAsync(cancel).ConfigureAwait(false);
-        try
-        {
-            if (!IsDeclared())
-            {
-                QueueList list = await ListQueuesAsync(session, cancel).ConfigureAwait(false);
-                if (!list.Summaries.Exists(queue => queue.IsQueue && queue.Name == name))
-                {
-                    AgentErrors.Check(await RetryOverloadAsync(
-                        _changes, () => CallApartAsync(session, RpcCommands.CreateQueue, new(name), cancel), cancel)
-                        .ConfigureAwait(false));
-                }
+        await probe.WaitOrAbandonAsync(cancel).ConfigureAwait(false);
+        return await probe.ConfigureAwait(false);
 
-                _queues[name] = session;
-            }
-
-            return session;
-        }
-        finally
-        {
-            _declarations.Release();
-        }
-
-        bool IsDeclared() => _queues.TryGetValue(name, out AgentSession? known) && known == session;
-    }
-
-    // On a connection of its own, which an agent without queues closes.
-    private async Task<QueueList> ListQueuesAsync(AgentSession session, CancellationToken cancel)
-    {
-        RpcResponse reply = await CallApartAsync(
-            session, static connection => connection.Call(RpcCommands.Queues), cancel).ConfigureAwait(false);
-        session.HasQueues = reply.Error.Length == 0;
-        return AgentConnection.Read<QueueList>(AgentErrors.Check(reply).Body);
+        // On a connection of its own, which an agent without queues closes.
+        async Task<QueueList> AskAsync() => AgentConnection.Read<QueueList>(AgentErrors.Check(await CallApartAsync(
+            session, static connection => connection.Call(RpcCommands.Queues), CancellationToken.None)
+            .ConfigureAwait(false)).Body);
     }
 
     // Each agent has the whole job table, so asking it costs the cluster nothing.
     private async Task<RpcJob> AwaitEndAsync(AgentSession session, string id, CancellationToken cancel)
     {
-        _ = session.HasQueues ? default : await ListQueuesAsync(session, cancel).ConfigureAwait(false);
+        await ProbeQueuesAsync(session, cancel).ConfigureAwait(false);
         JobsRequest request = new(default, "", 0, id, IsBrief: true);
         long knownAt = Stopwatch.GetTimestamp();
         for (int pause = 2; ; pause = Math.Min(2 * pause, PauseMillisecondsMax))
@@ -166,7 +145,7 @@ internal sealed partial class AgentClient : IJobBackend
             }
 
             knownAt = list.Jobs is [_] || list.NotReadyReason is { Length: > 0 } ? Stopwatch.GetTimestamp() : knownAt;
-            if (Stopwatch.GetElapsedTime(knownAt) > _jobPatience)
+            if (Stopwatch.GetElapsedTime(knownAt) > JobPatience)
             {
                 throw new ClusterException(ClusterError.Rejected, $"The agent does not know the job {id}.");
             }
@@ -187,7 +166,10 @@ internal sealed partial class AgentClient : IJobBackend
         async Task FollowAsync(AgentSession? session)
         {
             TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            FollowRunsRequest request = new(job.Id, Follow: true, Retry: false, Timeout: 0, Limits.RunOutputSizeMax);
+            FollowRunsRequest request = new(job.Id, Follow: true, Retry: false, Timeout: 0, Limits.RunOutputSizeMax)
+            {
+                Node = job.Node,
+            };
             try
             {
                 if (session is not null && await session.Connection

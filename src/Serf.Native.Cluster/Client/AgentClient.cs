@@ -15,8 +15,8 @@ using Serf.Wire.Messages;
 namespace Serf.Native.Client;
 
 /// <summary>
-/// The backend that calls a running agent. A call is repeated only if the agent has refused it for overload, never
-/// after a lost connection.
+/// The backend that calls a running agent. A change is repeated only if the agent has refused it for overload, never
+/// after a lost connection. Calls for jobs wait for a lost agent.
 /// </summary>
 internal sealed partial class AgentClient(SerfClientOptions options) : IClusterBackend
 {
@@ -45,7 +45,7 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
         }
         catch (ClusterException exception) when (exception.Error == ClusterError.AgentUnreachable)
         {
-            // The next session opens the streams, and reports a gap.
+            // The next session opens the streams, and replays what they have missed or reports a gap.
         }
     }
 
@@ -169,8 +169,9 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
         NativeSession("voters"), static connection => connection.Call(RpcCommands.ResetVoters), cancel)
         .ConfigureAwait(false));
 
-    /// <summary>The feed has stopped before, which ends the link.</summary>
-    public ValueTask DisposeAsync() => new(_link.Completion);
+    /// <summary>The feed has stopped before, which ends the link, and makes the workers give their jobs back.</summary>
+    public ValueTask DisposeAsync() => new(Task.WhenAll(
+        _workers.Keys.Select(static worker => worker.StopAsync(CancellationToken.None)).Append(_link.Completion)));
 
     private static void CheckChange(RpcResponse reply) =>
         _ = OperationParts.IsLateBroadcast(reply.Error) ? reply : AgentErrors.Check(reply);

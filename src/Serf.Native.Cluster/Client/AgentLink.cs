@@ -22,6 +22,7 @@ internal sealed class AgentLink
     private readonly TaskCompletionSource _connected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile AgentSession? _session;
     private volatile string _failure = "";
+    private long _lostAt;
 
     public AgentLink(SerfClientOptions options)
     {
@@ -34,6 +35,9 @@ internal sealed class AgentLink
 
     /// <summary>How long the agent may stay silent.</summary>
     public TimeSpan Timeout => _timeout;
+
+    /// <summary>When the last session ended, as a timestamp of <see cref="Stopwatch"/>; 0 if none has.</summary>
+    public long LostAt => Volatile.Read(ref _lostAt);
 
     /// <summary>Null while the client has no connection.</summary>
     public AgentSession? Current => _session;
@@ -144,6 +148,7 @@ internal sealed class AgentLink
         }
         finally
         {
+            Volatile.Write(ref _lostAt, Stopwatch.GetTimestamp());
             _session = null;
             await session.CloseAsync().ConfigureAwait(false);
             await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

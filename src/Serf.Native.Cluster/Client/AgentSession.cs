@@ -42,8 +42,8 @@ internal sealed class AgentSession
     /// <summary>False for HashiCorp Serf, which closes the connection at a command that it does not know.</summary>
     public bool IsNative { get; private set; }
 
-    /// <summary>The agent is known to have the commands for work queues.</summary>
-    public bool HasQueues { get; set; }
+    /// <summary>The first reply to <c>queues</c>, which tells what the agent can do; null until it is needed.</summary>
+    public Task<QueueList>? QueueProbe { get; set; }
 
     public ByteString Name { get; private set; }
 

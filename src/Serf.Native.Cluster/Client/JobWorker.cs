@@ -10,11 +10,11 @@ using Serf.Rpc.Protocol;
 namespace Serf.Native.Client;
 
 /// <summary>Keeps a handler for jobs registered, over the agent's restarts, until it is stopped.</summary>
-/// <param name="refusals">Has the reason for as long as the agent refuses this handler.</param>
+/// <param name="workers">Has this worker until it ends, with the reason while the agent refuses it.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The token sources have no timer, and runs may still use them")]
 internal sealed class JobWorker(
     AgentLink link, WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler, ClusterFeed feed,
-    ConcurrentDictionary<JobWorker, string> refusals) : IJobWorker
+    ConcurrentDictionary<JobWorker, string?> workers) : IJobWorker
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(250);
 
@@ -39,6 +39,7 @@ internal sealed class JobWorker(
             // The link logs that.
         }
 
+        workers[this] = null;
         _completion = KeepAsync(first);
     }
 
@@ -92,6 +93,8 @@ internal sealed class JobWorker(
 
             current.Close();
         }
+
+        workers.TryRemove(this, out _);
     }
 
     /// <returns>Null if the worker has stopped.</returns>
@@ -103,13 +106,12 @@ internal sealed class JobWorker(
             {
                 await Task.Delay(logged.Length == 0 ? _pause : 8 * _pause, stop).ConfigureAwait(false);
                 JobConnection opened = await OpenAsync(stop).ConfigureAwait(false);
-                refusals.TryRemove(this, out _);
+                workers[this] = null;
                 feed.Log.Write(LogLevel.Info, $"serf: Taking jobs of '{work.Name}'");
                 return opened;
             }
             catch (OperationCanceledException)
             {
-                refusals.TryRemove(this, out _);
                 return null;
             }
             catch (ClusterException exception)
@@ -117,7 +119,7 @@ internal sealed class JobWorker(
                 if (exception.Error != ClusterError.AgentUnreachable && exception.Message != logged)
                 {
                     logged = exception.Message;
-                    string refusal = refusals[this] = $"Cannot take jobs of '{work.Name}': {logged}";
+                    string refusal = workers[this] = $"Cannot take jobs of '{work.Name}': {logged}";
                     feed.Log.Write(LogLevel.Err, $"serf: {refusal}");
                 }
             }

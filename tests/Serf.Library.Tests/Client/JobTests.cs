@@ -12,6 +12,7 @@ using Microsoft.Extensions.Logging;
 using Serf.Library.Tests.Hosting;
 using Serf.Native;
 using Serf.Native.Client;
+using Serf.Native.Front;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Xunit;
@@ -47,6 +48,113 @@ public sealed class JobTests : IAsyncDisposable
         Assert.All(results, static result => Assert.Equal(JobStatus.Succeeded, result.Status));
         Assert.Equal(Enumerable.Range(0, 200).Select(static n => $"did {n}"), results.Select(static one => one.Output));
         Assert.Equal(["a", "b"], results.Select(static result => result.Node).Distinct().Order());
+    }
+
+    [Fact]
+    public async Task A_job_creates_its_queue_again_after_a_deletion()
+    {
+        AgentProcess agent = _fixture.NewAgent("a");
+        await agent.StartAsync(StoreOf(agent), "-event-handler=true");
+        ISerfCluster client = await _fixture.ConnectAsync(new() { Address = agent.RpcAddress });
+        await client.SendJobAsync("q", "1");
+        await agent.SucceedAsync("queue", "-delete", "q");
+
+        string id = await client.SendJobAsync("q", "2");
+
+        Assert.Equal("waiting", await StateAsync(await OpenAsync(agent), id));
+        _held.Release();
+        await client.HandleJobsAsync("q", _held.HandleAsync);
+        Assert.Equal("did 2", (await ResultAsync(client, id)).Output);
+    }
+
+    [Fact]
+    public async Task An_agent_that_would_not_create_the_queue_gets_no_job()
+    {
+        (AgentProcess agent, _) = await StartAsync("a");
+        using RpcRelay relay = new(agent.RpcAddress) { HiddenKey = "Declares" };
+        ISerfCluster client = await _fixture.ConnectAsync(new() { Address = relay.Address });
+
+        ClusterException error =
+            await Assert.ThrowsAsync<ClusterException>(() => client.SendJobAsync("q", "x").AsTask());
+
+        Assert.Equal(ClusterError.Unsupported, error.Error);
+        Assert.DoesNotContain("publish", relay.Requests, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Waits_share_one_further_connection_and_ask_only_the_node_of_the_job()
+    {
+        (AgentProcess agent, ISerfCluster worker) = await StartAsync("a");
+        (AgentProcess other, _) = await StartAsync("b", "-join=" + agent.GossipAddress);
+        _held.Release();
+        await worker.HandleJobsAsync("q", _held.HandleAsync);
+        string id = await worker.SendJobAsync("q", "x");
+        using RpcRelay relay = new(other.RpcAddress);
+        ISerfCluster client = await _fixture.ConnectAsync(new() { Address = relay.Address });
+
+        JobResult[] results = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => ResultAsync(client, id)));
+
+        Assert.All(results, static result => Assert.Equal("did x", result.Output));
+        Assert.Equal(2, relay.ConnectionCount);
+        Assert.Contains("\u00a4Node\u00a1a", relay.Requests, StringComparison.Ordinal);
+
+        List<string> nodes = [];
+        TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await (await OpenAsync(other)).Call(RpcCommands.Runs, new(id, true, false, 0, 0) { Node = "a" }, body =>
+        {
+            RunsRecord record = AgentConnection.Read<RunsRecord>(body);
+            nodes.Add(record.Node.ToString());
+            return !(string.IsNullOrEmpty(record.State) && ended.TrySetResult());
+        });
+        await ended.Task.WaitAsync(_long);
+        Assert.Equal(["a", ""], nodes.Distinct());
+    }
+
+    [Fact]
+    public async Task Sends_that_wait_for_a_lost_agent_give_up_together()
+    {
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
+
+        // In turns of 256, the sends would take longer than the test waits.
+        ((AgentClient)((ClusterFront)client).Backend!).JobPatience = _long / 30;
+        agent.Kill();
+        await TestHost.UntilAsync(() => client.State == ClusterState.Reconnecting, "the loss");
+
+        ClusterException[] errors = await Task.WhenAll(Enumerable.Range(0, 40 * 256).Select(
+            _ => Assert.ThrowsAsync<ClusterException>(() => client.SendJobAsync("q", "x").AsTask()))).WaitAsync(_long);
+
+        Assert.All(errors, static error => Assert.Equal(ClusterError.AgentUnreachable, error.Error));
+    }
+
+    [Fact]
+    public async Task A_disposed_client_has_given_its_jobs_back()
+    {
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
+        AgentConnection observer = await OpenAsync(agent);
+        _held.IgnoresToken = true;
+        await client.HandleJobsAsync("q", _held.HandleAsync);
+        string id = await client.SendJobAsync("q", "x");
+        await _held.UntilBegunAsync(1);
+
+        await client.DisposeAsync();
+
+        Assert.Equal("waiting", await StateAsync(observer, id));
+        _held.Release();
+    }
+
+    [Fact]
+    public async Task A_handler_ends_before_the_services_are_stopped()
+    {
+        (AgentProcess agent, _) = await StartAsync("a");
+        await using TestHost host = await StartHostAsync("Agent=" + agent.RpcAddress);
+        await TestHost.UntilAsync(HasHandlerAsync, "the handler");
+
+        host.Get<IHostApplicationLifetime>().StopApplication();
+
+        await TestHost.UntilAsync(async () => !await HasHandlerAsync(), "the stop");
+
+        async Task<bool> HasHandlerAsync() =>
+            (await agent.SucceedAsync("handlers")).Contains("one:q", StringComparison.Ordinal);
     }
 
     [Fact]
@@ -320,6 +428,10 @@ public sealed class JobTests : IAsyncDisposable
 
     private static Task<AgentConnection> OpenAsync(AgentProcess agent) =>
         AgentConnection.OpenAsync(AgentAddress.Parse(agent.RpcAddress), "", _long, default);
+
+    private static async Task<string> StateAsync(AgentConnection connection, string id) => Assert.Single(
+        AgentConnection.Read<JobList>((await connection.Call(RpcCommands.Jobs, new(default, "", 0, id, true))).Body).Jobs)
+        .State;
 
     private async Task AssertRefusedAsync(ClusterError error, ISerfCluster client)
     {

@@ -340,7 +340,7 @@ internal sealed class ResultCollector(
             pending.NeedsFiles = report is { HasFiles: true, IsJob: false } && !workQueue.IsOpen(pending.Id);
             Selection.Apply(pending, now);
             bool isDecisive = pending.Follows || HandlerProbe.IsProbe(pending.Id);
-            if (isDecisive && report.Target is not { Nodes.Count: > 0 })
+            if (isDecisive && pending.Only.IsEmpty && report.Target is not { Nodes.Count: > 0 })
             {
                 CompareMembers(pending, now);
             }

@@ -77,8 +77,12 @@ internal record struct QueueList(
     public readonly List<QueueSummary> Summaries =>
         new List<RpcQueue>(Queues ?? []).ConvertAll(static queue => queue.Summary);
 
+    /// <summary>The agent knows <see cref="EventRequest.IsJob"/>. Earlier releases skip that key.</summary>
+    public bool Declares { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        Declares = fields.Flag(5, "Declares"u8, Declares, isOptional: true);
         IsDraining = fields.Flag(1, "Draining"u8, IsDraining);
         HeldCount = fields.Number(2, "Held"u8, HeldCount);
         NotReadyReason = fields.Text(4, "Obstacle"u8, NotReadyReason);

@@ -46,6 +46,9 @@ internal record struct EventRequest(
     /// <summary>The event must not overtake the connection's previous one, if the agent had no room for that.</summary>
     public bool IsChained { get; set; }
 
+    /// <summary>Only for <c>publish</c>: the name must be a queue, and is made one if it is none.</summary>
+    public bool IsJob { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         if (fields.Includes(IsAwaited))
@@ -59,6 +62,7 @@ internal record struct EventRequest(
         }
 
         Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
+        IsJob = fields.Flag(6, "Job"u8, IsJob, isOptional: true);
         if (fields.Includes(Lifetime != 0))
         {
             Lifetime = fields.Number(3, "Lifetime"u8, Lifetime);
@@ -311,10 +315,16 @@ internal record struct FollowRunsRequest(
     /// <summary>Nanoseconds that a node is waited for while it does not know the event; 0 for no limit.</summary>
     public long UnknownTimeout { get; set; }
 
+    /// <summary>The one member to ask; null or empty for all.</summary>
+    public string? Node { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Follow = fields.Flag(1, "Follow"u8, Follow);
         Id = fields.Text(0, "ID"u8, Id);
+        Node = fields.Includes(Node is { Length: > 0 }) && fields.Text(9, "Node"u8, Node ?? "") is { Length: > 0 } node
+            ? node
+            : null;
         WantsOutput = fields.Flag(6, "Output"u8, WantsOutput, isOptional: true);
         OutputSize = fields.Number(4, "OutputSize"u8, OutputSize);
         Retry = fields.Flag(2, "Retry"u8, Retry);

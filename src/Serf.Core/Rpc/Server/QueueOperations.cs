@@ -17,6 +17,9 @@ namespace Serf.Rpc.Server;
 /// <param name="client">Follows the word "requested" in the audit.</param>
 internal sealed class QueueOperations(IClientAgent agent, string client)
 {
+    // The queues that were created for a job, and that the members have not confirmed yet.
+    private readonly List<ByteString> _declaring = [];
+
     /// <summary>Why this node's replica may differ from the cluster's; or empty. A leaving node's is current.</summary>
     public string NotReadyReason => agent.NotReadyReason is { } reason and not RpcNames.Leaving ? reason : "";
 
@@ -88,6 +91,27 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         }
 
         Conclude(new(refusal, new(0)), onCompleted);
+    }
+
+    /// <summary>
+    /// Creates the queue of a job if there is none. Until a member knows that, its handler for all events would
+    /// consume the job.
+    /// </summary>
+    /// <returns>Null, or why the job cannot be sent now.</returns>
+    public string? Declare(ByteString name)
+    {
+        string? refusal = null;
+        if (!Jobs.IsQueue(name) && !_declaring.Contains(name))
+        {
+            _declaring.Add(name);
+            Create(name, result =>
+            {
+                _declaring.Remove(name);
+                refusal = result.IsRefused ? result.Error : null;
+            });
+        }
+
+        return _declaring.Contains(name) ? "no room in work queue yet: it is being created" : refusal;
     }
 
     public void Delete(ByteString name, Action<QueueResult> onCompleted)

@@ -163,9 +163,11 @@ internal sealed partial class RpcSession
 
     private void Publish(EventRequest request)
     {
-        if (WouldOvertake(request))
+        if ((WouldOvertake(request) ? RpcNames.ChainBroken : request.IsJob ? Queues.Declare(request.Name) : null)
+            is { } refusal)
         {
-            Reply(RpcNames.ChainBroken, new PublishReply(""));
+            _wasEventTooMany |= RpcErrors.KindOf(refusal) == RpcErrorKind.Overload;
+            Reply(refusal, new PublishReply(""));
             return;
         }
 

@@ -19,7 +19,10 @@ internal sealed partial class RpcSession
         _agent.Jobs.IsDraining,
         _agent.Jobs.HeldCount,
         _agent.Jobs.PauseOf(_now),
-        Queues.NotReadyReason));
+        Queues.NotReadyReason)
+    {
+        Declares = true,
+    });
 
     private void ListJobs(JobsRequest request)
     {

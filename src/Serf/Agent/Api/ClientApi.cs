@@ -258,8 +258,9 @@ internal sealed class ClientApi(
             : default;
         TimeSpan? patience =
             request.UnknownTimeout > 0 ? new(request.UnknownTimeout / TimeSpan.NanosecondsPerTick) : null;
+        ByteString only = ByteString.FromText(request.Node ?? "");
         return _node.BeginRunWatch(
-            id, request.Follow, retry, request.OutputSize, limit, sink, MonotonicClock.Now, unknownLimit: patience);
+            id, request.Follow, retry, request.OutputSize, limit, sink, MonotonicClock.Now, only, patience);
     }
 
     void IClientAgent.ReadHistory(HistoryRequest request, IHistorySink sink)
