@@ -47,6 +47,7 @@ check 'a signer and a tag need no restart' "old=$agent; /opt/serf init -signer=$
     /opt/serf run -n -sign=/opt/key -tag=role=web -- id -un | grep 'serf\$'"
 check '-root does' "/opt/serf init -root && /opt/serf run -n -sign=/opt/key -- id -un | grep 'root\$'"
 check 'so does -http-addr' '/opt/serf init -http-addr=127.0.0.1:7374 && grep -i ":1CCE " /proc/net/tcp'
+check 'the same flags restart nothing' "old=$agent; /opt/serf init -service -root && [ $agent = \$old ]"
 check 'a command cannot reset its own node' '/opt/serf run -n -sign=/opt/key -- /opt/serf reset -yes 2>&1 | grep "over SSH"'
 
 say "The package"

@@ -48,6 +48,24 @@ public sealed class DefaultAgentTests : BlackboxTest
     }
 
     [Fact]
+    public void The_port_is_used_only_while_a_flag_has_moved_the_agent_of_init_there()
+    {
+        Require.Isolation("ip");
+        Servers servers = Keep(new Servers(Folder, 1));
+        servers.On(1, """
+            serf init
+            serf agent -config-dir=.serf -rpc-addr 127.0.0.1:7373 > serf.log 2>&1 &
+            serf wait -rpc-addr=127.0.0.1:7373
+            serf members | grep '^web1 '
+            kill $!
+            wait
+            """);
+        servers.On(1, Trial);
+
+        Assert.Contains("start this one", servers.On(1, "! serf members 2>&1"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_start_warns_of_an_HTTP_port_that_defeats_the_socket_and_of_variables()
     {
         Require.Isolation("ip");

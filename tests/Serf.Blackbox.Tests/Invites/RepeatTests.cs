@@ -1,8 +1,13 @@
 using System;
+using System.Diagnostics;
 using System.IO;
 using System.Linq;
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Threading;
+using System.Threading.Tasks;
 using Serf.Blackbox.Harness;
 using Xunit;
 using static Serf.Blackbox.Invites.Machine;
@@ -145,6 +150,75 @@ public sealed class RepeatTests : InviteTest
 
         Fail(web2.Join(token), "has retired this node", "serf reset");
         Fail(web2.Init(), "has retired this node", "serf reset");
+    }
+
+    [Fact]
+    public void A_change_that_the_running_agent_lacks_is_named_again()
+    {
+        Machine web1 = First();
+
+        Assert.All([1, 2], _ => Assert.Contains(
+            "needs a restart", Succeed(web1.Init($"-bind={web1.Address}:7950")), StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_moved_keyring_is_renewed_and_removed_where_it_is()
+    {
+        Machine web1 = First();
+        Machine web2 = Add("web2", web1);
+        web2.Process.Send(Signal.Terminate);
+        web2.Process.WaitForExit(Patience);
+        string moved = PathOf("moved-keyring");
+        File.Move(web2.Keyring, moved);
+        JsonNode file = JsonNode.Parse(File.ReadAllText(web2.Configuration))!;
+        file["keyring_file"] = moved;
+        File.WriteAllText(web2.Configuration, file.ToJsonString());
+        Succeed(web2.Init());
+        web1.Run("keys", "-rotate", "-force");
+
+        Assert.Contains(moved, Succeed(web2.Join(web1.Invite())), StringComparison.Ordinal);
+        web2.Start().AwaitAlive(2);
+        web2.Reset();
+
+        Assert.Empty(Directory.GetFiles(Folder, "moved-keyring*"));
+    }
+
+    [Fact]
+    public void A_given_timeout_also_applies_to_a_known_inviter()
+    {
+        Machine web1 = First();
+        string token = web1.Invite();
+        Machine web2 = Add("web2", web1, token);
+        web1.Kill();
+        TimeSpan timeout = TimeSpan.FromSeconds(8);
+        Stopwatch watch = Stopwatch.StartNew();
+
+        Assert.Contains("untested", web2.Join(token, $"-timeout={timeout.Seconds + 1}s").Error, StringComparison.Ordinal);
+
+        Assert.True(watch.Elapsed > timeout);
+    }
+
+    [Fact]
+    public async Task An_advertised_address_behind_a_slow_link_is_accepted()
+    {
+        Machine web1 = Blank("web1");
+        Succeed(web1.Init());
+        Write("web1/serf.json", """{ "profile": "wan" }""");
+        Machine web2 = Add("web2", web1.Start());
+        web2.AwaitAlive(2);
+        using UdpClient link = new(new IPEndPoint(IPAddress.Parse(NextAddress()), 0));
+        CancellationToken cancel = TestContext.Current.CancellationToken;
+
+        Task<CliResult> init = Task.Run(() => web2.Init($"-advertise={link.Client.LocalEndPoint}"), cancel);
+        UdpReceiveResult ping = await link.ReceiveAsync(cancel).AsTask().WaitAsync(Patience, cancel);
+        await Task.Delay(TimeSpan.FromSeconds(1.7), cancel);
+        do
+        {
+            await link.SendAsync(ping.Buffer, IPEndPoint.Parse(web2.Gossip), cancel);
+        }
+        while (link.Available > 0 && (ping = await link.ReceiveAsync(cancel)).Buffer.Length > 0);
+
+        Succeed(await init);
     }
 
     private static JsonNode SettingsOf(Machine machine) =>

@@ -159,7 +159,8 @@ public sealed class ServiceTests : InviteTest
 
         machine.Run("serf install -remove; ./serf install -remove");
 
-        Assert.DoesNotContain((string[])[Program, Unit, RootDropIn, "/run/pid"], machine.Has);
+        Assert.DoesNotContain((string[])[Program, Unit, RootDropIn, "/etc/serf/00-root.json", "/run/pid"], machine.Has);
+        Machine.Fail(machine.Try("unset SERF_RPC_ADDR; ./serf members"), "serf init -service");
         Assert.All((string[])["/etc/serf/00-cluster.json", "/var/lib/serf/keyring.json"], path => Assert.True(machine.Has(path)));
     }
 
@@ -211,6 +212,88 @@ public sealed class ServiceTests : InviteTest
         machine.Run("rm -r /run/anna/.serf; chown -R 1000 /run/anna");
         Machine.Fail(
             machine.Try($"HOME=/run/anna setpriv --reuid=1000 {Program} install"), "runs as the machine's service");
+    }
+
+    [Fact]
+    public void A_repeated_setup_neither_undoes_an_upgrade_nor_restarts_the_agent()
+    {
+        ServiceMachine machine = Bare();
+        string init = $"./serf init -service -root {Node("web1")}";
+        string process = machine.Run($"({init} {Signer}; newer/serf install) >/dev/null; cat /run/pid");
+
+        Assert.Contains("'serf install' replaces it", machine.Run(init), StringComparison.Ordinal);
+
+        Assert.Equal(process, machine.Run($"cmp newer/serf {Program}; cat /run/pid"));
+    }
+
+    [Fact]
+    public void A_change_of_the_mode_restarts_the_agent_also_after_an_interruption()
+    {
+        ServiceMachine machine = Bare();
+        string process = machine.Run($"./serf init -service -root {Node("web1")} {Signer} >/dev/null; cat /run/pid");
+        machine.Run("cp bin/systemctl bin/working");
+        machine.WriteTool("systemctl", """[ "$1" != enable ] && exec working "$@" """);
+        Machine.Fail(machine.Try("serf init -root=false"), "enable");
+
+        machine.Run("mv bin/working bin/systemctl; serf init -root=false");
+
+        Assert.NotEqual(process, machine.Run("cat /run/pid"));
+    }
+
+    [Fact]
+    public void A_changed_file_keeps_its_group_and_its_link()
+    {
+        ServiceMachine machine = Bare();
+        machine.Run($"""
+            ./serf init -service {Node("web1")}
+            mv /etc/serf/00-cluster.json /etc/kept; chgrp 77 /etc/kept; chmod 640 /etc/kept
+            ln -s /etc/kept /etc/serf/00-cluster.json
+            serf init -tag=role=db
+            """);
+
+        Assert.Equal("77 640\n", machine.Run("grep -q role /etc/kept; stat -Lc '%g %a' /etc/serf/00-cluster.json"));
+    }
+
+    [Fact]
+    public void A_setup_inside_a_command_does_not_report_the_old_agent()
+    {
+        ServiceMachine machine = Bare();
+        machine.Run($"./serf init -service -root {Node("web1")} {Signer}");
+
+        string output = machine.Run($"serf run -n -sign=key -- serf init {Node("web1")}");
+
+        Assert.Contains("restarts when this command has ended", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("is running on", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_repeated_join_succeeds_while_the_other_members_are_down()
+    {
+        ServiceMachine machine = Bare("web2");
+        Machine web1 = First();
+        string join = $"./serf join -service {Node("web2")} {web1.Invite()}";
+        machine.Run(join);
+        web1.Kill();
+
+        string output = machine.Run($"systemctl restart serf; {join} 2>&1");
+
+        Assert.Contains("reaches none of the members", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Setup_and_reset_find_an_agent_whose_address_is_in_the_flags_of_the_service()
+    {
+        ServiceMachine machine = Bare();
+        string address = $"-rpc-addr={NextAddress()}:7373";
+        machine.Run($"""
+            ./serf init -service {Node("web1")}
+            mkdir /etc/default; echo SERF_ARGS={address} >/etc/default/serf
+            sed -i 's|-rpc-addr=unix:///run/serf/serf.sock|{address}|' bin/systemctl
+            SERF_ARGS={address} systemctl restart serf
+            serf init -tag=role=db
+            """);
+
+        Assert.Contains("This retires the node web1", machine.Run("serf reset -yes"), StringComparison.Ordinal);
     }
 
     private static string Node(string name) => $"-node={name} -bind={NextAddress()}:{Agent.GossipPort}";

@@ -1,7 +1,6 @@
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
-using Serf.Agent.Json;
 using Serf.Agent.Keys;
 using Serf.Hosts;
 using Serf.Linux.Interop;
@@ -93,16 +92,13 @@ internal sealed record TokenAdmission(InviteToken Token, string KeyringPath)
         }
 
         sent.Add(Settings.RetryJoin, [Token.Address, .. admission.Members.ConvertAll(static one => one.ToString())]);
-        sent.Add(Settings.Ephemeral, admission.IsEphemeral);
-        sent.Add(Settings.RunSigners, config.Get(Settings.JoinNoSigners) ? [] : admission.Signers);
-        using JsonWriter json = new(isIndented: true);
-        json.BeginObject();
-        foreach (Setting setting in Settings.All.FindAll(sent.Has))
+        if (admission.IsEphemeral)
         {
-            setting.Write(sent, json.Key(ByteText.ToBytes(setting.Key)), showsSecrets: true);
+            sent.Add(Settings.Ephemeral, true);
         }
 
-        Write(KeyringPath + SettingsSuffix, ByteText.ToBytes(json.EndObject() + "\n"));
+        sent.Add(Settings.RunSigners, config.Get(Settings.JoinNoSigners) ? [] : admission.Signers);
+        Write(KeyringPath + SettingsSuffix, ByteText.ToBytes(sent.ToFile()));
 
         // The tokens of an earlier cluster would get the keys of this one.
         Libc.RemoveFile(KeyringPath + InviteFile.Suffix);

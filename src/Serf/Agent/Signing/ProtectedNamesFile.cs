@@ -18,6 +18,8 @@ namespace Serf.Agent.Signing;
 /// <param name="config">The settings that the agent was started with.</param>
 internal sealed class ProtectedNamesFile(AgentConfig config, ILog log)
 {
+    public const string Suffix = "." + Name;
+
     private const string Name = "protected";
     private const string Header = "serf-protected 1\n";
 
@@ -83,7 +85,7 @@ internal sealed class ProtectedNamesFile(AgentConfig config, ILog log)
 
         if (config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot)
         {
-            yield return $"{snapshot}.{Name}";
+            yield return snapshot + Suffix;
         }
     }
 }

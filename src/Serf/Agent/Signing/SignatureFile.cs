@@ -16,7 +16,7 @@ namespace Serf.Agent.Signing;
 /// <param name="schedule">Calls <see cref="Save"/> soon, on a thread that may wait for the disk.</param>
 internal sealed class SignatureFile(string path, Action<Action> schedule, ILog log) : ISignatureFile
 {
-    private const string Suffix = ".signatures";
+    public const string Suffix = ".signatures";
     private const int SizeMax = 2 * Limits.UsedSignatureCountMax * UsedSignatures.RecordSize;
 
     // Guards the queue. Another lock guards the disk, so that the node's thread never waits for I/O.

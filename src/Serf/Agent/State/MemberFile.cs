@@ -18,6 +18,8 @@ namespace Serf.Agent.State;
 /// </summary>
 internal static class MemberFile
 {
+    public const string Suffix = ".members";
+
     /// <summary>Bytes of their file: enough for the longest names and tags.</summary>
     private const int SizeMax =
         (Limits.PersistedMemberCountMax + Limits.FormerTagsCountMax) * (Limits.NameSizeMax + (3 * Limits.MetaSizeMax));
@@ -71,7 +73,7 @@ internal static class MemberFile
     /// <returns>Empty if the agent has no such file.</returns>
     public static string PathOf(AgentConfig config) =>
         config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "members")
-        : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + ".members"
+        : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + Suffix
         : "";
 
     /// <returns>A fingerprint of the file's directory on this machine; 0 if it cannot be taken.</returns>

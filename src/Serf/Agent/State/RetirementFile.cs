@@ -18,9 +18,11 @@ internal sealed class RetirementFile(AgentConfig config)
     /// <summary>EX_CONFIG of <c>sysexits.h</c>. The packaged unit does not restart the agent after it.</summary>
     public const int ExitCode = 78;
 
+    public const string Suffix = ".retired";
+
     // The snapshot comes first, because the manual has the event store of a removed worker deleted.
     private readonly string _path =
-        config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + ".retired"
+        config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + Suffix
         : config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "retired")
         : "";
 

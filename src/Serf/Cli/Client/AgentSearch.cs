@@ -27,7 +27,7 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
         RpcClientException? failure = null;
         string? reason = null;
         bool hasSetup = false;
-        foreach ((string address, SocketOrigin origin, string start) in Candidates())
+        foreach ((string address, SocketOrigin origin, NodePlace? place) in Candidates())
         {
             // Somebody who has forgotten sudo, or to start the agent, does not mean whatever listens on the port.
             if (hasSetup && origin != SocketOrigin.Setup)
@@ -59,7 +59,8 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
                 else if (reason is null && origin == SocketOrigin.Setup)
                 {
                     (failure, reason) = (exception, $"no agent answers at {address}");
-                    advice = VisibleText.Of($"; name another agent with -rpc-addr, or start this one: {start}");
+                    advice = VisibleText.Of(
+                        $"; name another agent with -rpc-addr, or start this one: {place!.StartCommand}");
                 }
 
                 failure ??= exception;
@@ -71,23 +72,23 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
 
     // The sockets of a setup come first, because any local user can listen on the port. Other sockets come last,
     // because scripts for two agents on a host rely on the port being the default.
-    private List<(string Address, SocketOrigin Origin, string Start)> Candidates()
+    private List<(string Address, SocketOrigin Origin, NodePlace? Place)> Candidates()
     {
-        List<(string, SocketOrigin, string)> first = [];
-        List<(string, SocketOrigin, string)> last = [];
+        List<(string, SocketOrigin, NodePlace?)> first = [];
+        List<(string, SocketOrigin, NodePlace?)> last = [];
         foreach (NodePlace place in places)
         {
             switch (place.FindSocket())
             {
                 case (SocketOrigin.Setup or SocketOrigin.Unknown) and SocketOrigin origin:
-                    first.Add((place.RpcAddress, origin, place.StartCommand));
+                    first.Add((place.RpcAddress, origin, place));
                     break;
                 case SocketOrigin.Operator:
-                    last.Add((place.RpcAddress, SocketOrigin.Operator, ""));
+                    last.Add((place.RpcAddress, SocketOrigin.Operator, place));
                     break;
             }
         }
 
-        return [.. first, (port, SocketOrigin.None, ""), .. last];
+        return [.. first, (port, SocketOrigin.None, null), .. last];
     }
 }

@@ -106,22 +106,13 @@ internal sealed class DialStdioCommand(FlagSet flags) : Command(flags)
         }
     }
 
-    private static unsafe int RunAsRoot(CliContext context, string[] arguments)
+    private static int RunAsRoot(CliContext context, string[] arguments)
     {
         string[] command = [Environment.ProcessPath ?? "serf", "dial-stdio", .. arguments];
-        Spawn.KeepExitStatuses();
-        byte** environment = Libc.GetEnvironment();
-        int error = Spawn.Program(
-            ["sudo", "-n", "--", .. command], environment, input: 0, output: 1, ownGroup: false, out int process);
-        Libc.FreeEnvironment(environment);
-        int status = 0;
-        while (error == 0 && Libc.WaitProcess(process, &status, 0) < 0)
-        {
-            // A signal has interrupted the call.
-        }
+        int error = Spawn.Child(["sudo", "-n", "--", .. command], output: 1, out int process);
 
         // sudo exits with 1 if it refuses.
-        int? code = error == 0 ? new ExitStatus(status).ExitCode : 1;
+        int? code = error == 0 ? new ExitStatus(Spawn.Wait(process)).ExitCode : 1;
         if (code == 1)
         {
             string user = context.Environment("LOGNAME") ?? context.Environment("USER") ?? $"#{Libc.OwnUser()}";

@@ -23,7 +23,8 @@ internal sealed class InstallCommand(FlagSet flags) : Command(flags)
         Options:
 
           -remove                   Stop the agent, and remove program and service.
-                                    Configuration and state remain. Default: false.
+                                    Turns -root off. Configuration and state remain.
+                                    Default: false.
           -root                     Run the service as root, without its sandbox, and
                                     accept only signed events. -root=false undoes that.
                                     Default: as before.
@@ -34,7 +35,7 @@ internal sealed class InstallCommand(FlagSet flags) : Command(flags)
             $ sudo ./serf install
 
           Upgrade all nodes that have -root, one at a time:
-            $ serf run -batch=1 -file=serf -- ./serf install
+            $ serf run -batch=1 -restart -file=serf -- ./serf install
 
           Return to the sandbox:
             $ sudo serf install -root=false
@@ -111,8 +112,6 @@ internal sealed class InstallCommand(FlagSet flags) : Command(flags)
 
         return manager.Control("restart") is { } error
             ? throw new SerfException($"{error}. See '{manager.Journal}', and then repeat this command")
-            : manager.IsInside
-                ? "The agent restarts when this command has ended. 'serf run -restart' waits for the new agent."
-                : "Restarted the agent.";
+            : manager.IsInside ? ServiceManager.RestartsLater : "Restarted the agent.";
     }
 }

@@ -134,7 +134,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
         string text = Flags.Arguments[0] == "-" ? ReadToken(context) : string.Concat(Flags.Arguments);
         InviteToken token = InviteToken.Parse(text) ?? throw new SerfException(
             "the token is incomplete; copy it again, or run 'serf invite' on a member for a new one");
-        new NodeSetup(_setup, context).Join(token, _timeout.Value, inherits: !_noSigners.Value, _ephemeral.Value);
+        new NodeSetup(_setup, context).Join(token, _timeout, inherits: !_noSigners.Value, _ephemeral.Value);
         return 0;
     }
 }

@@ -105,14 +105,17 @@ internal sealed class ChangeCheck(AgentConfig before, AgentOptions options, CliC
         NodeAddress address = SetupAddress.Of(options);
         if (peers.Count > 0 && KeyRenewal.KeyringOf(options) is { } keyring)
         {
-            using GossipProbe probe = new(keyring, options.Get(Settings.Label), SetupAddress.NetworkOf(options).Bind);
-            if (probe.IsRelayed(peers, address, name))
+            // Each has its own port, so that a late ack is not taken for the other kind.
+            NodeAddress bind = SetupAddress.NetworkOf(options).Bind;
+            using GossipProbe direct = new(keyring, options.Get(Settings.Label), bind);
+            using GossipProbe relayed = new(keyring, options.Get(Settings.Label), bind);
+            if (direct.IsAcked(peers))
             {
-                return;
-            }
+                if (relayed.IsRelayed(peers, address, name))
+                {
+                    return;
+                }
 
-            if (probe.IsAcked(peers))
-            {
                 throw new SerfException("-advertise: the other members cannot reach this node at " + address.ToString()
                     + ". Correct the address or the firewalls. Nothing was changed");
             }

@@ -48,15 +48,15 @@ internal sealed class ConfigUpdate
         AgentConfig trial = new();
         trial.Merge(Config);
 
-        // The directory of a service's socket exists only while the service runs. A token can replace a lost keyring.
+        // The directory of a service's socket is missing until its first start. A token can replace a lost keyring.
         trial.Remove(Settings.RpcAddress);
-        if (Libc.CheckAccess(_place.KeyringPath) != 0)
+        if (Libc.CheckAccess(_place.KeyringIn(Config)) != 0)
         {
             trial.Remove(Settings.KeyringFile);
         }
 
         string path = _place.ConfigPath + SetupFiles.FreshSuffix;
-        SetupFiles.WriteText(path, trial.ToFile());
+        SetupFiles.Write(path, ByteText.ToBytes(trial.ToFile()));
         try
         {
             return AgentSetup.Check(new AgentArguments(new(), [path, .. _otherPaths]), SetupFiles.Machine);
@@ -76,7 +76,7 @@ internal sealed class ConfigUpdate
         if (Config.ToFile() is string text && text != _before)
         {
             _replaced = TextFile.ReadBytes(_place.ConfigPath, "");
-            SetupFiles.WriteText(_place.ConfigPath, text);
+            SetupFiles.Rewrite(_place.ConfigPath, ByteText.ToBytes(text));
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class ConfigUpdate
     {
         if (_replaced is not null)
         {
-            SetupFiles.WriteText(_place.ConfigPath, ByteText.FromBytes(_replaced));
+            SetupFiles.Rewrite(_place.ConfigPath, _replaced);
         }
 
         return _replaced is not null;

@@ -44,7 +44,9 @@ internal sealed class GossipProbe(Keyring keyring, string label, NodeAddress bin
         {
             SequenceNumber = 2, Target = IpOf(address), Port = address.Port, Node = ByteText.ToBytes(name),
         });
-        return Awaits(() => Some(members).ForEach(member => Send(member.Address, [request])));
+
+        // This takes two round trips, and gets the time of three.
+        return Awaits(() => Some(members).ForEach(member => Send(member.Address, [request])), 3 * PingCount);
     }
 
     /// <param name="back">An address that the member is asked to ping in turn; none for no such request.</param>
@@ -60,11 +62,11 @@ internal sealed class GossipProbe(Keyring keyring, string label, NodeAddress bin
 
     private static List<RpcMember> Some(List<RpcMember> members) => members[..Math.Min(members.Count, MemberCountMax)];
 
-    private bool Awaits(Action send)
+    private bool Awaits(Action send, int countMax = PingCount)
     {
         byte[] packet = new byte[AckSizeMax];
         using ByteBuffer plain = new();
-        for (int count = 0; count < PingCount; count++)
+        for (int count = 0; count < countMax; count++)
         {
             send();
             if (Socket.Poll(PingInterval, SelectMode.SelectRead)

@@ -5,6 +5,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Cli.Client;
+using Serf.Cli.Parsing;
 using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -17,7 +18,7 @@ namespace Serf.Cli.Setup;
 /// (<c>docs/protocol/invites.md#returning-nodes</c>).
 /// </summary>
 /// <param name="options">The settings that the node will have.</param>
-internal sealed class KeyRenewal(NodePlace place, SetupFiles files, AgentOptions options, CliContext context)
+internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliContext context)
 {
     // Provisioning repeats the first token at every boot, also after its inviter has been retired.
     private static readonly TimeSpan _knownInviterTimeout = TimeSpan.FromSeconds(3);
@@ -31,13 +32,13 @@ internal sealed class KeyRenewal(NodePlace place, SetupFiles files, AgentOptions
 
     /// <returns>Null if the token was not needed, or could not be tried.</returns>
     /// <exception cref="SerfException">The node's key does not work there, and the token brings no other.</exception>
-    public AdmissionResponse? Run(InviteToken token, TimeSpan timeout)
+    public AdmissionResponse? Run(InviteToken token, Flag<TimeSpan> timeout)
     {
         Keyring? keyring = KeyringOf(options);
         bool isKnown = keyring is not null
             && new List<string>(options.Get(Settings.RetryJoin)).Contains(token.Address);
-        InviteClient client = new(
-            token, isKnown && timeout > _knownInviterTimeout ? _knownInviterTimeout : timeout, context.Error);
+        InviteClient client =
+            new(token, isKnown && !timeout.IsSet ? _knownInviterTimeout : timeout.Value, context.Error);
         try
         {
             _ = client.Reach();
@@ -68,7 +69,7 @@ internal sealed class KeyRenewal(NodePlace place, SetupFiles files, AgentOptions
         catch (SerfException exception)
         {
             throw new SerfException(
-                $"the key in {place.KeyringPath} does not work at {token.Address}, and {exception.Message}");
+                $"the key in {files.KeyringPath} does not work at {token.Address}, and {exception.Message}");
         }
 
         Keyring offered = admission.ToKeyring();
@@ -109,7 +110,7 @@ internal sealed class KeyRenewal(NodePlace place, SetupFiles files, AgentOptions
     {
         string cure = "so the inviting node " + inviter + " is the one with the stale key. To renew that, run 'serf "
             + "invite' here and 'serf join' there. ";
-        if (RemovedKeys.Has(place.KeyringPath, offered.KeyAt(0)))
+        if (RemovedKeys.Has(files.KeyringPath, offered.KeyAt(0)))
         {
             throw new SerfException("the token brings a key that this node has had and removed, " + cure
                 + "Nothing was changed");
@@ -135,14 +136,14 @@ internal sealed class KeyRenewal(NodePlace place, SetupFiles files, AgentOptions
 
     private void Replace(Keyring offered, string inviter)
     {
-        if (RemovedKeys.Record(place.KeyringPath, KeyringText.Of(offered)) is { } warning)
+        if (RemovedKeys.Record(files.KeyringPath, KeyringText.Of(offered)) is { } warning)
         {
             context.Error.Write("Warning: " + warning + "\n");
         }
 
         files.WriteKeys(offered);
         HasRenewed = true;
-        context.Output.Write("Replaced the keys in " + place.KeyringPath + " with those of " + inviter + ".\n");
+        context.Output.Write("Replaced the keys in " + files.KeyringPath + " with those of " + inviter + ".\n");
     }
 
     private bool IsAcked(Keyring keyring, in NodeAddress inviter)

@@ -11,7 +11,6 @@ namespace Serf.Cli.Setup;
 /// <summary>The agent that a node's own files name. No variable or flag redirects the setup to another.</summary>
 internal static class LocalAgent
 {
-    private const int SocketLevel = 1;
     private const int PeerCredentials = 17;
 
     /// <returns>Null if no agent runs.</returns>
@@ -46,6 +45,6 @@ internal static class LocalAgent
     {
         // The process ID is the first field of struct ucred.
         using SafeFileHandle socket = new(agent.Descriptor, ownsHandle: false);
-        return Math.Max(Libc.GetSocketOption(socket, SocketLevel, PeerCredentials) ?? 0, 0);
+        return Math.Max(Libc.GetSocketOption(socket, Libc.SocketLevel, PeerCredentials) ?? 0, 0);
     }
 }

@@ -4,6 +4,7 @@ using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Json;
+using Serf.Cli.Commands;
 using Serf.Cli.Formatting;
 using Serf.Cli.Setup.Service;
 using Serf.Linux.Interop;
@@ -36,7 +37,8 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
 
     /// <summary>The shell command that starts the agent of this place.</summary>
     public string StartCommand =>
-        IsService ? "sudo systemctl start serf"
+        IsService && ServiceUnit.OfMachine.IsUsable ? "sudo systemctl start serf"
+        : IsService && ServiceManager.Exists ? $"sudo {ShellWord.Of(Environment.ProcessPath ?? "serf")} init -service"
         : IsUserUnit ? "systemctl --user start serf"
         : $"serf agent -config-dir={ShellWord.Of(ConfigDirectory)}";
 
@@ -72,6 +74,22 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
     /// <returns>Null, or the error.</returns>
     public static string? Control(string verb, CliContext context) => Manager(context).Control(verb);
 
+    /// <summary>The keyring, which the operator may have moved.</summary>
+    public string KeyringIn(AgentConfig config) =>
+        config.Get(Settings.KeyringFile) is ['/', ..] path ? path : KeyringPath;
+
+    /// <summary>The paths that are named like the file of a person who may run commands, sorted.</summary>
+    public List<string> SignerFiles()
+    {
+        List<string> names = [];
+        _ = Libc.ListDirectory(ConfigDirectory, names);
+        names.Sort(StringComparer.Ordinal);
+        return names
+            .FindAll(static name => name.StartsWith("run-signer-", StringComparison.Ordinal)
+                && name.EndsWith(".json", StringComparison.Ordinal))
+            .ConvertAll(name => $"{ConfigDirectory}/{name}");
+    }
+
     /// <summary>Whether an agent with this <c>-config-dir</c> or <c>-config-file</c> reads the setup's file.</summary>
     public bool IsConfiguredBy(string path) => IsSameFile(path, ConfigDirectory) || IsSameFile(path, ConfigPath);
 
@@ -84,7 +102,7 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
         bool isClosed = IsService && Libc.CheckAccess(SocketPath) == Libc.ErrorAccess;
         if (!isClosed && !(Libc.TryStat(SocketPath, out FileStat socket) && socket.IsSocket))
         {
-            return IsSetUp && ConfigNamesSocket() ? SocketOrigin.Setup : SocketOrigin.None;
+            return IsSetUp && ConfigNamesSocket() && !RunsOnOtherAddress() ? SocketOrigin.Setup : SocketOrigin.None;
         }
 
         switch (Libc.CheckAccess(ConfigPath))
@@ -121,6 +139,32 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
         }
 
         return null;
+    }
+
+    // A flag overrides the files. The lock of the event store would not tell: a starting agent has it too, other users
+    // cannot see it, and trying it would make a start fail.
+    private bool RunsOnOtherAddress()
+    {
+        List<string> processes = [];
+        _ = Libc.ListDirectory("/proc", processes);
+        _ = Libc.TryStat(StateDirectory, out FileStat state);
+        return processes.Exists(process =>
+        {
+            try
+            {
+                return Libc.TryStat("/proc/" + process, out FileStat owner)
+                    && (owner.User == 0 || owner.User == state.User)
+                    && ServiceFiles.Read($"/proc/{process}/cmdline").Split('\0') is [_, "agent", .. string[] words, _]
+                    && new AgentFlags() is { } flags && flags.Set.Parse(words) is null && flags.Read() is { } given
+                    && given.Settings.Has(Settings.RpcAddress) && !IsSocket(given.Settings.Get(Settings.RpcAddress))
+                    && new List<string>(given.ConfigPaths).Exists(
+                        path => IsConfiguredBy(Path.Combine($"/proc/{process}/cwd", path)));
+            }
+            catch (SerfException)
+            {
+                return false;
+            }
+        });
     }
 
     // The socket does not exist while the agent is stopped, so its directory is compared.

@@ -11,6 +11,7 @@ using Serf.Cluster.WorkQueue;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using static Serf.Cli.Setup.Service.ServiceFiles;
 
 namespace Serf.Cli.Setup;
 
@@ -39,8 +40,8 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
         }
 
         NodePlace?[] places = [place, NodePlace.Home(context), NodePlace.Service];
-        return Array.Find(places, static one => one is not null && ResetFiles.Exists(one.ConfigPath))
-            ?? (UserAccounts.PlaceOfCaller(context) is { } other && ResetFiles.Exists(other.ConfigPath)
+        return Array.Find(places, static one => one is not null && Exists(one.ConfigPath))
+            ?? (UserAccounts.PlaceOfCaller(context) is { } other && Exists(other.ConfigPath)
                 ? throw new SerfException($"the node is in {other.ConfigDirectory}. Run this command without sudo")
                 : place);
     }
@@ -79,8 +80,8 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
 
     private bool IsSetUp()
     {
-        bool isSetUp = ResetFiles.Exists(place.ConfigPath) || ResetFiles.Exists(SetupFiles.PendingPathOf(place));
-        if (ResetFiles.Exists(place.ConfigDirectory)
+        bool isSetUp = Exists(place.ConfigPath) || Exists(SetupFiles.PendingPathOf(place));
+        if (Exists(place.ConfigDirectory)
             && Libc.CheckAccess(place.ConfigDirectory, Libc.AccessDirectory) is not 0 and int error)
         {
             throw new SerfException(
@@ -93,7 +94,7 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
     private void Reset(Action confirm)
     {
         // A join that has failed leaves only keys, and no agent of its own.
-        bool hasNode = ResetFiles.Exists(place.ConfigPath);
+        bool hasNode = Exists(place.ConfigPath);
         _options = hasNode ? TryLoad() : null;
         ResetFiles files = new(place, _options?.Config ?? new AgentConfig());
         string? advice = hasNode ? Announce(files) : null;
@@ -147,7 +148,7 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
             throw InUse(files);
         }
 
-        if (ResetFiles.Exists(files.Store))
+        if (Exists(files.Store))
         {
             Warn("the agent is not running, so its jobs cannot be counted. Any that only this node has will be lost");
         }
@@ -246,7 +247,9 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
     {
         try
         {
-            return AgentOptions.Load(new AgentArguments(new(), [place.ConfigDirectory]), SetupFiles.Machine);
+            return place.IsService
+                ? ServiceConfig.Load(context)
+                : AgentOptions.Load(new AgentArguments(new(), [place.ConfigDirectory]), SetupFiles.Machine);
         }
         catch (SerfException exception)
         {

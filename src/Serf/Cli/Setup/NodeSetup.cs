@@ -6,6 +6,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Invites;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
 using Serf.Cli.Setup.Service;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -41,7 +42,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         {
             ConfigUpdate update = BeginUpdate(files);
             _signers.ThrowIfIn(KeyRenewal.KeyringOf(Check(update)) ?? throw new SerfException(
-                $"{_place.KeyringPath} is lost. Get the key back with 'serf join TOKEN', or run 'serf reset'"));
+                $"{files.KeyringPath} is lost. Get the key back with 'serf join TOKEN', or run 'serf reset'"));
             update.Write();
         }
         else
@@ -61,13 +62,13 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         string text = isNew
             ? "Created an encrypted cluster."
             : "This node is already in a cluster, and keeps its key ('serf reset' starts over).";
-        Finish(files, text, memberCount: 1, (own, _) => $"{text} The agent is running on {own.Address.Canonical()}.");
+        Finish(files, text, isJoin: false, memberCount: 1);
     }
 
     /// <summary>Makes this host a node of the cluster that the token is from, or keeps it one.</summary>
     /// <param name="inherits">Whether to take over the inviter's <c>run_signers</c>.</param>
     /// <param name="isEphemeral">Makes the node ephemeral, also if the invite does not.</param>
-    public void Join(InviteToken token, TimeSpan timeout, bool inherits, bool isEphemeral)
+    public void Join(InviteToken token, Flag<TimeSpan> timeout, bool inherits, bool isEphemeral)
     {
         AdmissionResponse? admission = null;
         flags.Service.Begin(_place, _signers.HasOwn || inherits, context);
@@ -79,7 +80,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         }
         else
         {
-            InviteClient client = new(token, timeout, context.Error);
+            InviteClient client = new(token, timeout.Value, context.Error);
             files.Config.Add(Settings.Ephemeral, isEphemeral);
             AgentOptions options = Prepare(files);
             files.Config.Add(Settings.Interface, SetupAddress.InterfaceFor(options, client.Reach()));
@@ -99,14 +100,12 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
 
         _signers.Write(files, flags.Service.WillBeRoot(_place));
         string name = files.Load().Get(Settings.NodeName);
-        Finish(
-            files,
-            isNew ? $"Admitted as {name}."
-                : admission is not null ? $"Admitted again as {name}."
-                : $"Already admitted as {name}, so the token was not used.",
-            memberCount: 2,
-            static (own, count) =>
-                $"Joined as {own.Name}, on {own.Address.Canonical()}. The cluster has {count} members.");
+        string text = isNew ? $"Admitted as {name}."
+            : admission is not null ? $"Admitted again as {name}."
+            : $"Already admitted as {name}, so the token was not used.";
+
+        // A node that was a member before is in order also while all others are down.
+        Finish(files, text, isJoin: true, memberCount: isNew || admission is not null ? 2 : 1);
     }
 
     /// <returns>The response, once the cluster has admitted this node and can reach it.</returns>
@@ -134,7 +133,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         files.ThrowIfRetired();
         ConfigUpdate update = _update = new(_place);
         _before = files.Existing;
-        _needsRestart = files.IsInterrupted || (_place.HasUnit && flags.Service.NeedsRestart);
+        _needsRestart = files.IsInterrupted;
         update.Replace(flags.Given, flags.Read());
         return update;
     }
@@ -147,7 +146,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     }
 
     /// <inheritdoc cref="KeyRenewal.Run" path="/returns"/>
-    private AdmissionResponse? Rejoin(SetupFiles files, InviteToken token, TimeSpan timeout, bool isEphemeral)
+    private AdmissionResponse? Rejoin(SetupFiles files, InviteToken token, Flag<TimeSpan> timeout, bool isEphemeral)
     {
         ConfigUpdate update = BeginUpdate(files);
         if (isEphemeral)
@@ -157,7 +156,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         }
 
         AgentOptions options = Check(update);
-        KeyRenewal renewal = new(_place, files, options, context);
+        KeyRenewal renewal = new(files, options, context);
         AdmissionResponse? admission = renewal.Run(token, timeout);
         _signers.ThrowIfIn(admission?.ToKeyring() ?? KeyRenewal.KeyringOf(options)!);
         _needsRestart |= renewal.HasRenewed;
@@ -269,9 +268,16 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             context.Output.Write($"Changed: {string.Join(", ", changed.ConvertAll(static one => one.Key))}.\n");
         }
 
-        return agent is not null && !_needsRestart && IsEncrypted(agent)
-            && changed.TrueForAll(static setting => setting.IsReloaded)
-            && (changed.Count == 0 || agent.Reload().Result == ReloadReply.Ok);
+        if (agent is null || _needsRestart || !IsEncrypted(agent))
+        {
+            return false;
+        }
+
+        // Only the agent knows what it runs with: an interrupted run may have changed the files.
+        ReloadReply reply = agent.Reload();
+        return reply.Result == ReloadReply.Failed && changed.Count == 0
+            ? throw new SerfException("the running agent rejects its configuration. 'serf reload' names the cause")
+            : reply.Result == ReloadReply.Ok;
     }
 
     /// <param name="agent">The agent that runs with the earlier files; null for none.</param>
@@ -290,12 +296,19 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         return $" To start the agent, run:\n{start}{connect}";
     }
 
-    /// <param name="written">The result if the operator has to start the agent.</param>
-    /// <param name="running">The result from this node's member and the number of live members.</param>
-    private void Finish(SetupFiles files, string written, int memberCount, Func<RpcMember, int, string> running)
+    /// <param name="written">The result, apart from the state of the agent.</param>
+    /// <param name="memberCount">How many members the agent of a service must see alive.</param>
+    private void Finish(SetupFiles files, string written, bool isJoin, int memberCount)
     {
+        if (_before is not null && flags.Service.NeedsRestart(_place))
+        {
+            // The agent cannot tell that its unit has changed, so the repetition of an interrupted run must know.
+            _ = files.Begin();
+            _needsRestart = true;
+        }
+
         flags.Service.End(_place, context);
-        AgentOptions options = files.Load();
+        AgentOptions options = _place.IsService ? ServiceConfig.Load(context) : files.Load();
         if (SetupAddress.WarningOf(options) is { } warning)
         {
             context.Error.Write($"Warning: {warning}\n");
@@ -326,18 +339,33 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             else
             {
                 Restart();
+                if (NodePlace.Manager(context).IsInside)
+                {
+                    files.End();
+                    context.Output.Write($"{written} {ServiceManager.RestartsLater}\n");
+                    return;
+                }
             }
         }
 
+        Await(files, options, written, isJoin, memberCount);
+    }
+
+    private void Await(SetupFiles files, AgentOptions options, string written, bool isJoin, int memberCount)
+    {
         for (long end = Environment.TickCount64 + StartMillisecondsMax; Environment.TickCount64 < end;)
         {
             using RpcClient? agent = TryConnect(options);
-            if (agent is not null && IsEncrypted(agent) && LiveMembers(agent) is { } all && all.Count >= memberCount)
+            if (agent is not null && IsEncrypted(agent) && LiveMembers(agent).Count >= memberCount)
             {
-                string? name = agent.OwnName();
                 files.End();
-                context.Output.Write(running(all.Find(one => one.Name.ToString() == name), all.Count) + "\n");
                 WarnIfCutOff(agent);
+                List<RpcMember> all = LiveMembers(agent);
+                string? name = agent.OwnName();
+                NodeAddress own = all.Find(one => one.Name.ToString() == name).Address.Canonical();
+                context.Output.Write(isJoin && all.Count > 1
+                    ? $"Joined as {name}, on {own}. The cluster has {all.Count} members.\n"
+                    : $"{written} The agent is running on {own}.\n");
                 return;
             }
 

@@ -8,6 +8,7 @@ using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Linux.Interop;
 using Serf.Primitives;
+using static Serf.Cli.Setup.Service.ServiceFiles;
 
 namespace Serf.Cli.Setup;
 
@@ -17,7 +18,10 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
 {
     // The snapshot, and what the agent keeps beside it.
     private static readonly string[] _snapshotSuffixes =
-        ["", SnapshotDisk.FreshSuffix, ".members", ".protected", ".retired", ".signatures", ".tags"];
+    [
+        "", SnapshotDisk.FreshSuffix, MemberFile.Suffix, ProtectedNamesFile.Suffix, RetirementFile.Suffix,
+        SignatureFile.Suffix, ChangedTagsFile.Suffix,
+    ];
 
     private string DefaultStore => place.StateDirectory + "/events";
 
@@ -39,23 +43,26 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
         }
     }
 
-    public static bool Exists(string path) => Libc.TryStat(path, followsLinks: false, out _);
-
     /// <summary>
     /// The paths that exist, in the order of their removal. The keyring is first and the configuration last, so no
     /// agent starts from what an interrupted reset leaves, and the command can be repeated.
     /// </summary>
     public List<string> List()
     {
-        List<string> files =
-            [place.KeyringPath, place.KeyringPath + InviteFile.Suffix, place.KeyringPath + RemovedKeys.Suffix];
+        List<string> files = [];
+        string moved = place.KeyringIn(config);
+        foreach (string keyring in moved == place.KeyringPath ? [moved] : (string[])[moved, place.KeyringPath])
+        {
+            files.AddRange([keyring, keyring + InviteFile.Suffix, keyring + RemovedKeys.Suffix]);
+        }
+
         if (Exists(place.ConfigPath))
         {
             string snapshot = config.Get(Settings.SnapshotPath) is ['/', ..] path
                 ? path
                 : place.StateDirectory + "/snapshot";
             files.AddRange(Array.ConvertAll(_snapshotSuffixes, suffix => snapshot + suffix));
-            files.AddRange([DefaultStore, place.SocketPath, .. SignerFiles()]);
+            files.AddRange([DefaultStore, place.SocketPath, .. place.SignerFiles().FindAll(HasOnlySigners)]);
             files.AddRange(place.IsService ? [$"{place.ConfigDirectory}/{RootReview.FileName}"] : []);
         }
 
@@ -84,25 +91,14 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
     {
         try
         {
-            AgentConfig file = ConfigFile.Load(path, new ConfigWarnings(isCheck: false))[0];
-            return Settings.All.TrueForAll(
-                setting => !file.Has(setting) || setting == Settings.RunSigners || setting == Settings.Signers);
+            return !ConfigFile.IsDirectory(path)
+                && ConfigFile.Load(path, new ConfigWarnings(isCheck: false)) is [AgentConfig file]
+                && Settings.All.TrueForAll(
+                    setting => !file.Has(setting) || setting == Settings.RunSigners || setting == Settings.Signers);
         }
         catch (SerfException)
         {
             return false;
         }
-    }
-
-    private List<string> SignerFiles()
-    {
-        List<string> names = [];
-        _ = Libc.ListDirectory(place.ConfigDirectory, names);
-        names.Sort(StringComparer.Ordinal);
-        return names
-            .FindAll(static name => name.StartsWith("run-signer-", StringComparison.Ordinal)
-                && name.EndsWith(".json", StringComparison.Ordinal))
-            .ConvertAll(name => $"{place.ConfigDirectory}/{name}")
-            .FindAll(static path => !ConfigFile.IsDirectory(path) && HasOnlySigners(path));
     }
 }

@@ -14,6 +14,7 @@ using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Wire.Crypto;
+using static Serf.Cli.Setup.Service.ServiceFiles;
 
 namespace Serf.Cli.Setup;
 
@@ -29,7 +30,6 @@ internal sealed class SetupFiles : IDisposable
     public const string FreshSuffix = ".new";
 
     private const uint Private = 0b110_000_000;
-    private const uint Readable = 0b110_100_100;
     private const uint PrivateDirectory = 0b111_000_000;
     private const uint ReadableDirectory = 0b111_101_101;
     private const uint WritableByAll = 0b010;
@@ -76,6 +76,8 @@ internal sealed class SetupFiles : IDisposable
     /// <summary>The agent will not have the variables of this command.</summary>
     public static AgentMachine Machine => new(AgentMachine.Local.HostName, AgentMachine.Local.HasInterface);
 
+    public string KeyringPath => _place.KeyringIn(_existing);
+
     private byte[] RenewalPurpose => [.. _purpose, 1];
 
     private string PendingPath => PendingPathOf(_place);
@@ -96,12 +98,24 @@ internal sealed class SetupFiles : IDisposable
         return directory;
     }
 
-    /// <summary>Replaces a file that everybody may read, unless its owner has closed it.</summary>
-    public static void WriteText(string path, string text) => Write(
-        path,
-        ByteText.ToBytes(text),
-        Libc.TryStat(path.EndsWith(FreshSuffix, StringComparison.Ordinal) ? path[..^FreshSuffix.Length] : path,
-            out FileStat old) ? old.Mode & Readable : Readable);
+    /// <summary>Replaces the content of a file. Its owner, its mode and a link to it stay.</summary>
+    public static void Rewrite(string path, byte[] content) =>
+        ThrowIfFailed(path, AtomicFile.WriteOrErrno(path, content));
+
+    /// <summary>Follows no link, because the agent's user may have made it.</summary>
+    /// <param name="mode">For a new file, which belongs to the owner of its directory, who runs the agent.</param>
+    public static void Write(string path, byte[] content, uint mode = Private)
+    {
+        if (!Libc.TryStat(path, followsLinks: false, out FileStat owner) || !owner.IsRegular)
+        {
+            _ = Libc.TryStat(Path.GetDirectoryName(path)!, out owner);
+            owner = owner with { Mode = (ushort)mode };
+        }
+
+        int file = AtomicFile.Replace(path, FreshSuffix, owner, content, out _);
+        ThrowIfFailed(path, Math.Max(-file, 0));
+        Descriptors.Close(ref file);
+    }
 
     /// <summary>A flag has no effect if one of the operator's files sets another value.</summary>
     public static void ThrowIfOverridden(AgentConfig files, AgentConfig flags)
@@ -182,7 +196,7 @@ internal sealed class SetupFiles : IDisposable
         Config.Add(Settings.RejoinAfterLeave, true);
         Config.Add(Settings.LeaveOnTerminate, true);
 
-        // The directory of the service's socket exists only while the service runs, so it cannot be checked.
+        // The directory of the service's socket is missing until its first start, so it cannot be checked.
         Suggest(Settings.RpcAddress, _place.IsService ? "" : _place.RpcAddress);
     }
 
@@ -202,7 +216,7 @@ internal sealed class SetupFiles : IDisposable
         byte[] pending = [.. seed, .. IsSetUp && !IsWritten ? RenewalPurpose : _purpose];
         if (!pending.AsSpan().SequenceEqual(_pending))
         {
-            Write(PendingPath, pending, Private);
+            Write(PendingPath, pending);
             _pending = pending;
         }
 
@@ -227,7 +241,7 @@ internal sealed class SetupFiles : IDisposable
         new RetirementFile(planned).RemoveWithPeers();
         try
         {
-            WriteText(_place.ConfigPath, text);
+            Write(_place.ConfigPath, ByteText.ToBytes(text), Readable);
         }
         catch (SerfException)
         {
@@ -236,8 +250,7 @@ internal sealed class SetupFiles : IDisposable
         }
     }
 
-    public void WriteKeys(Keyring keyring) =>
-        Write(_place.KeyringPath, ByteText.ToBytes(KeyringText.Of(keyring)), Private);
+    public void WriteKeys(Keyring keyring) => Write(KeyringPath, ByteText.ToBytes(KeyringText.Of(keyring)));
 
     public string SignerPath(string name) => $"{_place.ConfigDirectory}/run-signer-{name}.json";
 
@@ -283,8 +296,6 @@ internal sealed class SetupFiles : IDisposable
 
     public void Dispose() => Descriptors.Close(ref _lock);
 
-    private static bool Exists(string path) => Libc.TryStat(path, followsLinks: false, out _);
-
     // Another user could add a handler there, or has made the directory in advance and would get the keyring.
     private static void ThrowIfShared(string path)
     {
@@ -302,17 +313,12 @@ internal sealed class SetupFiles : IDisposable
         }
     }
 
-    // A file belongs to the owner of its directory, who runs the agent.
-    private static void Write(string path, byte[] content, uint mode)
+    private static void ThrowIfFailed(string path, int error)
     {
-        _ = Libc.TryStat(Path.GetDirectoryName(path)!, out FileStat owner);
-        int file = AtomicFile.Replace(path, FreshSuffix, owner with { Mode = (ushort)mode }, content, out _);
-        if (file < 0)
+        if (error != 0)
         {
-            throw new SerfException($"cannot write {path}: {Errno.Text(-file)}. Fix that, and repeat this command");
+            throw new SerfException($"cannot write {path}: {Errno.Text(error)}. Fix that, and repeat this command");
         }
-
-        Descriptors.Close(ref file);
     }
 
     private void MakeDirectory(string path, uint mode)

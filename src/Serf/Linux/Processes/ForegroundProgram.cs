@@ -11,7 +11,7 @@ namespace Serf.Linux.Processes;
 /// Runs a program in place of this one: the program inherits stdin and stdout, and receives this process's
 /// signals.
 /// </summary>
-internal static unsafe class ForegroundProgram
+internal static class ForegroundProgram
 {
     private const int ErrorNoProgram = 8;
 
@@ -51,7 +51,6 @@ internal static unsafe class ForegroundProgram
     /// <returns>Null, or why the program has failed.</returns>
     public static string? Run(ReadOnlySpan<string> words, string file, out bool hasStarted)
     {
-        Spawn.KeepExitStatuses();
         Lock gate = new();
         int process = 0;
         int error;
@@ -74,27 +73,16 @@ internal static unsafe class ForegroundProgram
                 }));
             }
 
-            byte** environment = Libc.GetEnvironment();
-            error = Spawn.Program(
-                words, environment, input: 0, output: 1, ownGroup: false, out process, keepsIgnored: true);
+            error = Spawn.Child(words, output: 1, out process, keepsIgnored: true);
 
             // Shells and cron run a text file without "#!" as a script.
             if (error == ErrorNoProgram && !FirstLineOf(file).Contains((byte)0))
             {
-                error = Spawn.Program(
-                    ["/bin/sh", file, .. words[1..]], environment, input: 0, output: 1, ownGroup: false,
-                    out process, keepsIgnored: true);
+                error = Spawn.Child(["/bin/sh", file, .. words[1..]], output: 1, out process, keepsIgnored: true);
             }
-
-            Libc.FreeEnvironment(environment);
         }
 
-        int status = 0;
-        while (error == 0 && Libc.WaitProcess(process, &status, 0) < 0)
-        {
-            // A signal has interrupted the call.
-        }
-
+        int status = error == 0 ? Spawn.Wait(process) : 0;
         registrations.ForEach(static registration => registration.Dispose());
         hasStarted = error == 0;
         return error != 0 ? Errno.Text(error) : status == 0 ? null : new ExitStatus(status).ToString();

@@ -75,6 +75,28 @@ internal static unsafe class Spawn
         return Program(words, environment, input, output, ownGroup: true, out process);
     }
 
+    /// <summary>Starts a program with the environment, stdin, stderr and process group of this process.</summary>
+    public static int Child(ReadOnlySpan<string> words, int output, out int process, bool keepsIgnored = false)
+    {
+        KeepExitStatuses();
+        byte** environment = Libc.GetEnvironment();
+        int error = Program(words, environment, input: 0, output, ownGroup: false, out process, keepsIgnored);
+        Libc.FreeEnvironment(environment);
+        return error;
+    }
+
+    /// <returns>The wait status of a child, once it has ended.</returns>
+    public static int Wait(int process)
+    {
+        int status = 0;
+        while (Libc.WaitProcess(process, &status, 0) < 0)
+        {
+            // A signal has interrupted the call.
+        }
+
+        return status;
+    }
+
     /// <summary>Starts a program without a shell.</summary>
     /// <param name="words">The program and its arguments.</param>
     /// <param name="environment">As for <see cref="Shell"/>.</param>

@@ -16,7 +16,6 @@ internal static unsafe class SystemTool
     /// <returns>Null, or the command with the reason of its failure.</returns>
     public static string? Run(string[] words, out string output)
     {
-        Spawn.KeepExitStatuses();
         output = "";
         int* pipe = stackalloc int[2];
         if (Libc.Pipe2(pipe, Libc.OpenCloseOnExec) != 0)
@@ -24,19 +23,11 @@ internal static unsafe class SystemTool
             return $"{words[0]}: {Errno.Text(Libc.ErrorTooManyFiles)}";
         }
 
-        byte** environment = Libc.GetEnvironment();
-        int error = Spawn.Program(
-            ["/bin/sh", "-c", Script, "sh", .. words], environment, input: 0, pipe[1], ownGroup: false, out int child);
-        Libc.FreeEnvironment(environment);
+        int error = Spawn.Child(["/bin/sh", "-c", Script, "sh", .. words], pipe[1], out int child);
         Descriptors.Close(ref pipe[1]);
         output = ReadAll(pipe[0]);
         Descriptors.Close(ref pipe[0]);
-        int status = 0;
-        while (error == 0 && Libc.WaitProcess(child, &status, 0) < 0)
-        {
-            // A signal has interrupted the call.
-        }
-
+        int status = error == 0 ? Spawn.Wait(child) : 0;
         string? reason = error != 0 ? Errno.Text(error)
             : status == 0 ? null
             : output.Length > 0 ? VisibleText.Of(output.Split('\n')[0].TrimEnd('.'))

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
-using Serf.Agent.Json;
 using Serf.Agent.Signing;
 using Serf.Linux.Interop;
 using Serf.Primitives;
@@ -119,13 +118,9 @@ internal static class RootMode
     // writes is the operator's.
     private static void RewriteSigners(bool signsEvents)
     {
-        List<string> names = [];
-        _ = Libc.ListDirectory(Directory, names);
-        foreach (string name in names)
+        foreach (string path in NodePlace.Service.SignerFiles())
         {
-            _ = name.StartsWith("run-signer-", StringComparison.Ordinal)
-                && name.EndsWith(".json", StringComparison.Ordinal)
-                && TryRewrite($"{Directory}/{name}", !signsEvents, entries => TextOf(entries, signsEvents));
+            _ = TryRewrite(path, !signsEvents, entries => TextOf(entries, signsEvents));
         }
     }
 
@@ -158,16 +153,5 @@ internal static class RootMode
     }
 
     /// <summary>The content of a person's file.</summary>
-    public static string TextOf(List<string> entries, bool signsEvents)
-    {
-        AgentConfig config = ConfigOf(entries, signsEvents);
-        using JsonWriter json = new(isIndented: true);
-        json.BeginObject();
-        foreach (Setting setting in Settings.All.FindAll(config.Has))
-        {
-            setting.Write(config, json.Key(ByteText.ToBytes(setting.Key)), showsSecrets: true);
-        }
-
-        return json.EndObject() + "\n";
-    }
+    public static string TextOf(List<string> entries, bool signsEvents) => ConfigOf(entries, signsEvents).ToFile();
 }

@@ -21,13 +21,6 @@ internal static class ServiceConfig
     {
         NodePlace place = unit.Place;
         Dictionary<string, string> variables = Variables(unit, manager);
-        AgentFlags flags = new();
-        List<string> words = Split(variables.GetValueOrDefault("SERF_ARGS", ""));
-        if (flags.Set.Parse([.. ConfigFile.IsDirectory(place.ConfigDirectory)
-            ? ["-config-dir=" + place.ConfigDirectory] : (string[])[], .. words]) is { } error)
-        {
-            throw new SerfException($"SERF_ARGS in {DefaultsPath}: {error}");
-        }
 
         // systemd makes these directories only at the first start, and then gives them to the unit's user.
         if (!unit.IsUser)
@@ -36,18 +29,17 @@ internal static class ServiceConfig
             ServiceFiles.MakeDirectory(Path.GetDirectoryName(place.SocketPath)!);
         }
 
-        // Relative paths start there. No later step of a command uses this process's directory.
-        if (!unit.IsUser && ConfigFile.IsDirectory(place.StateDirectory))
-        {
-            Environment.CurrentDirectory = place.StateDirectory;
-        }
-
-        return AgentSetup.Check(flags.Read(), AgentMachine.Local with
+        return AgentSetup.Check(Arguments(unit, variables), AgentMachine.Local with
         {
             Variable = name => variables.GetValueOrDefault(name),
             VariableNames = () => [.. variables.Keys],
         });
     }
+
+    /// <summary>The settings of the machine's service from its files and flags, without checks.</summary>
+    public static AgentOptions Load(CliContext context) => AgentOptions.Load(
+        Arguments(ServiceUnit.OfMachine, Variables(ServiceUnit.OfMachine, new(isUser: false, context))),
+        SetupFiles.Machine);
 
     /// <summary>Splits at whitespace, with quotes and backslashes, as systemd does.</summary>
     public static List<string> Split(string text)
@@ -91,6 +83,26 @@ internal static class ServiceConfig
                 variables[name.Trim()] = value is ['"' or '\'', ..] ? string.Join(' ', Split(value)) : value;
             }
         }
+    }
+
+    private static AgentArguments Arguments(ServiceUnit unit, Dictionary<string, string> variables)
+    {
+        NodePlace place = unit.Place;
+        AgentFlags flags = new();
+        List<string> words = Split(variables.GetValueOrDefault("SERF_ARGS", ""));
+        if (flags.Set.Parse([.. ConfigFile.IsDirectory(place.ConfigDirectory)
+            ? ["-config-dir=" + place.ConfigDirectory] : (string[])[], .. words]) is { } error)
+        {
+            throw new SerfException($"SERF_ARGS in {DefaultsPath}: {error}");
+        }
+
+        // Relative paths start there. No later step of a command uses this process's directory.
+        if (!unit.IsUser && ConfigFile.IsDirectory(place.StateDirectory))
+        {
+            Environment.CurrentDirectory = place.StateDirectory;
+        }
+
+        return flags.Read();
     }
 
     private static Dictionary<string, string> Variables(ServiceUnit unit, ServiceManager manager)

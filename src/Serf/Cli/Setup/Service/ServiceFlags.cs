@@ -24,11 +24,11 @@ internal sealed class ServiceFlags(FlagSet flags)
 
     private readonly Flag<bool> _root = flags.AddBool("root");
     private readonly Flag<bool> _service = flags.AddBool("service");
+    private bool _hasInstalled;
 
     public bool IsAnySet => _root.IsSet || _service.IsSet;
 
-    /// <summary>The agent must restart, even if no setting has changed.</summary>
-    public bool NeedsRestart => _root.IsSet || _service.Value;
+    private bool IsGiven => _root.IsSet || _service.Value;
 
     private bool? Root => _root.IsSet ? _root.Value : null;
 
@@ -46,11 +46,14 @@ internal sealed class ServiceFlags(FlagSet flags)
 
     public bool WillBeRoot(NodePlace place) => place.IsService && (Root ?? RootMode.IsOn);
 
+    /// <summary>Whether <see cref="Begin"/> has written the unit, or <see cref="End"/> will change the mode.</summary>
+    public bool NeedsRestart(NodePlace place) => _hasInstalled || (place.IsService && Root == !RootMode.IsOn);
+
     /// <summary>Installs the service, before the node has files.</summary>
     /// <param name="mayGetSigner">Whether the setup may still add a signer.</param>
     public void Begin(NodePlace place, bool mayGetSigner, CliContext context)
     {
-        if (!NeedsRestart || !place.HasUnit)
+        if (!IsGiven || !place.HasUnit)
         {
             // A setup with -root that has failed leaves the unit, but not its user.
             if (place.IsService && !RootMode.IsOn && Libc.OwnUser() == 0
@@ -71,7 +74,10 @@ internal sealed class ServiceFlags(FlagSet flags)
             throw new SerfException(RootMode.NeedsSigner + ". Add -signer");
         }
 
-        if (isSetUp && installer.OwnsFiles && !installer.StartsThisProgram)
+        // The program that has set the node up may be older than the one that runs it now.
+        bool keepsFiles = isSetUp && installer.Unit.Origin == UnitOrigin.Installer
+            && ServiceFiles.Exists(installer.Unit.ProgramPath);
+        if (isSetUp && !keepsFiles && installer.OwnsFiles && !installer.StartsThisProgram)
         {
             _ = installer.CheckConfig();
         }
@@ -83,14 +89,15 @@ internal sealed class ServiceFlags(FlagSet flags)
 
         if (_service.Value || Root == false)
         {
-            installer.Install(Root);
+            installer.Install(Root, keepsFiles);
+            _hasInstalled = installer.OwnsFiles && !keepsFiles;
         }
     }
 
     /// <summary>Sets the mode, once the node has its key and its signers.</summary>
     public void End(NodePlace place, CliContext context)
     {
-        if (place.IsService && (NeedsRestart || RootMode.IsOn))
+        if (place.IsService && (IsGiven || RootMode.IsOn))
         {
             using ServiceInstaller installer = new(context);
             if (installer.OwnsFiles)

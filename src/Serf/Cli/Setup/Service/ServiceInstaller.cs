@@ -102,7 +102,8 @@ internal sealed class ServiceInstaller : IDisposable
 
     /// <summary>Writes program and unit, unless they are somebody else's. Starts nothing.</summary>
     /// <param name="root">The wanted mode; null for the present one.</param>
-    public void Install(bool? root)
+    /// <param name="keepsFiles">Leaves an installed program and its unit as they are.</param>
+    public void Install(bool? root, bool keepsFiles = false)
     {
         string note = Unit.IsUser ? Manager.StartForUser() : "";
         if (!Unit.IsUser && Unit.Origin != UnitOrigin.Operator && !(root ?? RootMode.IsOn))
@@ -110,7 +111,12 @@ internal sealed class ServiceInstaller : IDisposable
             PrepareSandbox();
         }
 
-        if (OwnsFiles)
+        if (keepsFiles)
+        {
+            _context.Output.Write(ServiceFiles.Has(Unit.ProgramPath, OwnProgram) ? note
+                : $"Kept {Unit.ProgramPath}, which differs from this program. 'serf install' replaces it.\n{note}");
+        }
+        else if (OwnsFiles)
         {
             ServiceFiles.Write(Unit.ProgramPath, OwnProgram, ServiceFiles.Executable);
             if (!Unit.IsUser)
@@ -182,7 +188,7 @@ internal sealed class ServiceInstaller : IDisposable
         Manager.Require(Manager.IsInside ? ["--no-block", "stop", "serf"] : ["stop", "serf"]);
         if (!Unit.IsUser)
         {
-            ServiceFiles.Remove(RootMode.DropInPath);
+            SetMode(root: false);
             ServiceFiles.Remove(GuardPath);
             _ = Libc.RemoveDirectory(ServiceUnit.DropIns);
         }

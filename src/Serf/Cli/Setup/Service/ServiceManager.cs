@@ -11,6 +11,9 @@ namespace Serf.Cli.Setup.Service;
 /// <summary>Talks to the systemd of the machine, or to that of this user.</summary>
 internal sealed class ServiceManager(bool isUser, CliContext context)
 {
+    public const string RestartsLater =
+        "The agent restarts when this command has ended. 'serf run -restart' waits for the new agent.";
+
     private const int StartMillisecondsMax = 10_000;
     private const int PollMilliseconds = 100;
 
