@@ -2,6 +2,7 @@
 # test.sh PROJECT [ARGUMENTS]: builds and runs a project's tests. It prints the number of passed tests at least every
 # ten seconds, failures immediately and again at the end, and each skipped test with its reason. The last line is Passed!
 # or Failed!, with the counts. If no test finishes for five minutes, the run is aborted and the hanging test is named.
+# A test that has started and has no result fails: the adapter drops a failure whose message has half a surrogate pair.
 set -eu
 
 # Lets the SDK run without ICU.
@@ -25,9 +26,11 @@ trap 'rm -f "$status" "$unfinished"' EXIT
     while sleep 5 >/dev/null; do echo tick; done &
     ticker=$!
     dotnet test "$project" --nologo --logger 'console;verbosity=normal' --results-directory artifacts/results \
-        --blame-hang-timeout 5m --blame-hang-dump-type none "$@" 2>&1 || echo "$?" >"$status"
+        --blame-hang-timeout 5m --blame-hang-dump-type none "$@" -- xUnit.ReporterSwitch=verbose 2>&1 ||
+        echo "$?" >"$status"
     kill "$ticker"
-} | awk $unbuffered -v name="$name" -v unfinished="$unfinished" -v failures="awk -f '$(dirname "$0")/failures.awk'" '
+} | awk $unbuffered -v name="$name" -v status="$status" -v unfinished="$unfinished" \
+    -v failures="awk -f '$(dirname "$0")/failures.awk'" '
     BEGIN { told = systime() }
     $0 == "tick" {
         if (systime() - told >= 5) {
@@ -38,8 +41,26 @@ trap 'rm -f "$status" "$unfinished"' EXIT
         }
         next
     }
-    # This file exists only if a test has started and has no result.
-    /\/Sequence_[0-9a-f]+\.xml$/ { sub(/^ +/, ""); print >unfinished }
+    # This file lists the tests of which not even the end has arrived. They are repeated below.
+    /\/Sequence_[0-9a-f]+\.xml$/ {
+        sub(/^ +/, "")
+        print >unfinished
+        while ((getline entry <$0) > 0) repeated += entry ~ /Completed="False"/
+    }
+    /^\[xUnit.net .* \[STARTING\]$/ {
+        sub(/^\[[^]]*\] +/, "")
+        sub(/ \[STARTING\]$/, "")
+        pending[$0]++
+        started++
+        next
+    }
+    /^\[xUnit.net .* \[FINISHED\] / { next }
+    /^  (Passed|Failed|Skipped) / {
+        test = $0
+        sub(/^  [A-Za-z]+ /, "", test)
+        sub(/ \[[^[]*\]$/, "", test)
+        pending[test]--
+    }
     # The reason follows the name of a skipped test.
     /^\[xUnit.net .* \[SKIP\]$/ {
         sub(/^\[[^]]*\] +/, "")
@@ -69,6 +90,14 @@ trap 'rm -f "$status" "$unfinished"' EXIT
         printf "%s", skips
         fflush()
         close(failures)
+        dropped = started - repeated - count["Passed:"] - count["Failed:"] - count["Skipped:"]
+        if (dropped > 0 && !("Total" in count && count["Total"] == "Unknown")) {
+            for (test in pending) if (pending[test] > 0) print "FAILED " test " [no result]"
+            print "To see the errors, run artifacts/bin/" name "/debug/" name " -method NAME"
+            count["Failed:"] += dropped
+            count["Total"] += dropped
+            print 1 >status
+        }
         # An aborted run has no total. Count the unfinished test as failed.
         if ("Total" in count && count["Total"] == "Unknown") count["Total"] = count["Passed:"] + count["Skipped:"] + ++count["Failed:"]
         if ("Total" in count) {
