@@ -26,7 +26,8 @@ internal sealed class NodeSettings
         Name = ByteString.FromText(options.Name ?? "");
         ByteString label = ByteString.FromText(options.Label ?? "");
         CallArguments.RefuseToken(options.EncryptionKey, nameof(options.EncryptionKey));
-        string? keyError = ReadKeys(options.EncryptionKey ?? "", Keys);
+        string? keyError = ReadKeys(options.EncryptionKey ?? "", out List<byte[]> keys);
+        Keys = keys;
         Join = new(
             options.Join.Count == 0 ? [] : JoinList.Split(CallArguments.Addresses(options.Join)),
             Replays: false,
@@ -74,7 +75,7 @@ internal sealed class NodeSettings
     public ByteString Name { get; }
 
     /// <summary>The primary key comes first. Empty for none.</summary>
-    public List<byte[]> Keys { get; } = [];
+    public List<byte[]> Keys { get; }
 
     public RetryJoinOptions Join { get; }
 
@@ -96,31 +97,18 @@ internal sealed class NodeSettings
         EmbeddedTag.AddTo(tags) is { } marked && TagsError(marked, lifetime) is null ? marked : tags;
 
     // A keyring file is such a list too, with brackets and quotes.
-    private static string? ReadKeys(string list, List<byte[]> keys)
+    private static string? ReadKeys(string text, out List<byte[]> keys)
     {
-        string[] texts = string.IsNullOrWhiteSpace(list) ? [] : list.Trim().TrimStart('[').TrimEnd(']').Split(',');
-        if (texts.Length > InternalQueries.KeyCountMax)
-        {
-            return $"EncryptionKey has {texts.Length} keys, and the limit is {InternalQueries.KeyCountMax}.";
-        }
-
-        foreach (string text in texts)
-        {
-            string subject = texts.Length == 1 ? "EncryptionKey" : $"Key {keys.Count + 1} of EncryptionKey";
-            if (Base64Text.Decode(text.Trim().Trim('"'), out byte[] key) is { } error)
-            {
-                return $"{subject} is not Base64: {error}";
-            }
-
-            if (!Keyring.IsKeySize(key.Length))
-            {
-                return $"{subject} has {key.Length} bytes, and must have 16, 24 or 32.";
-            }
-
-            keys.Add(key);
-        }
-
-        return null;
+        string list = KeyringText.Bare(text).TrimStart('[').TrimEnd(']').Replace('"', ' ');
+        string? error = KeyringText.ParseList(list, out keys, out int count);
+        int wrong = keys.FindIndex(static key => !Keyring.IsKeySize(key.Length));
+        string subject = count <= 1 ? "EncryptionKey" : $"Key {(wrong < 0 ? keys.Count : wrong) + 1} of EncryptionKey";
+        return count > InternalQueries.KeyCountMax
+            ? $"EncryptionKey has {count} keys, and the limit is {InternalQueries.KeyCountMax}."
+            : wrong >= 0 || (count == 0 && !string.IsNullOrWhiteSpace(text))
+                ? $"{subject} has {(wrong < 0 ? 0 : keys[wrong].Length)} bytes, and must have 16, 24 or 32."
+            : error is null ? null
+            : $"{subject} is not Base64: {error}";
     }
 
     private static string? SizeError(string option, int size) => size is < 1 or > Limits.UserEventSizeMax

@@ -6,6 +6,7 @@ using System.Threading.Tasks;
 using Serf.Library.Tests.Client;
 using Serf.Library.Tests.Hosting;
 using Serf.Native;
+using Serf.Native.Node;
 using Xunit;
 
 namespace Serf.Library.Tests.Embedded;
@@ -132,6 +133,12 @@ public sealed class KeyTests
             await nodes.RunAsync(node.DisposeAsync());
         }
     }
+
+    [Theory]
+    [InlineData("\uFEFF" + Old + "\u200B,\r\n" + New + "\u001A")]
+    [InlineData("\uFEFF[\r\n  \"" + Old + "\",\r\n  \"" + New + "\"\r\n]\r\n")]
+    public void Invisible_characters_around_keys_are_ignored_as_in_the_agent(string keys) =>
+        Assert.Equal([Old, New], new NodeSettings(Options("a", keys)).Keys.ConvertAll(Convert.ToBase64String));
 
     [Theory]
     [InlineData(Old + ",", "Key 2 of EncryptionKey has 0 bytes")]

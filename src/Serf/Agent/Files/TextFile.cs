@@ -1,5 +1,5 @@
 using System;
-using System.Globalization;
+using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -81,17 +81,6 @@ internal static class TextFile
         return text.Length > 0 ? text : throw new SerfException(name + ": empty");
     }
 
-    /// <summary>
-    /// Removes invisible characters around a key or token: whitespace, byte-order marks, the end-of-file
-    /// character of Windows, and zero-width characters, which text pasted from web pages may contain.
-    /// </summary>
-    public static string Bare(string text)
-    {
-        char[] letters = text.ToCharArray();
-        int start = Array.FindIndex(letters, IsVisible);
-        return start < 0 ? "" : text[start..(Array.FindLastIndex(letters, IsVisible) + 1)];
-    }
-
-    private static bool IsVisible(char letter) => !char.IsWhiteSpace(letter) && !char.IsControl(letter)
-        && char.GetUnicodeCategory(letter) != UnicodeCategory.Format;
+    /// <inheritdoc cref="KeyringText.Bare"/>
+    public static string Bare(string text) => KeyringText.Bare(text);
 }

@@ -25,19 +25,10 @@ internal sealed class GossipKeys(List<byte[]> configured, Keyring? restored)
 
     /// <summary>Decodes the value of <c>encrypt_key</c>: no key, one, or several with commas between them.</summary>
     /// <exception cref="SerfException">A key is not base64.</exception>
-    public static List<byte[]> Parse(string text)
-    {
-        string[] entries = TextFile.Bare(text).Length == 0 ? [] : text.Split(',');
-        List<byte[]> keys = [];
-        foreach (string entry in entries)
-        {
-            keys.Add(Base64Text.Decode(TextFile.Bare(entry), out byte[] key) is { } error
-                ? throw Rejection("Invalid encryption key: " + error, keys.Count, entries.Length)
-                : key);
-        }
-
-        return keys;
-    }
+    public static List<byte[]> Parse(string text) =>
+        KeyringText.ParseList(text, out List<byte[]> keys, out int count) is { } error
+            ? throw Rejection("Invalid encryption key: " + error, keys.Count, count)
+            : keys;
 
     /// <param name="keys">The result of <see cref="Parse"/>.</param>
     /// <param name="keyringFile">Path, empty for none.</param>
