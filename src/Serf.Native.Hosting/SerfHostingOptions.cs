@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Microsoft.Extensions.Configuration;
+using Serf.Hosts;
 
 namespace Serf.Native;
 
@@ -42,6 +43,25 @@ public sealed class SerfHostingOptions
 
     /// <exception cref="InvalidOperationException">A key is unknown, or a value has the wrong type.</exception>
     internal void Read(IConfiguration section)
+    {
+        try
+        {
+            Bind(section);
+        }
+        catch (InvalidOperationException exception)
+        {
+            // The binder and its inner exception quote the value, which may be a misplaced token or key.
+            string message = exception.Message;
+            foreach ((_, string? value) in section.AsEnumerable())
+            {
+                message = message.Replace($"value '{value}'", "value", StringComparison.Ordinal);
+            }
+
+            throw new InvalidOperationException(TokenText.Hide(message));
+        }
+    }
+
+    private void Bind(IConfiguration section)
     {
         Agent = section[nameof(Agent)] ?? Agent;
         Token = section[nameof(Token)] ?? Token;

@@ -1,5 +1,7 @@
 using System;
 using System.Buffers;
+using Serf.Primitives;
+using Serf.Wire.Messages;
 
 namespace Serf.Hosts;
 
@@ -28,4 +30,18 @@ internal static class TokenText
     }
 
     public static bool IsIn(string text) => !ReferenceEquals(Hide(text), text);
+
+    /// <returns>Null, or why a node may not have these tags, which every member would serve.</returns>
+    public static string? RefusalOf(Tags tags)
+    {
+        foreach ((ByteString key, ByteString value) in tags.Entries)
+        {
+            if (IsIn(key.ToString()) || IsIn(value.ToString()))
+            {
+                return "a tag must not contain a token from 'serf invite'";
+            }
+        }
+
+        return null;
+    }
 }

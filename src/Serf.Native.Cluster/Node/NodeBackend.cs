@@ -139,9 +139,9 @@ internal abstract class NodeBackend : IClusterBackend
         List<KeyValuePair<ByteString, ByteString>> kept = [.. Runner.Node.Tags.Entries];
         kept.RemoveAll(tag => gone.Contains(tag.Key) || tag.Key.Equals(EmbeddedTag.Key));
         Tags tags = Tags.From([.. kept, .. set.Entries]);
-        if (NodeSettings.TagsError(tags, Runner.Node.Options.Lifetime) is { } tooLarge)
+        if (NodeSettings.TagsError(tags, Runner.Node.Options.Lifetime) is { } invalid)
         {
-            call.End(tooLarge);
+            call.End(invalid);
         }
         else
         {

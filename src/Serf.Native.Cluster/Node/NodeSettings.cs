@@ -25,6 +25,9 @@ internal sealed class NodeSettings
         ArgumentNullException.ThrowIfNull(options);
         Name = ByteString.FromText(options.Name ?? "");
         ByteString label = ByteString.FromText(options.Label ?? "");
+        CallArguments.RefuseToken(options.Name, nameof(options.Name));
+        CallArguments.RefuseToken(options.Label, nameof(options.Label));
+        CallArguments.RefuseToken(options.DataDirectory, nameof(options.DataDirectory));
         CallArguments.RefuseToken(options.EncryptionKey, nameof(options.EncryptionKey));
         string? keyError = ReadKeys(options.EncryptionKey ?? "", out List<byte[]> keys);
         Keys = keys;
@@ -55,7 +58,7 @@ internal sealed class NodeSettings
             : NodeLifetime.Unspecified;
         Cluster = new SerfOptions
         {
-            Tags = TagsError(tags, lifetime) is { } tooLarge ? throw tooLarge : Marked(tags, lifetime),
+            Tags = TagsError(tags, lifetime) is { } invalid ? throw invalid : Marked(tags, lifetime),
             Lifetime = lifetime,
             RejoinsAfterLeave = lifetime == NodeLifetime.Lasting,
             CoalescePeriod = TimeSpan.Zero,
@@ -87,7 +90,8 @@ internal sealed class NodeSettings
     public SwimOptions Swim { get; }
 
     public static ArgumentException? TagsError(Tags tags, NodeLifetime lifetime) =>
-        TagsCodec.Encode(LifetimeTag.AddTo(tags, lifetime), SerfOptions.ProtocolVersionMax).Length
+        TokenText.RefusalOf(tags) is { } refusal ? new ArgumentException($"The tags are refused: {refusal}.")
+        : TagsCodec.Encode(LifetimeTag.AddTo(tags, lifetime), SerfOptions.ProtocolVersionMax).Length
             is > TagsSizeMax and int size
             ? ClusterErrors.TagsTooLarge(size, TagsSizeMax)
             : null;

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Security.Cryptography;
@@ -164,6 +165,11 @@ public sealed class KeyTests
             () => SerfCluster.StartAsync(new() { EncryptionKey = token }),
             () => SerfCluster.StartAsync(new() { Bind = token }),
             () => SerfCluster.StartAsync(new() { Advertise = token }),
+            () => SerfCluster.StartAsync(new() { Bind = "127.0.0.1:0", Name = token }),
+            () => SerfCluster.StartAsync(new() { Bind = "127.0.0.1:0", Label = token }),
+            () => SerfCluster.StartAsync(new() { Bind = "127.0.0.1:0", DataDirectory = nodes.FolderOf(token) }),
+            () => SerfCluster.StartAsync(new() { Bind = "127.0.0.1:0", Tags = { ["role"] = token } }),
+            async () => await node.UpdateTagsAsync(new Dictionary<string, string?> { [token] = "" }),
             async () => await node.JoinAsync([token]),
         ];
 
@@ -172,6 +178,25 @@ public sealed class KeyTests
             string error = (await Assert.ThrowsAsync<ArgumentException>(call)).ToString();
             Assert.Contains("token from 'serf invite'", error);
             Assert.DoesNotContain(secret, error);
+        }
+    }
+
+    [Theory]
+    [InlineData("Profile")]
+    [InlineData("JoinTimeout")]
+    [InlineData("AllowUnencrypted")]
+    [InlineData("EventSizeLimit")]
+    [InlineData("WithdrawalDelay")]
+    [InlineData("UseServiceHostName")]
+    public async Task A_secret_in_a_setting_that_is_no_text_is_not_shown(string setting)
+    {
+        foreach (string secret in (string[])["serf1:" + new string('x', 100), Old])
+        {
+            Exception error = await Assert.ThrowsAsync<InvalidOperationException>(
+                () => TestHost.StartAsync("app", null, $"{setting}={secret}"));
+
+            Assert.Contains(setting, error.Message);
+            Assert.DoesNotContain(secret[6..], error.ToString());
         }
     }
 

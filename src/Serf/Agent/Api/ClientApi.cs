@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Serf.Agent.Api.Rpc;
 using Serf.Agent.Configuration;
-using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
@@ -119,7 +118,7 @@ internal sealed class ClientApi(
 
     void IClientAgent.SetTags(CallCompleted onCompleted, Tags set, IReadOnlyList<ByteString> delete)
     {
-        if (MisplacedTokens.RefusalOf(set) is { } error)
+        if (TokenText.RefusalOf(set) is { } error)
         {
             onCompleted(error, 0, MonotonicClock.Now);
             return;

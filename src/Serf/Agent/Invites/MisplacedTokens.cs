@@ -1,7 +1,6 @@
 using Serf.Agent.Configuration;
 using Serf.Hosts;
 using Serf.Primitives;
-using Serf.Wire.Messages;
 
 namespace Serf.Agent.Invites;
 
@@ -38,20 +37,6 @@ internal static class MisplacedTokens
                 $"Invalid {place}: it has a token from 'serf invite'. Put the token into "
                 + $"{TokenAdmission.TokenVariable}, or into the file of join_token_file, or run 'serf join TOKEN'");
         }
-    }
-
-    /// <returns>Null, or why a client may not set these tags, which every member would serve.</returns>
-    public static string? RefusalOf(Tags tags)
-    {
-        foreach ((ByteString key, ByteString value) in tags.Entries)
-        {
-            if (IsIn(key.ToString()) || IsIn(value.ToString()))
-            {
-                return "a tag must not contain a token from 'serf invite'";
-            }
-        }
-
-        return null;
     }
 
     public static bool IsIn(string text) => TokenText.IsIn(text);

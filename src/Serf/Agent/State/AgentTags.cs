@@ -2,10 +2,10 @@ using System;
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
-using Serf.Agent.Invites;
 using Serf.Cluster;
 using Serf.Cluster.Operations;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -82,7 +82,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
     public void Hold(object holder, Tags parts, Instant now, CallCompleted onCompleted)
     {
         // Repeated parts could fit after merging, and would still be kept.
-        if ((LocalTags.Error(parts, node.Options) ?? MisplacedTokens.RefusalOf(parts)) is { } error)
+        if ((LocalTags.Error(parts, node.Options) ?? TokenText.RefusalOf(parts)) is { } error)
         {
             onCompleted(error, 0, now);
             return;
