@@ -31,6 +31,9 @@ internal sealed class AgentStreams(AgentConnection connection, ClusterFeed feed,
     private readonly ReplayPace _pace = new(feed);
     private ulong? _events;
 
+    // The names of the handlers, as the agent was told with the stream of events.
+    private IReadOnlySet<string> _handled = new HashSet<string>();
+
     // The stream of events is stopped until the subscriptions have room.
     private bool _isPaused;
     private volatile bool _hasPositions;
@@ -53,8 +56,11 @@ internal sealed class AgentStreams(AgentConnection connection, ClusterFeed feed,
                 await StopEventsAsync().ConfigureAwait(false);
                 (position.Value, _latestTime, _isPaused) = (null, 0, false);
             }
-            else if (_events is null && !_isPaused)
+            else if (_events is null ? !_isPaused : _hasPositions && !_handled.SetEquals(interests.HandledNames))
             {
+                // Only a stream with positions can be replaced without a loss.
+                await StopEventsAsync().ConfigureAwait(false);
+                _handled = interests.HandledNames;
                 await OpenEventsAsync().ConfigureAwait(false);
             }
 
@@ -69,7 +75,8 @@ internal sealed class AgentStreams(AgentConnection connection, ClusterFeed feed,
     private async Task OpenEventsAsync()
     {
         StreamRequest request = new(
-            ByteString.FromText("user"), IsPassive: true, WantsGaps: true, Resumes: true, Position: position.Value);
+            ByteString.FromText("user"), IsPassive: true, WantsGaps: true, Resumes: true, Position: position.Value,
+            Handled: [.. _handled.Take(Limits.RpcListCountMax).Select(ByteString.FromText)]);
         position.IsBroken |= request.Position is null;
         _hasPositions = false;
         _events = await OpenAsync(request, OnEvent).ConfigureAwait(false);

@@ -57,7 +57,8 @@ internal sealed class ClusterFeed(ClusterHooks hooks)
             return new(
                 Array.Exists(queues, static queue => queue.Name is null),
                 queues.Select(static queue => queue.Name).OfType<string>().ToHashSet(),
-                _answerers.Select(static answerer => answerer.Name).ToHashSet());
+                _answerers.Select(static answerer => answerer.Name).ToHashSet(),
+                queues.Where(static queue => queue.IsHandling).Select(static queue => queue.Name ?? "").ToHashSet());
         }
     }
 

@@ -195,8 +195,15 @@ internal sealed partial class ClusterFront(ClusterHooks hooks) : ISerfCluster
         CallAsync(0, static (backend, _, stop) => backend.ResetVotersAsync(stop), cancel);
 
     /// <summary>Lets the handlers finish the events that they have, and gives them no more.</summary>
-    public Task DrainAsync() => Task.WhenAll(
-        Feed.Queues.ToArray().Where(static queue => queue.Label is not null).Select(static one => one.DrainAsync()));
+    public Task DrainAsync()
+    {
+        Task drained = Task.WhenAll(Feed.Queues.ToArray()
+            .Where(static queue => queue.Label is not null).Select(static queue => queue.DrainAsync()));
+
+        // Later events must not count as handled. An agent that hangs must not delay the stop.
+        _ = ListenLessAsync().AsTask();
+        return drained;
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -29,6 +29,7 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     // Events that have come for the handler, and for which it has not run to its end. Dropped ones do not count.
     private int _unhandledCount;
     private bool _endsWithGap;
+    private volatile bool _isClosed;
 
     // Stays set until the buffer is half empty. Otherwise a reader at the limit would get a gap after each event.
     private bool _isDropping;
@@ -40,6 +41,9 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
 
     /// <summary>The label, with a number if another handler of the same events has it too.</summary>
     public string ResultName { get; set; } = label ?? "";
+
+    /// <summary>It is a handler, and takes further events.</summary>
+    public bool IsHandling => label is not null && !_isClosed;
 
     /// <summary>The handler runs, or has events to run for.</summary>
     public bool IsBusy => label is not null && Volatile.Read(ref _unfinishedCount) > 0 && !_handling.IsCompleted;
@@ -86,7 +90,11 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     }
 
     /// <summary>The reader gets what is buffered, and then the end or the error.</summary>
-    public void Close(Exception? error) => _items.Writer.TryComplete(error);
+    public void Close(Exception? error)
+    {
+        _isClosed = true;
+        _items.Writer.TryComplete(error);
+    }
 
     public async IAsyncEnumerator<ClusterEvent> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {

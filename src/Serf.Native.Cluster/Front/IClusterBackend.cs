@@ -61,8 +61,10 @@ internal sealed record OutgoingEvent(ByteString Name, byte[] Payload, bool Coale
 
 /// <summary>What the application listens for.</summary>
 /// <param name="AllEvents">Some subscription wants events of any name.</param>
+/// <param name="HandledNames">Those of the handlers that still take events; an empty one for all.</param>
 internal sealed record ClusterInterests(
-    bool AllEvents, IReadOnlySet<string> EventNames, IReadOnlySet<string> QueryNames);
+    bool AllEvents, IReadOnlySet<string> EventNames, IReadOnlySet<string> QueryNames,
+    IReadOnlySet<string> HandledNames);
 
 /// <summary>The result of a query handler.</summary>
 /// <param name="Failure">Null for success.</param>

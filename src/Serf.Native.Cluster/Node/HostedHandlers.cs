@@ -51,8 +51,7 @@ internal sealed class HostedHandlers : ILocalHandlers
     /// <summary>The events that the handlers receive.</summary>
     public List<EventFilter> Filters() =>
     [
-        .. _feed.Queues.ToArray().Where(static queue => queue.Label is not null)
-            .Select(static queue => new EventFilter("user", ByteString.FromText(queue.Name ?? ""))),
+        .. _feed.Interests.HandledNames.Select(static name => new EventFilter("user", ByteString.FromText(name))),
     ];
 
     public void Deliver(UserEvent userEvent)

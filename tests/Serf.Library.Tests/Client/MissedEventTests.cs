@@ -120,6 +120,21 @@ public sealed class MissedEventTests : IAsyncDisposable
         Assert.Equal(["signed", "plain"], await TakeAsync(events, 2));
     }
 
+    [Fact]
+    public async Task Events_that_a_handler_catches_up_on_are_no_longer_kept_as_jobs()
+    {
+        (ISerfCluster client, IEventSubscription events) = await StartAsync();
+        await ((ClusterFront)client).HandleAsync("mail", "Mail", static (_, _) => default);
+        ISerfCluster sender = await RestartAloneAsync(client);
+        await sender.PublishAsync("mail", "missed");
+        Assert.Contains("mail", await _agent.SucceedAsync("queue"), StringComparison.Ordinal);
+
+        await ReturnAsync(client);
+
+        Assert.Equal(["missed"], await TakeAsync(events, 1));
+        Assert.DoesNotContain("mail", await _agent.SucceedAsync("queue"), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

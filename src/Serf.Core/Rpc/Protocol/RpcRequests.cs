@@ -183,13 +183,17 @@ internal record struct TagsRequest(Tags Set, IReadOnlyList<ByteString> Delete, T
 /// <see cref="RespondRequest.Reason"/>.</param>
 /// <param name="Resumes">An extension: asks for the positions of user events.</param>
 /// <param name="Position">With it: the last position that the client has received.</param>
+/// <param name="Handled">An extension: the names in the client's event handlers; an empty one for all.</param>
 internal record struct StreamRequest(
     ByteString Filters, bool IsPassive = false, bool WantsGaps = false, bool WantsReports = false,
-    bool Resumes = false, byte[]? Position = null) : IRecord
+    bool Resumes = false, byte[]? Position = null, IReadOnlyList<ByteString>? Handled = null) : IRecord
 {
+    public static int EntryCountMax => Limits.RpcListCountMax;
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         WantsGaps = fields.Flag(2, "Gaps"u8, WantsGaps, isOptional: true);
+        Handled = fields.Includes(Handled is { Count: > 0 }) ? fields.Texts(6, "Handled"u8, Handled ?? []) : null;
         IsPassive = fields.Flag(1, "Passive"u8, IsPassive, isOptional: true);
         Position = fields.Includes(Position is not null) ? fields.Bytes(5, "Position"u8, Position) : null;
         WantsReports = fields.Flag(3, "Reports"u8, WantsReports, isOptional: true);

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Files;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
@@ -92,6 +93,16 @@ internal interface IClientAgent
     /// <summary>Replaces the comma-separated parts that a session adds to the values of the tags.</summary>
     void HoldTags(CallCompleted onCompleted, RpcSession holder, Tags parts) =>
         onCompleted("this agent holds no tags", 0, Clock);
+
+    /// <summary>The handlers behind a stream begin or cease to count, so that their events become no jobs.</summary>
+    void SetHandlers(List<EventFilter> filters, bool isOpen)
+    {
+    }
+
+    /// <inheritdoc cref="IWorkQueue.OnHandlerResumed"/>
+    void OnHandlersResumed(List<EventFilter> filters, ulong first)
+    {
+    }
 
     /// <summary>The session has ended, and may have held tags.</summary>
     void ReleaseTags(RpcSession holder)

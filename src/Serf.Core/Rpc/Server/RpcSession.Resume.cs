@@ -202,6 +202,7 @@ internal sealed partial class RpcSession
         private void SendStored(IReadOnlyList<UserEvent> events, ulong next)
         {
             ReportLosses();
+            ulong first = ulong.MaxValue;
             foreach (UserEvent userEvent in events)
             {
                 // Events that are written and not yet delivered are offered later.
@@ -214,6 +215,7 @@ internal sealed partial class RpcSession
                 PassDropped(userEvent.Position);
                 if (userEvent.Position == Wanted)
                 {
+                    first = Math.Min(first, userEvent.Position);
                     _owed.Remove(userEvent.Position);
                     Pass(userEvent);
                     store.Review(userEvent);
@@ -222,6 +224,10 @@ internal sealed partial class RpcSession
             }
 
             PassDropped(Math.Min(next, store.End));
+            if (stream.Handlers.Count > 0)
+            {
+                session._agent.OnHandlersResumed(stream.Handlers, first);
+            }
         }
 
         private void Pass(UserEvent userEvent)

@@ -244,6 +244,7 @@ internal sealed partial class RpcSession
             EventStream stream = new(
                 _header.Sequence, filters, request.IsPassive, request.WantsGaps, request.WantsReports);
             _streams.Add(stream);
+            AddHandlers(stream, request.Handled ?? []);
             if (!_isAttached)
             {
                 _isAttached = true;
@@ -255,6 +256,33 @@ internal sealed partial class RpcSession
                 stream.Stored = new StoredStream(this, stream, store);
                 stream.Stored.Start(request.Position);
             }
+        }
+    }
+
+    // A handled event is no longer kept for a queue, which a read-only client must not cause.
+    private void AddHandlers(EventStream stream, IReadOnlyList<ByteString> names)
+    {
+        for (int index = 0; index < names.Count && Access == ClientAccess.Full; index++)
+        {
+            ByteString name = names[index];
+            if (stream.Filters.Exists(one => one.Type is "*" or "user" && (one.Name.IsEmpty || one.Name == name)))
+            {
+                stream.Handlers.Add(new("user", name));
+            }
+        }
+
+        if (stream.Handlers.Count > 0)
+        {
+            _agent.SetHandlers(stream.Handlers, isOpen: true);
+        }
+    }
+
+    private void EndStream(EventStream stream)
+    {
+        stream.Stored = null;
+        if (stream.Handlers.Count > 0)
+        {
+            _agent.SetHandlers(stream.Handlers, isOpen: false);
         }
     }
 
@@ -292,8 +320,9 @@ internal sealed partial class RpcSession
         int index = _streams.FindIndex(open => open.Sequence == stream);
         if (index >= 0)
         {
-            _streams[index].Stored = null;
+            EventStream ended = _streams[index];
             _streams.RemoveAt(index);
+            EndStream(ended);
             DetachIfIdle();
         }
 
@@ -357,7 +386,7 @@ internal sealed partial class RpcSession
     private void DetachAll()
     {
         DetachMonitor();
-        _streams.ForEach(static stream => stream.Stored = null);
+        _streams.ForEach(EndStream);
         _streams.Clear();
         DetachIfIdle();
         _openQueries.ForEach(_agent.AbandonQuery);
@@ -406,6 +435,9 @@ internal sealed partial class RpcSession
         ulong Sequence, List<EventFilter> Filters, bool IsPassive, bool WantsGaps, bool WantsReports)
     {
         public bool IsGapDue { get; set; }
+
+        /// <summary>The events that the client passes to handlers. It only observes the others.</summary>
+        public List<EventFilter> Handlers { get; } = [];
 
         /// <summary>Sends the user events if the stream can be resumed. Null once the stream has ended.</summary>
         public StoredStream? Stored { get; set; }

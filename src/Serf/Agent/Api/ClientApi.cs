@@ -8,6 +8,7 @@ using Serf.Agent.Logging;
 using Serf.Agent.State;
 using Serf.Cluster;
 using Serf.Cluster.Files;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
@@ -129,6 +130,11 @@ internal sealed class ClientApi(
 
     void IClientAgent.HoldTags(CallCompleted onCompleted, RpcSession holder, Tags parts) =>
         tags.Hold(holder, parts, MonotonicClock.Now, onCompleted);
+
+    void IClientAgent.SetHandlers(List<EventFilter> filters, bool isOpen) => settings.SetStreamFilters(filters, isOpen);
+
+    void IClientAgent.OnHandlersResumed(List<EventFilter> filters, ulong first) =>
+        _node.WorkQueue.OnHandlerResumed(filters, first, MonotonicClock.Now);
 
     void IClientAgent.ReleaseTags(RpcSession holder) => tags.Release(holder);
 

@@ -25,6 +25,8 @@ internal sealed class LiveSettings(
     AgentOptions started, SerfNode node, HandlerRunner handlers, SignatureGate gate, GracefulLeave leave,
     Keyring? keyring, ILog log)
 {
+    // For each stream that has any: the events that handlers in its client receive.
+    private readonly List<List<EventFilter>> _streamFilters = [];
     private AgentOptions _options = started;
 
     /// <summary>The configured handlers.</summary>
@@ -54,9 +56,21 @@ internal sealed class LiveSettings(
     {
         ClientRules = rules;
         List<HandlerRule> all = [.. HandlerRules, .. rules];
-        node.ConfigureJobs(all, _options.Get(Settings.HandlerConcurrency), MonotonicClock.Now);
+        Announce();
         leave.Configure(_options, all);
         handlers.Configure(all);
+    }
+
+    /// <inheritdoc cref="Serf.Rpc.Server.IClientAgent.SetHandlers"/>
+    public void SetStreamFilters(List<EventFilter> filters, bool isOpen)
+    {
+        _streamFilters.Remove(filters);
+        if (isOpen)
+        {
+            _streamFilters.Add(filters);
+        }
+
+        Announce();
     }
 
     /// <summary>Whether the node has exactly these keys, and the same primary one.</summary>
@@ -92,5 +106,12 @@ internal sealed class LiveSettings(
             new("warnings", $"{reply.Warnings.Count}"),
         ]);
         response(reply, MonotonicClock.Now);
+    }
+
+    private void Announce()
+    {
+        List<HandlerRule> all = [.. HandlerRules, .. ClientRules];
+        _streamFilters.ForEach(filters => filters.ForEach(filter => all.Add(new(filter, ""))));
+        node.ConfigureJobs(all, _options.Get(Settings.HandlerConcurrency), MonotonicClock.Now);
     }
 }
