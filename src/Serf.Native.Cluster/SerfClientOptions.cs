@@ -34,6 +34,9 @@ public sealed class SerfClientOptions
     /// <summary>The start succeeds without an agent, after waiting for it for <see cref="Timeout"/>.</summary>
     internal bool ConnectsLater { get; init; }
 
+    /// <summary>How long calls wait for the agent's first join. Null if they do not need it.</summary>
+    internal TimeSpan? JoinTimeout { get; init; }
+
     /// <inheritdoc cref="SerfNodeOptions.LogTo"/>
     public SerfClientOptions LogTo(Action<string> write, TraceLevel level = TraceLevel.Info)
     {

@@ -74,7 +74,13 @@ internal sealed class ClusterService(
 
     private static IClusterBackend NewBackend(SerfHostingOptions options) => string.IsNullOrEmpty(options.Agent)
         ? new EmbeddedNode(options.Node)
-        : new AgentClient(new() { Address = options.Agent, Token = options.Token, ConnectsLater = true });
+        : new AgentClient(new()
+        {
+            Address = options.Agent,
+            Token = options.Token,
+            ConnectsLater = true,
+            JoinTimeout = options.Node.JoinTimeout,
+        });
 
     private async Task OpenAsync()
     {

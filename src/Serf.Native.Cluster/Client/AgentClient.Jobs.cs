@@ -49,10 +49,13 @@ internal sealed partial class AgentClient : IJobBackend
             return await session.Connection.Call(RpcCommands.Publish, request).ConfigureAwait(false);
         }
 
-        async Task<AgentSession> CheckAsync(AgentSession session) =>
-            (await ProbeQueuesAsync(session, cancel).ConfigureAwait(false)).Declares
+        async Task<AgentSession> CheckAsync(AgentSession session)
+        {
+            await _link.WaitForJoinAsync(cancel).ConfigureAwait(false);
+            return (await ProbeQueuesAsync(session, cancel).ConfigureAwait(false)).Declares
                 ? session
                 : throw new ClusterException(ClusterError.Unsupported, "The agent is too old to take clients' jobs.");
+        }
     }
 
     public async ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel)

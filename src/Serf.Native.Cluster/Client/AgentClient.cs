@@ -107,6 +107,7 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
 
     public async ValueTask PublishAsync(OutgoingEvent outgoing, CancellationToken cancel)
     {
+        await _link.WaitForJoinAsync(cancel).ConfigureAwait(false);
         (ByteString name, byte[] payload, bool coalesce, _) = outgoing;
         AgentSession session = outgoing.Target is null ? _link.Session : NativeSession("events for selected members");
         AgentErrors.CheckCount(outgoing.Target?.Nodes.Count ?? 0, "nodes");
@@ -125,6 +126,7 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
     public async ValueTask QueryAsync(QueryParameters query, Action<QueryReply> reply, CancellationToken cancel)
     {
         AgentErrors.CheckCount(query.FilterNodes.Count, "nodes");
+        await _link.WaitForJoinAsync(cancel).ConfigureAwait(false);
         AgentSession session = _link.Session;
         if (!session.IsNative)
         {
@@ -153,6 +155,7 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
 
     public async ValueTask<bool> TryClaimAsync(OnceParameters claim, CancellationToken cancel)
     {
+        await _link.WaitForJoinAsync(cancel).ConfigureAwait(false);
         AgentSession session = NativeSession("claims");
         OnceRequest request = new(claim.Key, claim.VoterCountMin, claim.Keep, claim.Timeout);
 
@@ -165,9 +168,13 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
             : throw new ClusterException(ClusterError.NoMajority, "The claim has no majority: " + result.Detail);
     }
 
-    public async ValueTask ResetVotersAsync(CancellationToken cancel) => AgentErrors.Check(await CallApartAsync(
-        NativeSession("voters"), static connection => connection.Call(RpcCommands.ResetVoters), cancel)
-        .ConfigureAwait(false));
+    public async ValueTask ResetVotersAsync(CancellationToken cancel)
+    {
+        await _link.WaitForJoinAsync(cancel).ConfigureAwait(false);
+        AgentErrors.Check(await CallApartAsync(
+            NativeSession("voters"), static connection => connection.Call(RpcCommands.ResetVoters), cancel)
+            .ConfigureAwait(false));
+    }
 
     /// <summary>The feed has stopped before, which ends the link, and makes the workers give their jobs back.</summary>
     public ValueTask DisposeAsync() => new(Task.WhenAll(

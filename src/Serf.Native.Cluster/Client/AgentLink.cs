@@ -13,6 +13,7 @@ internal sealed class AgentLink
     private static readonly TimeSpan _timeoutMax = TimeSpan.FromHours(24);
     private static readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _joinInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly AgentSearch _address;
     private readonly EventPosition _position = new();
@@ -20,6 +21,9 @@ internal sealed class AgentLink
     private readonly TimeSpan _timeout;
     private readonly bool _connectsLater;
     private readonly TaskCompletionSource _connected = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TimeSpan _joinTimeout;
+    private volatile bool _awaitsJoin;
+    private long _firstConnectedAt;
     private volatile AgentSession? _session;
     private volatile string _failure = "";
     private long _lostAt;
@@ -30,6 +34,7 @@ internal sealed class AgentLink
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Timeout, _timeoutMax);
         _connectsLater = options.ConnectsLater;
+        (_awaitsJoin, _joinTimeout) = (options.JoinTimeout is not null, options.JoinTimeout ?? default);
         (_address, _token, _timeout) = (AgentSearch.Of(options.Target), options.Token ?? "", options.Timeout);
     }
 
@@ -69,6 +74,23 @@ internal sealed class AgentLink
     public Task<AgentConnection> ConnectAsync(CancellationToken cancel) =>
         _address.ConnectAsync(_token, _timeout, cancel);
 
+    /// <summary>Waits until the agent has been in its cluster once, if the client has a timeout for that.</summary>
+    /// <exception cref="ClusterException">The timeout after the first connection has passed.</exception>
+    public async ValueTask WaitForJoinAsync(CancellationToken cancel)
+    {
+        while (_awaitsJoin && Session is { JoinError: not null } session)
+        {
+            await session.Members.RefreshAsync().WaitOrAbandonAsync(cancel).ConfigureAwait(false);
+            if (session.JoinError is { } error)
+            {
+                await (Stopwatch.GetElapsedTime(_firstConnectedAt) < _joinTimeout
+                    ? Task.Delay(_joinInterval, cancel)
+                    : throw new ClusterException(ClusterError.JoinFailed, "The agent has not joined: " + error))
+                    .ConfigureAwait(false);
+            }
+        }
+    }
+
     private async Task<AgentSession> OpenSessionAsync(ClusterFeed feed, CancellationToken cancel)
     {
         AgentSession session = new(await ConnectAsync(cancel).ConfigureAwait(false), feed, _position);
@@ -76,6 +98,7 @@ internal sealed class AgentLink
         {
             session.Connection.WatchAgent(_timeout);
             await session.StartAsync().WaitOrAbandonAsync(cancel).ConfigureAwait(false);
+            _firstConnectedAt = _firstConnectedAt == 0 ? Stopwatch.GetTimestamp() : _firstConnectedAt;
 
             // In this order, a subscription that is added meanwhile is seen either here or by its own call.
             _session = session;
@@ -149,6 +172,7 @@ internal sealed class AgentLink
         finally
         {
             Volatile.Write(ref _lostAt, Stopwatch.GetTimestamp());
+            _awaitsJoin &= session.JoinError is not null;
             _session = null;
             await session.CloseAsync().ConfigureAwait(false);
             await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

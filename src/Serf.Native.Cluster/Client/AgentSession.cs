@@ -21,6 +21,7 @@ internal sealed class AgentSession
     private readonly ClusterFeed _feed;
     private bool _isActive;
     private bool _isJoining;
+    private volatile string? _joinError = "";
 
     public AgentSession(AgentConnection connection, ClusterFeed feed, EventPosition position)
     {
@@ -44,6 +45,9 @@ internal sealed class AgentSession
 
     /// <summary>The first reply to <c>queues</c>, which tells what the agent can do; null until it is needed.</summary>
     public Task<QueueList>? QueueProbe { get; set; }
+
+    /// <summary>Why the agent has not been in its cluster during this session; null once it has.</summary>
+    public string? JoinError => _joinError;
 
     public ByteString Name { get; private set; }
 
@@ -98,7 +102,7 @@ internal sealed class AgentSession
         _ => MemberState.Failed,
     };
 
-    private void OnListed(IReadOnlyList<RpcMember> members, bool isJoining)
+    private void OnListed(IReadOnlyList<RpcMember> members, string notReadyReason)
     {
         lock (_lock)
         {
@@ -109,7 +113,8 @@ internal sealed class AgentSession
 
             _feed.SetMembers(members.Select(static member =>
                 CallArguments.ToMember(member.Name, member.Address, StateOf(member.Status), member.Tags)));
-            _isJoining = isJoining;
+            _isJoining = notReadyReason.Length > 0;
+            _joinError = _joinError is null || !_isJoining ? null : notReadyReason;
             if (_isActive)
             {
                 Activate();

@@ -14,9 +14,9 @@ namespace Serf.Native.Client;
 /// because a coalesced event can be older than the last list. Lists are also read periodically: agents send no
 /// event for a member that begins to leave, or that fails and returns within the coalescing time.
 /// </summary>
-/// <param name="onListed">Receives each list in order, and whether the agent has yet to join its cluster.</param>
+/// <param name="onListed">Receives each list in order, and why the agent is not in its cluster; or empty.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores have no wait handles")]
-internal sealed class MemberFollower(AgentConnection connection, Action<IReadOnlyList<RpcMember>, bool> onListed)
+internal sealed class MemberFollower(AgentConnection connection, Action<IReadOnlyList<RpcMember>, string> onListed)
 {
     private const string Filters = "member-join,member-leave,member-failed,member-update,member-reap";
 
@@ -64,7 +64,7 @@ internal sealed class MemberFollower(AgentConnection connection, Action<IReadOnl
                 MembersReply list = AgentConnection.Read<MembersReply>(AgentErrors.Check(reply).Body);
                 Members = list.Members ?? [];
                 _answeredRequest = request;
-                onListed(Members, list.NotReadyReason is { Length: > 0 });
+                onListed(Members, list.NotReadyReason ?? "");
             }
         }
         finally
