@@ -51,6 +51,19 @@ internal sealed class AgentProcess : IDisposable
     public bool IsStopped => Directory.GetDirectories($"/proc/{_process!.Id}/task")
         .All(static task => File.ReadAllText(task + "/stat").Contains(") T ", StringComparison.Ordinal));
 
+    /// <summary>Writes a signing key.</summary>
+    /// <returns>Its public key.</returns>
+    public static async Task<string> KeygenAsync(string path)
+    {
+        using Process keygen = Process.Start(
+            new ProcessStartInfo(Ours, ["keygen", "-sign=" + path])
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            })!;
+        return (await keygen.StandardOutput.ReadToEndAsync()).Trim();
+    }
+
     /// <summary>Starts the agent, also after <see cref="Kill"/>, and waits until it serves clients.</summary>
     public async Task StartAsync(params IEnumerable<string> flags)
     {

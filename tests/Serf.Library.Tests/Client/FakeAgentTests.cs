@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Concurrent;
-using System.Collections.Generic;
 using System.Linq;
 using System.Net;
 using System.Net.Sockets;
@@ -24,6 +23,8 @@ public sealed class FakeAgentTests : IDisposable
 
     // Of the events that the agent streams after each publish.
     private ulong[] _streamedTimes = [];
+
+    private string _version = "go1.21";
 
     public FakeAgentTests() => _listener.Start();
 
@@ -107,6 +108,21 @@ public sealed class FakeAgentTests : IDisposable
             await events.Take(6).Select(static one => one.IsGap).ToListAsync().AsTask().WaitAsync(_long));
     }
 
+    [Fact]
+    public async Task An_agent_of_an_earlier_release_refuses_a_handler_for_jobs()
+    {
+        _version = "dotnet10.0";
+        _ = ServeAsync(static _ => "");
+        await using ISerfCluster client = await SerfCluster.ConnectAsync(Options);
+        _ = ServeAsync(static _ => "");
+
+        ClusterException error = await Assert.ThrowsAsync<ClusterException>(
+            () => client.HandleJobsAsync("q", static (_, _) => default).AsTask().WaitAsync(_long));
+
+        Assert.Equal((ClusterError.Unsupported, "The agent is too old to pass jobs to clients."), (error.Error, error.Message));
+        await client.PublishAsync("still connected", "");
+    }
+
     private static async Task<string> AssertUnreachableAsync(Task call)
     {
         ClusterException failure = await Assert.ThrowsAsync<ClusterException>(() => call.WaitAsync(2 * _long));
@@ -114,14 +130,15 @@ public sealed class FakeAgentTests : IDisposable
         return failure.Message;
     }
 
-    private static byte[] Reply(RequestHeader header, string error)
+    private byte[] Reply(RequestHeader header, string error)
     {
         using ByteBuffer output = new();
         RpcCodec.Write(output, new ResponseHeader(error, header.Sequence));
         if (header.Command == RpcCommands.Stats.Name)
         {
             Tags agent = Tags.From([new(ByteString.FromText("name"), ByteString.FromText("a"))]);
-            RpcCodec.Write(output, new StatsReply([new KeyValuePair<string, Tags>("agent", agent)]));
+            Tags runtime = Tags.From([new(ByteString.FromText("version"), ByteString.FromText(_version))]);
+            RpcCodec.Write(output, new StatsReply([new("agent", agent), new("runtime", runtime)]));
         }
         else if (header.Command == RpcCommands.MembersFiltered.Name)
         {
@@ -147,6 +164,12 @@ public sealed class FakeAgentTests : IDisposable
                     && WireCodec.Read(body, out EventRequest request) == ReadStatus.Ok ? onEvent(request) : "";
                 if (error is null)
                 {
+                    break;
+                }
+
+                if (header.Command == RpcCommands.Work.Name)
+                {
+                    await socket.SendAsync(Reply(header, RpcNames.UnsupportedCommand));
                     break;
                 }
 

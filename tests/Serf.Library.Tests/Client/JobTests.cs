@@ -158,6 +158,29 @@ public sealed class JobTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_job_has_its_file_from_another_node()
+    {
+        (AgentProcess sender, _) = await StartAsync("a");
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("b", "-join=" + sender.GossipAddress);
+        byte[] content = new byte[300_000];
+        Random.Shared.NextBytes(content);
+        await File.WriteAllBytesAsync(sender.Folder + "/photo.jpg", content);
+        ConcurrentQueue<(string? Path, byte[] Content)> runs = [];
+        await client.HandleJobsAsync(
+            "q",
+            async (job, cancel) => runs.Enqueue(
+                (job.FilePath, job.FilePath is null ? [] : await File.ReadAllBytesAsync(job.FilePath, cancel))));
+        await ResultAsync(client, await client.SendJobAsync("q", "no file"));
+
+        await sender.SucceedAsync("event", "-wait=100s", $"-file={sender.Folder}/photo.jpg", "q", "x");
+
+        Assert.Equal(2, runs.Count);
+        Assert.Null(runs.First().Path);
+        Assert.StartsWith(agent.Folder, runs.Last().Path, StringComparison.Ordinal);
+        Assert.Equal(content, runs.Last().Content);
+    }
+
+    [Fact]
     public async Task An_exception_is_retried_and_then_fails_the_job()
     {
         (_, ISerfCluster client) = await StartAsync("a");
@@ -341,7 +364,7 @@ public sealed class JobTests : IAsyncDisposable
         {
             JobResult result = await ResultAsync(client, await client.SendJobAsync("long", end));
 
-            // Escaped, because the test runner loses a failure whose message has half a surrogate pair.
+            // Escaped, because the test runner cannot show a message that has half a surrogate pair.
             Assert.Equal(Uri.EscapeDataString(Faces(1023) + end), Uri.EscapeDataString(result.Output!));
         }
 

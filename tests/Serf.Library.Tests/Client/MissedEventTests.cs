@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Diagnostics;
 using System.Globalization;
 using System.IO;
 using System.Linq;
@@ -95,18 +94,7 @@ public sealed class MissedEventTests : IAsyncDisposable
     [Fact]
     public async Task A_missed_event_of_a_protected_name_needs_its_signature()
     {
-        string key = _agent.Folder + "/key";
-        string file = _agent.Folder + "/signers.json";
-        using (Process keygen = Process.Start(
-            new ProcessStartInfo(AgentProcess.Ours, ["keygen", "-sign=" + key])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            })!)
-        {
-            string signer = "anna:" + (await keygen.StandardOutput.ReadToEndAsync()).Trim();
-            await File.WriteAllTextAsync(file, $$"""{"signers": {"deploy": ["{{signer}}"]} }""");
-        }
+        (string key, string file) = await WriteSignersAsync();
 
         // An agent with signers would refuse to send the unsigned event.
         (ISerfCluster client, IEventSubscription events) = await StartAsync();
@@ -118,6 +106,25 @@ public sealed class MissedEventTests : IAsyncDisposable
         await sender.PublishAsync("e", "plain");
         await ReturnAsync(client);
         Assert.Equal(["signed", "plain"], await TakeAsync(events, 2));
+    }
+
+    [Fact]
+    public async Task A_missed_event_whose_signature_has_expired_is_a_gap()
+    {
+        TimeSpan lifetime = TimeSpan.FromSeconds(5);
+        (string key, string file) = await WriteSignersAsync();
+        _flags.Add("-config-file=" + file);
+        (ISerfCluster client, IEventSubscription events) = await StartAsync();
+        ISerfCluster sender = await RestartAloneAsync(client);
+        await _agent.SucceedAsync(
+            "event", "-coalesce=false", "-sign=" + key, $"-expires={lifetime.Seconds}s", "deploy", "expired");
+        await sender.PublishAsync("e", "plain");
+
+        // A signature counts in whole seconds.
+        await Task.Delay(lifetime + TimeSpan.FromSeconds(1));
+        await ReturnAsync(client);
+
+        Assert.Equal(["gap", "plain"], await TakeAsync(events, 2));
     }
 
     [Fact]
@@ -159,6 +166,14 @@ public sealed class MissedEventTests : IAsyncDisposable
         await File.WriteAllBytesAsync(Store + "/streams", content);
         await StartAsync();
         Assert.Equal(content, await File.ReadAllBytesAsync(Store + "/streams"));
+    }
+
+    private async Task<(string Key, string Settings)> WriteSignersAsync()
+    {
+        (string key, string file) = (_agent.Folder + "/key", _agent.Folder + "/signers.json");
+        string signer = "anna:" + await AgentProcess.KeygenAsync(key);
+        await File.WriteAllTextAsync(file, $$"""{"signers": {"deploy": ["{{signer}}"]} }""");
+        return (key, file);
     }
 
     private async Task<(ISerfCluster Client, IEventSubscription Events)> StartAsync()

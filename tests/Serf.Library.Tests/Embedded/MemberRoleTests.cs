@@ -1,6 +1,8 @@
+using System;
+using System.Collections.Concurrent;
 using System.Collections.Generic;
-using System.Diagnostics;
 using System.IO;
+using System.Linq;
 using System.Runtime.Versioning;
 using System.Threading;
 using System.Threading.Tasks;
@@ -22,7 +24,7 @@ public sealed class MemberRoleTests
         using AgentProcess agent = new(AgentProcess.Ours, "agent");
         await using NodeFixture nodes = new();
         string key = agent.Folder + "/key", sign = "-sign=" + key;
-        string signer = await KeygenAsync(key);
+        string signer = await AgentProcess.KeygenAsync(key);
         await File.WriteAllTextAsync(agent.Folder + "/run.json", $$"""{"run_signers": ["ops:{{signer}}"]}""");
         await agent.StartAsync($"-event-store={agent.Folder}/store", $"-config-file={agent.Folder}/run.json");
         ISerfCluster node = await nodes.StartAsync(NodeFixture.Options("app"));
@@ -87,15 +89,38 @@ public sealed class MemberRoleTests
         Assert.Throws<IOException>(() => LinuxCalls.Sync(file, "/dev/null"));
     }
 
-    private static async Task<string> KeygenAsync(string path)
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [SupportedOSPlatform("linux")]
+    public async Task A_vote_whose_sync_fails_counts_only_once_it_is_on_the_disk(bool isLasting)
     {
-        using Process keygen = Process.Start(
-            new ProcessStartInfo(AgentProcess.Ours, ["keygen", "-sign=" + path])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            })!;
-        return (await keygen.StandardOutput.ReadToEndAsync()).Trim();
+        await using NodeFixture nodes = new();
+        ConcurrentQueue<string> log = [];
+        SerfNodeOptions options = NodeFixture.Options("app").LogTo(log.Enqueue);
+        options.DataDirectory = nodes.FolderOf("app");
+        string votes = options.DataDirectory + "/votes";
+        ISerfCluster node = await nodes.StartAsync(options);
+        Assert.True(await ClaimAsync("first"));
+
+        // The device takes each write, and fails its sync. The directory keeps the node from replacing the file.
+        _ = isLasting ? Directory.CreateDirectory(votes + ".new") : null;
+        File.Move(File.CreateSymbolicLink(votes + ".link", "/dev/null").FullName, votes, overwrite: true);
+        if (isLasting)
+        {
+            ClusterException error = await Assert.ThrowsAsync<ClusterException>(() => ClaimAsync("second"));
+            Assert.Equal(ClusterError.NoMajority, error.Error);
+            Directory.Delete(votes + ".new");
+        }
+
+        Assert.True(await ClaimAsync("second"));
+        await nodes.UntilAsync(() => log.Any(static line => line.Contains("cannot vote: Cannot sync")), "the error");
+        await nodes.KillAsync("app");
+        await nodes.RunAsync(node.DisposeAsync());
+        node = await nodes.StartAsync(options);
+        Assert.Equal((false, false), (await ClaimAsync("first"), await ClaimAsync("second")));
+
+        Task<bool> ClaimAsync(string key) => nodes.RunAsync(node.TryClaimAsync(key, 1, TimeSpan.FromHours(1)));
     }
 
     private sealed class Mail : IClusterEventHandler
