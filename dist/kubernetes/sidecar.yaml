@@ -65,8 +65,13 @@ spec:
           ports:
             - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
-          # The probes use the RPC port, which only this pod can reach. Neither needs another member. A readiness probe
-          # with `serf wait -ready` would keep traffic from the application until the agent has joined.
+          # The probes use the RPC port, which only this pod can reach. The pod gets no traffic until the agent has
+          # joined, so one with a wrong key gets none. Only that probe needs another member.
+          readinessProbe:
+            exec:
+              command: [serf, wait, -ready, -timeout=1s]
+            periodSeconds: 2
+            timeoutSeconds: 3
           startupProbe:
             exec:
               command: [serf, wait, -alive=0, -timeout=3s]

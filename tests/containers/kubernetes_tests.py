@@ -7,8 +7,8 @@ import time
 
 import yaml
 
-from engine import (KEY, ROOT, ROTATION, WORK, attempt, check, check_rotated, check_undivided, deploy, join_times,
-                    members, podman, run, server, wait_for)
+from engine import (KEY, ROOT, ROTATION, UNDECRYPTED, WORK, attempt, check, check_rotated, check_undivided, deploy,
+                    join_times, members, podman, run, server, wait_for)
 from kubelet import Pod, set_secret
 
 MANIFESTS = ROOT / "dist/kubernetes"
@@ -58,8 +58,9 @@ def pods() -> None:
 
     # The join name does not exist yet.
     first = web("web-a").start()
-    first.await_ready()
-    check(page("web-a", first.agent) == "v1", "the application does not serve without a cluster")
+    wait_for("the application listens", lambda: first.passes(first.mains[0], "readinessProbe"))
+    check(page("web-a", first.agent) == "v1", "the application does not run without a cluster")
+    check(not first.passes(first.sidecars[0], "readinessProbe"), "the pod is ready without a cluster")
     check(members(first.agent, "alive") == {"web-a"}, "the sidecar is not alone")
     seeds = [seed(number) for number in range(OBJECTS["StatefulSet"]["spec"]["replicas"])]
     second = web("web-b").start()
@@ -80,6 +81,27 @@ def pods() -> None:
 
     second.stop()
     deploy("serf-0-serf", "v3", "1 of 1 nodes succeeded")
+
+
+def pod_readiness() -> None:
+    """The first pod is ready and can be found. A sidecar is ready only with the right key, and then stays so."""
+    set_secret(KEY)
+    first = seed(0)
+    right = web("web-a").start()
+    for pod in (first, right):
+        pod.await_ready()
+    check_undivided([first.agent, right.agent])
+
+    set_secret(ROTATION[-1])
+    wrong = web("web-b").start()
+    wait_for("the key is refused", lambda: UNDECRYPTED in podman("logs", first.agent))
+    wait_for("the application listens", lambda: wrong.passes(wrong.mains[0], "readinessProbe"))
+    check(not wrong.passes(wrong.sidecars[0], "readinessProbe"), "a pod with a wrong key gets traffic")
+    check(wrong.passes(wrong.sidecars[0], "livenessProbe"), "a pod with a wrong key is restarted")
+
+    first.delete()
+    wait_for("the sidecar is alone", lambda: members(right.agent, "alive") == {"web-a"})
+    check(right.passes(right.sidecars[0], "readinessProbe"), "the application is down with the agents of cluster.yaml")
 
 
 def pod_jobs() -> None:
@@ -190,4 +212,4 @@ def manifests() -> None:
           "the first pod would wait for a second one for ever")
 
 
-TESTS = [pods, pod_jobs, pod_rotation, manifests]
+TESTS = [pods, pod_readiness, pod_jobs, pod_rotation, manifests]
