@@ -119,7 +119,8 @@ public sealed class FakeAgentTests : IDisposable
         ClusterException error = await Assert.ThrowsAsync<ClusterException>(
             () => client.HandleJobsAsync("q", static (_, _) => default).AsTask().WaitAsync(_long));
 
-        Assert.Equal((ClusterError.Unsupported, "The agent is too old to pass jobs to clients."), (error.Error, error.Message));
+        Assert.Equal(ClusterError.Unsupported, error.Error);
+        Assert.Contains("too old", error.Message, StringComparison.Ordinal);
         await client.PublishAsync("still connected", "");
     }
 

@@ -63,7 +63,8 @@ public sealed class HandledEventTests : IAsyncDisposable
     [Fact]
     public async Task Those_of_a_subscription_or_of_a_read_only_client_do()
     {
-        (AgentProcess agent, ISerfCluster client) = await StartAsync("""{"rpc_auth": "write", "rpc_read_auth": "read"}""");
+        (AgentProcess agent, ISerfCluster client) =
+            await StartAsync("""{"rpc_auth": "write", "rpc_read_auth": "read"}""");
         await client.SubscribeAsync("mail");
         await using TestHost host = await StartHostAsync("Agent=" + agent.RpcAddress, "Token=read");
 
