@@ -84,7 +84,7 @@ def pods() -> None:
 
 
 def pod_readiness() -> None:
-    """The first pod is ready and can be found. A sidecar is ready only with the right key, and then stays so."""
+    """The first pod is found, and so gets ready. A sidecar is ready only with the right key, and then stays so."""
     set_secret(KEY)
     first = seed(0)
     right = web("web-a").start()

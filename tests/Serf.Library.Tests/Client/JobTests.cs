@@ -161,7 +161,8 @@ public sealed class JobTests : IAsyncDisposable
     public async Task A_job_has_its_file_from_another_node()
     {
         (AgentProcess sender, _) = await StartAsync("a");
-        (AgentProcess agent, ISerfCluster client) = await StartAsync("b", "-join=" + sender.GossipAddress);
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("b");
+        await agent.JoinAsync(sender.GossipAddress);
         byte[] content = new byte[300_000];
         Random.Shared.NextBytes(content);
         await File.WriteAllBytesAsync(sender.Folder + "/photo.jpg", content);
