@@ -451,10 +451,14 @@ internal sealed record AgentMachine(Func<string> HostName, Func<string, bool> Ha
     /// <summary>The machine of this process.</summary>
     public static AgentMachine Local { get; } = new(LocalHostName, Libc.HasInterface)
     {
+        MayUseGroup = Libc.MayUseGroup,
         Variable = Environment.GetEnvironmentVariable,
         VariableNames = static () => HandlerEnvironment.EntriesOfThisProcess()
             .ConvertAll(static entry => Encoding.UTF8.GetString(entry).Split('=')[0]),
     };
+
+    /// <inheritdoc cref="Libc.MayUseGroup"/>
+    public Func<uint, bool> MayUseGroup { get; init; } = static _ => true;
 
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public Func<string, string?> Variable { get; init; } = static _ => null;

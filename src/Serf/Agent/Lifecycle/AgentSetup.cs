@@ -13,6 +13,8 @@ using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
+using Serf.Linux.Interop;
+using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -31,7 +33,7 @@ internal static class AgentSetup
         AgentOptions options = AgentOptions.Load(arguments, machine);
         try
         {
-            options = Check(options);
+            options = Check(options, machine);
             return options with { Warnings = [.. options.Warnings, .. RootReview.Of(options, arguments.ConfigPaths)] };
         }
         catch (SerfException exception)
@@ -40,7 +42,7 @@ internal static class AgentSetup
         }
     }
 
-    private static AgentOptions Check(AgentOptions options)
+    private static AgentOptions Check(AgentOptions options, AgentMachine machine)
     {
         CheckLog(options);
         if (options.Get(Settings.EnableSyslog))
@@ -69,7 +71,7 @@ internal static class AgentSetup
                 MdnsDiscovery.CreateService(options, network.Advertised(network.Bind)));
         }
 
-        StartStep.Rpc.Run(() => CheckRpc(loaded, log));
+        StartStep.Rpc.Run(() => CheckRpc(loaded, machine, log));
         StartStep.Http.Run(() => HttpServer.Check(loaded, log));
         WarnOfLateErrors(options, log);
         List<AgentWarning> review = SettingReview.Of(options.Config, keys.Exist);
@@ -135,7 +137,7 @@ internal static class AgentSetup
         return keys;
     }
 
-    private static void CheckRpc(AgentOptions options, WarningLog log)
+    private static void CheckRpc(AgentOptions options, AgentMachine machine, WarningLog log)
     {
         string address = options.Get(Settings.RpcAddress);
         ClientListener.Check(address);
@@ -143,6 +145,15 @@ internal static class AgentSetup
         if ((OpenPort.WarningOf(options, address, RpcServer.Rights) ?? ofFile) is { } warning)
         {
             log.Write(LogLevel.Warn, warning);
+        }
+
+        // No error, because the agent may run as another user than the check.
+        uint group = SocketAccess.RpcGroup(options);
+        if (group != Libc.KeepOwner && UnixEndPoint.HasScheme(address) && !machine.MayUseGroup(group))
+        {
+            log.Write(
+                LogLevel.Warn,
+                "The agent cannot start as this user, who is not a member of rpc_group: usermod -aG GROUP USER");
         }
     }
 

@@ -408,6 +408,24 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "geteuid")]
     public static partial uint OwnUser();
 
+    /// <summary>Whether this process is root or a member of the group, and so may give its files to it.</summary>
+    public static bool MayUseGroup(uint group)
+    {
+        uint[] groups = new uint[Math.Max(OwnGroups(0, null), 0)];
+        fixed (uint* first = groups)
+        {
+            _ = OwnGroups(groups.Length, first);
+        }
+
+        return OwnUser() == 0 || OwnGroup() == group || groups.AsSpan().Contains(group);
+    }
+
+    [LibraryImport("libc", EntryPoint = "getegid")]
+    private static partial uint OwnGroup();
+
+    [LibraryImport("libc", EntryPoint = "getgroups")]
+    private static partial int OwnGroups(int count, uint* groups);
+
     [LibraryImport("libc", EntryPoint = "pread", SetLastError = true)]
     private static partial nint ReadAt(int descriptor, byte* bytes, nint size, long offset);
 

@@ -17,6 +17,19 @@ public sealed class AgentSetupTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
+    [Theory]
+    [InlineData(54321, false)]
+    [InlineData(54322, true)]
+    public void A_check_warns_of_an_rpc_group_that_the_user_is_not_in(int group, bool warns)
+    {
+        AgentOptions options = AgentSetup.Check(
+            Arguments.Of(["-bind=127.0.0.1", $"-rpc-addr=unix://{_folder}/rpc", $"-rpc-group={group}"]),
+            _machine with { MayUseGroup = static one => one == 54321 });
+
+        Assert.Equal(warns, Array.Exists(
+            [.. options.Warnings], static one => one.Line.Contains("member of rpc_group", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void A_cluster_name_that_multicast_cannot_bear_is_found_by_a_check()
     {
