@@ -12,6 +12,7 @@ using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Linux.Interop;
+using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -113,6 +114,23 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         ["node", "tag", "batch", "failures", "after", "also", "skip", "resume", "file", "dry-run", "stdin"];
 
     protected override int Run(CliContext context)
+    {
+        int status = Dispatch(context);
+
+        // Only now, when the other commands of a pipeline have had time to write. Inherited input is a loop's or a
+        // handler's own.
+        if (_payload is null && !_stdin.Value && !_retry.IsSet
+            && new WaitingInput(context.InputDescriptor) is { IsInherited: false } input
+            && input.StateAfter(TimeSpan.Zero) is InputState.Complete or InputState.Unfinished
+            && !InputFlags.IsTaken(context, Words, sendsAll: false))
+        {
+            Hint.Write(context, "stdin was not read; to send an event for each of its lines, add -stdin");
+        }
+
+        return status;
+    }
+
+    private int Dispatch(CliContext context)
     {
         bool isRetry = _retry.IsSet;
         ReadArguments();

@@ -1,4 +1,8 @@
 using System;
+using System.IO;
+using System.IO.Pipes;
+using System.Text;
+using Serf.Cli;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
@@ -38,6 +42,35 @@ public sealed class EventCommandTests : IDisposable
             new CliRun(0, "Event 'job' dispatched! Coalescing enabled: true\n", hint),
             CliRun.Of(_server, [], "", isTerminal, ["event", "job", "7"]));
         Assert.Single(_server.Calls);
+    }
+
+    [Theory]
+    [InlineData("1\n2\n", "event q", true)]
+    [InlineData("1\n2\n", "event q payload", false)]
+    [InlineData("", "event q", false)]
+    public void Input_without_the_flag_stays_unread_and_gets_a_hint(string input, string words, bool hasHint)
+    {
+        using AnonymousPipeServerStream writer = new(PipeDirection.Out);
+        using AnonymousPipeClientStream reader = new(PipeDirection.In, writer.ClientSafePipeHandle);
+        using StringWriter output = new();
+        using StringWriter error = new();
+        CliContext context = new()
+        {
+            Input = reader,
+            InputDescriptor = (int)reader.SafePipeHandle.DangerousGetHandle(),
+            Output = output,
+            Error = error,
+            Environment = name => name == "SERF_RPC_ADDR" ? _server.Address : null,
+        };
+        writer.Write(Encoding.UTF8.GetBytes(input));
+
+        Assert.Equal(0, CommandTable.Run(words.Split(' '), context, Program.Commands));
+
+        Assert.Equal("Event 'q' dispatched! Coalescing enabled: true\n", output.ToString());
+        Assert.Equal(hasHint, error.ToString().Contains("add -stdin", StringComparison.Ordinal));
+        writer.Write("."u8);
+        byte[] rest = new byte[16];
+        Assert.Equal(input + ".", Encoding.UTF8.GetString(rest, 0, reader.Read(rest)));
     }
 
     [Fact]
