@@ -19,7 +19,7 @@ internal sealed partial class AgentClient : IJobBackend
     private readonly SemaphoreSlim _outputReads = new(32);
     private readonly ConcurrentDictionary<JobWorker, string?> _workers = new();
 
-    /// <summary>A sender waits this long for an agent that restarts, and a job is looked for this long.</summary>
+    /// <summary>How long a sender waits for an agent that restarts, and a job or its output is looked for.</summary>
     public TimeSpan JobPatience { get; set; } = TimeSpan.FromSeconds(30);
 
     public string? HandlerRefusal => _workers.Values.FirstOrDefault(static refusal => refusal is not null);
@@ -168,17 +168,18 @@ internal sealed partial class AgentClient : IJobBackend
         // The command counts against the agent's limit until its last record, which a silent member delays.
         async Task FollowAsync(AgentSession? session)
         {
-            TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
             FollowRunsRequest request = new(job.Id, Follow: true, Retry: false, Timeout: 0, Limits.RunOutputSizeMax)
             {
                 Node = job.Node,
             };
             try
             {
-                if (session is not null && await session.Connection
-                    .Call(RpcCommands.Runs, request, body => Take(body, ended)).ConfigureAwait(false) is { Error: "" })
+                await AskAsync(session, request).ConfigureAwait(false);
+                if (!output.Task.IsCompleted && !string.IsNullOrEmpty(job.Node))
                 {
-                    await ended.Task.WaitAsync(session.Ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    // Without Follow, the agent repeats its request only while the node is alive and silent.
+                    long timeout = JobPatience.Ticks * TimeSpan.NanosecondsPerTick;
+                    await AskAsync(session, request with { Follow = false, Timeout = timeout }).ConfigureAwait(false);
                 }
             }
             catch (ClusterException)
@@ -189,6 +190,16 @@ internal sealed partial class AgentClient : IJobBackend
             {
                 output.TrySetResult(null);
                 _outputReads.Release();
+            }
+        }
+
+        async Task AskAsync(AgentSession? session, FollowRunsRequest request)
+        {
+            TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            if (session is not null && await session.Connection
+                .Call(RpcCommands.Runs, request, body => Take(body, ended)).ConfigureAwait(false) is { Error: "" })
+            {
+                await ended.Task.WaitAsync(session.Ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 

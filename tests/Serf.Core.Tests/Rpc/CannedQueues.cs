@@ -43,6 +43,8 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public bool IsQueue(ByteString name) => Summarize(name, default)?.IsQueue == true;
 
+    public bool HasEventHandler(ByteString name) => false;
+
     public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax)
     {
         List<JobInfo> jobs = Open.FindAll(

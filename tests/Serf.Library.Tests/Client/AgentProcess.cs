@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Diagnostics;
 using System.IO;
@@ -42,6 +43,9 @@ internal sealed class AgentProcess : IDisposable
     public string Name { get; }
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("serf-").FullName;
+
+    /// <summary>The warnings in the log.</summary>
+    public ConcurrentQueue<string> Warnings { get; } = [];
 
     public string RpcAddress { get; set; }
 
@@ -89,6 +93,11 @@ internal sealed class AgentProcess : IDisposable
 
         void Take(object sender, DataReceivedEventArgs line)
         {
+            if (line.Data?.Contains("[WARN]", StringComparison.Ordinal) == true)
+            {
+                Warnings.Enqueue(line.Data);
+            }
+
             lock (_lines)
             {
                 if (line.Data is { } text && !running.Task.IsCompleted)

@@ -111,6 +111,74 @@ public sealed class JobTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_output_is_asked_for_again_while_its_node_is_silent()
+    {
+        (AgentProcess agent, ISerfCluster worker) = await StartAsync("a", "-profile=wan");
+        (AgentProcess other, _) = await StartAsync("b", "-profile=wan", "-join=" + agent.GossipAddress);
+        _held.Release();
+        await worker.HandleJobsAsync("q", _held.HandleAsync);
+        string id = await worker.SendJobAsync("q", "x");
+        await ResultAsync(await _fixture.ConnectAsync(new() { Address = other.RpcAddress }), id);
+        using RpcRelay relay = new(other.RpcAddress);
+        ISerfCluster client = await _fixture.ConnectAsync(new() { Address = relay.Address });
+        agent.Signal("STOP");
+        await TestHost.UntilAsync(() => agent.IsStopped, "the stop");
+
+        Task<JobResult> result = ResultAsync(client, id);
+        await TestHost.UntilAsync(
+            () => result.IsCompleted || relay.Requests.Split("\u00a4runs").Length > 2, "the second request");
+        await Task.WhenAny(result, Task.Delay(FollowRunsRequest.PollTimeout * 1.5));
+        agent.Signal("CONT");
+
+        Assert.Equal("did x", (await result).Output);
+        Assert.Equal(3, relay.Requests.Split("\u00a4runs").Length);
+    }
+
+    [Fact]
+    public async Task A_job_does_not_turn_an_event_with_handlers_into_a_queue()
+    {
+        (AgentProcess agent, ISerfCluster near) = await StartAsync("a", "-event-handler=user:deploy=true");
+        await near.HandleJobsAsync("q", _held.HandleAsync);
+        (AgentProcess other, ISerfCluster far) = await StartAsync("b", "-join=" + agent.GossipAddress);
+
+        // One message announces the worker and the handler.
+        AgentConnection connection = await OpenAsync(other);
+        await TestHost.UntilAsync(
+            async () => AgentConnection.Read<QueueList>((await connection.Call(RpcCommands.Queues)).Body).Summaries
+                .Exists(static queue => queue.Workers.Count > 0),
+            "the handlers");
+
+        foreach (ISerfCluster client in new[] { near, far })
+        {
+            ClusterException error =
+                await Assert.ThrowsAsync<ClusterException>(() => client.SendJobAsync("deploy", "x").AsTask());
+            Assert.Equal(ClusterError.Rejected, error.Error);
+            Assert.Contains("\"deploy\" is an event with user: handlers", error.Message, StringComparison.Ordinal);
+        }
+
+        Assert.DoesNotContain("deploy", await other.SucceedAsync("queue"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_agent_warns_of_a_new_queue_without_a_worker()
+    {
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
+        _held.Release();
+        await client.HandleJobsAsync("resize", _held.HandleAsync);
+
+        await client.SendJobAsync("resize", "x");
+        await client.SendJobAsync("resise", "x");
+
+        await TestHost.UntilAsync(() => agent.Warnings.Any(IsAboutQueue), "the warning");
+        Assert.EndsWith(
+            "\"resise\", which has no worker yet; did you mean \"resize\"?",
+            Assert.Single(agent.Warnings, IsAboutQueue),
+            StringComparison.Ordinal);
+
+        static bool IsAboutQueue(string line) => line.Contains("created the queue", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Sends_that_wait_for_a_lost_agent_give_up_together()
     {
         (AgentProcess agent, ISerfCluster client) = await StartAsync("a");

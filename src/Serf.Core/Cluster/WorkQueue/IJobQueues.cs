@@ -45,6 +45,9 @@ internal interface IJobQueues
     /// <summary>Whether events of this name are jobs; a cheap call.</summary>
     bool IsQueue(ByteString name);
 
+    /// <summary>Whether a member has announced a <c>user:NAME</c> handler for exactly this name.</summary>
+    bool HasEventHandler(ByteString name);
+
     /// <summary>Lists jobs, oldest first.</summary>
     /// <param name="name">Empty for all queues.</param>
     /// <param name="phase">Null for all.</param>

@@ -65,6 +65,8 @@ internal sealed class QueueAdministration(
     public bool IsQueue(ByteString name) =>
         table.Find(name) is { IsDeclared: true } or { HasOwnHandler: true };
 
+    public bool HasEventHandler(ByteString name) => registry.IsHandledByName(name);
+
     public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax)
     {
         List<Job> jobs = [];

@@ -143,6 +143,14 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         return isAll || (names.Count > 0 && names.Contains(queue?.Hash ?? EventOrigin.HashOf(name.Span)));
     }
 
+    /// <summary>Whether this node has a <c>user:NAME</c> handler for this name, or a member announces one.</summary>
+    public bool IsHandledByName(ByteString name)
+    {
+        (HashSet<uint> names, _) = _coverage ??= FindCoverage();
+        uint hash = EventOrigin.HashOf(name.Span);
+        return !name.IsEmpty && (_named.Contains(hash) || names.Contains(hash));
+    }
+
     /// <summary>Whether this node has a <c>user:NAME</c> handler for exactly this name.</summary>
     public bool HandlesByName(JobQueue queue) => _named.Contains(queue.Hash);
 

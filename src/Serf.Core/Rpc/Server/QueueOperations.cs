@@ -6,6 +6,7 @@ using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Rpc.Server;
@@ -103,12 +104,19 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         string? refusal = null;
         if (!Jobs.IsQueue(name) && !_declaring.Contains(name))
         {
+            if (Jobs.HasEventHandler(name))
+            {
+                return $"{GoText.Quote(name.ToString())} is an event with user: handlers, and not a queue. Send it as "
+                    + "an event, or give the job another name";
+            }
+
             _declaring.Add(name);
             Create(name, result =>
             {
                 _declaring.Remove(name);
                 refusal = result.IsRefused ? result.Error : null;
             });
+            WarnOfNoWorker(name);
         }
 
         return _declaring.Contains(name) ? "no room in work queue yet: it is being created" : refusal;
@@ -174,6 +182,19 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
 
             Conclude(result, onCompleted);
         });
+
+    private void WarnOfNoWorker(ByteString name)
+    {
+        if (Jobs.Summarize(name, agent.Clock) is { IsQueue: true, Workers.Count: 0 })
+        {
+            List<string> others = Jobs.Summarize(agent.Clock).FindAll(queue => queue.IsQueue && queue.Name != name)
+                .ConvertAll(static queue => queue.Name.ToString());
+            agent.Log.Write(
+                LogLevel.Warn,
+                $"agent: A job has created the queue {GoText.Quote(name.ToString())}, which has no worker yet"
+                + (NearestName.Of(name.ToString(), others) is { } near ? $"; did you mean {GoText.Quote(near)}?" : ""));
+        }
+    }
 
     // A repeated number would have no effect, and no error either.
     private ulong NextNumber(JobInfo? job)
