@@ -5,6 +5,7 @@ using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Serf.Native.Client;
 using Serf.Native.Embedded;
@@ -18,6 +19,7 @@ internal sealed class ClusterService(
     IOptions<SerfHostingOptions> options,
     IEnumerable<HandlerRegistration> handlers,
     IEnumerable<JobRegistration> jobHandlers,
+    ILogger<ClusterService> logger,
     IServiceProvider services) : IHostedLifecycleService
 {
     // For handlers that were canceled. One that ignores its token must not block the exit.
@@ -102,6 +104,11 @@ internal sealed class ClusterService(
 
         if (front is { Backend: null })
         {
+            if (options.Value.Warning() is { } warning)
+            {
+                logger.SettingWithoutEffect(warning);
+            }
+
             await front.StartAsync(NewBackend(options.Value), CancellationToken.None).ConfigureAwait(false);
         }
     }

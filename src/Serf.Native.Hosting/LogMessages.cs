@@ -17,4 +17,7 @@ internal static partial class LogMessages
 
     [LoggerMessage(4, LogLevel.Error, "A listener for changed service endpoints has failed")]
     public static partial void CallbackFailed(this ILogger logger, Exception error);
+
+    [LoggerMessage(5, LogLevel.Warning, "Serf settings: {Problem}")]
+    public static partial void SettingWithoutEffect(this ILogger logger, string problem);
 }

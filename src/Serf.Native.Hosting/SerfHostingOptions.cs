@@ -1,13 +1,17 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Microsoft.Extensions.Configuration;
 using Serf.Hosts;
+using Serf.Native.Node;
 
 namespace Serf.Native;
 
 /// <summary>Selects an embedded node or a running agent, and has the settings of both.</summary>
 public sealed class SerfHostingOptions
 {
+    private bool _hasJoinKey;
+
     /// <summary>
     /// The <see cref="SerfClientOptions.Address"/> of an agent, such as <c>local</c> for the one of <c>serf init</c>.
     /// Without one, the application is a node.
@@ -26,7 +30,8 @@ public sealed class SerfHostingOptions
         get;
         set => field = value >= TimeSpan.Zero && value <= TimeSpan.FromDays(1)
             ? value
-            : throw new ArgumentOutOfRangeException(nameof(value), value, "WithdrawalDelay must be 0 to 1 day.");
+            : throw new ArgumentOutOfRangeException(
+                nameof(value), value, "WithdrawalDelay must be 0 to 1 day. " + NodeSettings.DurationFormat);
     } = TimeSpan.FromSeconds(4);
 
     /// <summary>
@@ -57,8 +62,41 @@ public sealed class SerfHostingOptions
                 message = message.Replace($"value '{value}'", "value", StringComparison.Ordinal);
             }
 
-            throw new InvalidOperationException(TokenText.Hide(message));
+            throw new InvalidOperationException(TokenText.Hide(message) + ValidValues(message));
         }
+    }
+
+    /// <returns>Null, or which settings do not have the effect that they suggest.</returns>
+    internal string? Warning()
+    {
+        if (string.IsNullOrEmpty(Agent))
+        {
+            return _hasJoinKey && Node.Join.Count == 0 ? "Join is empty, so this node has no address to join" : null;
+        }
+
+        string?[] ignored =
+        [
+            string.IsNullOrEmpty(Node.Name) ? null : nameof(Node.Name),
+            Node.Tags.Count == 0 ? null : nameof(Node.Tags),
+            Node.Join.Count == 0 ? null : nameof(Node.Join),
+        ];
+        return string.Join(", ", ignored.OfType<string>()) is { Length: > 0 } names
+            ? $"Ignoring {names}, because Agent is set: configure the agent instead"
+            : null;
+    }
+
+    // The binder's error names only the type.
+    private static string ValidValues(string error)
+    {
+        return Names<TimeSpan>() ? " " + NodeSettings.DurationFormat
+            : Names<MemberLifetime>() ? List<MemberLifetime>()
+            : Names<NetworkProfile>() ? List<NetworkProfile>()
+            : "";
+
+        bool Names<T>() => error.Contains($"'{typeof(T)}'", StringComparison.Ordinal);
+
+        static string List<T>()
+            where T : struct, Enum => $" The valid values are {string.Join(", ", Enum.GetNames<T>())}.";
     }
 
     private void Bind(IConfiguration section)
@@ -70,6 +108,7 @@ public sealed class SerfHostingOptions
         Dictionary<string, string?> rest = new(StringComparer.OrdinalIgnoreCase);
         foreach ((string key, string? value) in section.AsEnumerable(makePathsRelative: true))
         {
+            _hasJoinKey |= key.Equals(nameof(Node.Join), StringComparison.OrdinalIgnoreCase);
             if (!string.IsNullOrEmpty(value) || key.StartsWith("Tags:", StringComparison.OrdinalIgnoreCase))
             {
                 rest[key] = value;

@@ -16,6 +16,9 @@ namespace Serf.Native.Node;
 /// <summary>A checked copy of the options that do not concern sockets or files.</summary>
 internal sealed class NodeSettings
 {
+    /// <summary>For errors. In a configuration, a bare number counts days.</summary>
+    public const string DurationFormat = "Write a duration as hours:minutes:seconds, such as 00:00:04.";
+
     /// <summary>Larger tags leave no room for the release, and members would take the node for an original.</summary>
     private const int TagsSizeMax = 507;
 
@@ -42,7 +45,8 @@ internal sealed class NodeSettings
             ?? (label.Length > Label.SizeMax
                 ? $"Label has {label.Length} bytes, and the limit is {Label.SizeMax} bytes."
             : options.RetryInterval <= TimeSpan.Zero ? "RetryInterval must be above 0."
-            : JoinTimeout < TimeSpan.Zero || JoinTimeout > TimeSpan.FromDays(1) ? "JoinTimeout must be 0 to 1 day."
+            : JoinTimeout < TimeSpan.Zero || JoinTimeout > TimeSpan.FromDays(1)
+                ? "JoinTimeout must be 0 to 1 day. " + DurationFormat
             : !Enum.IsDefined(options.Profile) ? $"There is no profile {options.Profile}."
             : !Enum.IsDefined(options.Lifetime) ? $"There is no lifetime {options.Lifetime}."
             : SizeError(nameof(options.EventSizeLimit), options.EventSizeLimit)
@@ -127,7 +131,8 @@ internal sealed class NodeSettings
             if (JoinAddress.Split(text, 1, out string host, out ushort port) is not null
                 || !(JoinAddress.IsName(host) || JoinAddress.TryReadAddress(host, port, out _)))
             {
-                return $"The join address '{text}' is not host or host:port.";
+                string shown = KeyText.IsIn(text, static _ => false) ? KeyText.Hidden : $"'{text}'";
+                return $"The join address {shown} is not host or host:port.";
             }
         }
 

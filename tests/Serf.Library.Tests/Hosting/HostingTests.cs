@@ -9,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Serf.Library.Tests.Client;
 using Serf.Native;
 using Xunit;
 using Metric = Serf.Primitives.Diagnostics.Metric;
@@ -39,6 +40,14 @@ public sealed class HostingTests
     [InlineData("EncryptonKey=x", "EncryptonKey")]
     [InlineData("EventSizeLimit=many", "EventSizeLimit")]
     [InlineData("Tags=role", "Tags")]
+    [InlineData("WithdrawalDelay=4", "00:00:04")]
+    [InlineData("JoinTimeout=2", "00:00:04")]
+    [InlineData("JoinTimeout=15s", "00:00:04")]
+    [InlineData("Lifetime=ShortLived", "Unspecified, Lasting, Ephemeral")]
+    [InlineData("Profile=fast", "Lan, Wan, Local")]
+    [InlineData("Join=AAECAwQFBgcICQoLDA0ODw==", "The join address (not shown: it may be a secret) is")]
+    [InlineData("Join=[\"AAECAwQFBgcICQoLDA0ODw==\"]", "The join address (not shown: it may be a secret) is")]
+    [InlineData("Join=http://127.0.0.1", "'http://127.0.0.1'")]
     [InlineData("EncryptionKey=short", "EncryptionKey")]
     public async Task A_wrong_setting_stops_the_start(string setting, string named)
     {
@@ -47,6 +56,31 @@ public sealed class HostingTests
         Exception error = await Assert.ThrowsAnyAsync<Exception>(() => host.Host.StartAsync());
 
         Assert.Contains(named, error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Join=", true)]
+    [InlineData("Join=,", true)]
+    [InlineData("Label=", false)]
+    public async Task An_empty_join_is_a_warning(string setting, bool warns)
+    {
+        await using TestHost host = await TestHost.StartAsync("a", null, setting);
+
+        Assert.Equal(warns, host.Lines.Any(static line =>
+            line.Level == LogLevel.Warning && line.Text.Contains("Join is empty", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Settings_that_an_agent_does_not_take_are_a_warning()
+    {
+        using AgentProcess agent = new(AgentProcess.Ours, "agent");
+        await agent.StartAsync();
+
+        await using TestHost host = await TestHost.StartAsync(
+            "a", null, "Agent=" + agent.RpcAddress, "Tags:role=web", "Join=" + agent.GossipAddress);
+
+        Assert.Contains(host.Lines, static line => line.Level == LogLevel.Warning
+            && line.Text.Contains("Ignoring Name, Tags, Join, because Agent", StringComparison.Ordinal));
     }
 
     [Fact]
