@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -112,11 +113,11 @@ public sealed class CheckTests : CommandCluster
         Agent web1 = Machine("web1", null);
         Agent web2 = Machine("web2", web1);
         string[] flags = ["-batch=1", "-reboot", "-format=json"];
-        SerfProcess run = BeginAsAnna(web1, [.. flags, $"{Mark}; {Await("never")}"]);
+        SerfProcess run = BeginAsAnna(web1, [.. flags, $"{Mark}; kill $$"]);
 
         foreach (string name in (string[])["web2", "web1"])
         {
-            Eventually.True($"{name} begins", Patience, () => Recorded("runs").Contains(name));
+            AwaitText(() => run.Error, $"for {name} to reboot");
             End(name == "web1" ? web1 : web2, Signal.Kill);
             Write("boot." + name, "second-" + name);
             (web1, web2) = name == "web1" ? (Machine(name, web2), web2) : (web1, Machine(name, web1));
@@ -132,6 +133,43 @@ public sealed class CheckTests : CommandCluster
         End(web2, Signal.Kill);
         Machine("web2", web1);
         AssertEnds(1, "web2: failed: has not rebooted after 15s", ResultOf(run));
+    }
+
+    [Fact]
+    public void A_crash_during_the_command_is_no_restart()
+    {
+        Agent web1 = Machine("web1", null);
+        Agent web2 = Machine("web2", web1);
+        SerfProcess run = BeginAsAnna(web1, "-batch=1", "-restart", $"{Mark}; {Await("never")}");
+
+        AwaitRecorded("runs", 1, Patience);
+        End(web2, Signal.Kill);
+        Machine("web2", web1);
+
+        AssertEnds(1, "web2: failed: it has crashed during the command.*\n0 of 1 nodes succeeded", ResultOf(run));
+    }
+
+    [Fact]
+    public void A_resumed_rollout_waits_for_the_node_that_is_still_away()
+    {
+        Agent web1 = Machine("web1", null);
+        Agent web2 = Machine("web2", web1);
+        Machine("web3", web1);
+        string[] flags = ["-batch=1", "-restart", "-node=web2,web3"];
+        SerfProcess run = BeginAsAnna(web1, [.. flags, Mark]);
+        AwaitText(() => run.Error, "for web2 to restart");
+        End(web2, Signal.Kill);
+        run.Send(Signal.Interrupt);
+        flags = [.. flags, .. Regex.Matches(ResultOf(run).Error, @"-(resume|after|also)=\S+").Select(one => one.Value)];
+
+        AssertEnds(1, "web2: failed: not back after 2s", RunAsAnna(web1, [.. flags, "-check-timeout=2s", Mark]));
+        Assert.Equal(["web2"], Recorded("runs"));
+
+        run = BeginAsAnna(web1, [.. flags, Mark]);
+        AwaitText(() => run.Error, "for web2 to restart");
+        Machine("web2", web1);
+        AwaitText(() => run.Error, "for web3 to restart");
+        Assert.Equal(["web2", "web3"], Recorded("runs"));
     }
 
     [Fact]
@@ -200,6 +238,10 @@ public sealed class CheckTests : CommandCluster
         AssertEnds(1, "need -batch", RunAsAnna(webs[0], "-restart", Mark));
         AssertEnds(1, "-pause needs -batch", RunAsAnna(webs[0], "-pause=1s", Mark));
         AssertEnds(1, "Is a variable empty", RunAsAnna(webs[0], "-batch=1", "-check=", Mark));
+        AssertEnds(1, "may be given once", RunAsAnna(webs[0], "-batch=1", "-check=false", "-check=true", Mark));
+        AssertEnds(1, "-check needs a command", RunAsAnna(webs[0], "-batch=1", "-check", "-reboot", Mark));
+        AssertEnds(1, "'app' is not a flag", RunAsAnna(webs[0], "-batch=1", "-restart", "app", "--", $"; {Mark}"));
+        AssertEnds(1, "'batch=1' is not a flag", RunAsAnna(webs[0], "batch=1", "--", $"; {Mark}"));
         AssertEnds(1, "-check-timeout needs", RunAsAnna(webs[0], "-batch=1", "-check-timeout=1s", Mark));
         AssertEnds(1, "-check is too long", RunAsAnna(webs[0], "-batch=1", "-check=" + new string('x', 500), Mark));
         AssertEnds(

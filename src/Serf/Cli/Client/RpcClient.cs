@@ -76,7 +76,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     private RpcClientProtocol _calls = new();
     private volatile bool _isInterrupted;
     private long _recordsEnd = long.MaxValue;
-    private long _remindsAt;
+    private TimeSpan _reminderDelay;
     private Action? _reminder;
 
     private delegate ReadStatus BodyReader<T>(ReadOnlySpan<byte> body, out T value);
@@ -384,9 +384,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public void EndRecordsWithin(TimeSpan timeout) =>
         _recordsEnd = Environment.TickCount64 + (long)(timeout + responseTimeout).TotalMilliseconds;
 
-    /// <summary>Calls the action once, if a wait for the agent outlasts the delay. Replaces any other.</summary>
-    public void Remind(TimeSpan delay, Action action) =>
-        (_remindsAt, _reminder) = (Environment.TickCount64 + (long)delay.TotalMilliseconds, action);
+    /// <summary>Calls the action once, if the waits for the agent add up to the delay. Replaces any other.</summary>
+    public void Remind(TimeSpan delay, Action action) => (_reminderDelay, _reminder) = (delay, action);
 
     /// <summary>Asks for the results of an event, and passes on each report until the last one.</summary>
     /// <param name="print">Receives the output, if the request wants it.</param>
@@ -561,12 +560,15 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     // What the agent has sent already is read first.
     private void AwaitReminder()
     {
-        TimeSpan left = TimeSpan.FromMilliseconds(Math.Max(_remindsAt - Environment.TickCount64, 1));
+        long start = Environment.TickCount64;
+        TimeSpan left = TimeSpan.FromMilliseconds(Math.Max(_reminderDelay.TotalMilliseconds, 1));
         if (_reminder is { } action && !socket.Poll(left, SelectMode.SelectRead))
         {
             _reminder = null;
             action();
         }
+
+        _reminderDelay = left - TimeSpan.FromMilliseconds(Environment.TickCount64 - start);
     }
 
     private static bool IsTimeout(Exception exception) =>

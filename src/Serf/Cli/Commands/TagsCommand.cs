@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
@@ -47,6 +48,11 @@ internal sealed class TagsCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         Hint.IgnoredArguments(context, Flags.Arguments);
+        if (_delete.Value.Exists(static key => key.Contains('=', StringComparison.Ordinal)))
+        {
+            Hint.Write(context, "-delete takes only the key of a tag. With =VALUE, it names another tag");
+        }
+
         using RpcClient client = Connect(context, "Error setting tags: ");
         NameRemoteNode(context, client);
         client.Call(RpcCommands.Tags, new TagsRequest(

@@ -96,7 +96,7 @@ internal sealed class BatchCheck(
     /// <param name="hasBegun">The node has reported the command as running.</param>
     public void Take(string node, string id, EventReport report, bool hasBegun, EventOutcome outcome)
     {
-        bool isHeld = report.IsSuccess || (_identities.ContainsKey(node) && (HeldNode.IsCutOff(report, hasBegun)
+        bool isHeld = report.IsSuccess || (_identities.ContainsKey(node) && (HeldNode.LacksExitCode(report, hasBegun)
             || report.State == RunState.Down || (node == EntryNode && !report.IsFinal)));
         _held.RemoveAll(one => one.Name == node);
         if (isHeld)
@@ -111,27 +111,20 @@ internal sealed class BatchCheck(
     /// <param name="asked">The command that has asked for the node's identity before the batch; null for none.</param>
     public bool TryAdopt(string node, EventId batch, EventId? asked, EventReport report, EventOutcome outcome)
     {
-        bool hasRun = report.IsSuccess || (flags.AwaitsReturn && HeldNode.IsCutOff(report, hasBegun: false));
-        if (hasRun && flags.AwaitsReturn)
+        bool isAwaited = flags.AwaitsReturn
+            ? asked is not null && (report.IsSuccess || HeldNode.IsCutOff(report) || IsAway(report))
+            : report.IsSuccess;
+        if (isAwaited)
         {
-            if (asked is not { } id
-                || !checks.Read(id.ToString(), CheckSender.SilenceTime, CheckSender.SilenceTime)
-                    .TryGetValue(node, out EventReport? told)
-                || checks.IdentityIn(told) is not { } identity)
-            {
-                return false;
-            }
-
-            _identities[node] = identity;
+            _held.Add(new(node, batch.ToString(), report, hasBegun: false) { AskedBy = asked });
+            outcome.Add(node, new(RunState.Waiting, []));
         }
 
-        if (hasRun)
-        {
-            Take(node, batch.ToString(), report, hasBegun: false, outcome);
-        }
-
-        return hasRun;
+        return isAwaited;
     }
+
+    /// <summary>The node cannot tell its result. It may be in the restart that its batch has begun.</summary>
+    public static bool IsAway(EventReport report) => report.State is RunState.Down or RunState.Silent;
 
     /// <inheritdoc cref="IBatchSender.LacksOnlyCheck"/>
     public bool LacksOnlyCheck(string node) => !flags.AwaitsReturn && Holds(node);
@@ -278,14 +271,14 @@ internal sealed class BatchCheck(
         foreach (HeldNode node in nodes)
         {
             EventReport? report = Review(node, reports, memberCount);
-            if (!_identities.TryGetValue(node.Name, out string? before))
-            {
-                node.Explain("it was down before the command, so its return cannot be told");
-                Fail(node, outcome);
-            }
-            else if (report is null || checks.IdentityIn(report) is not { } identity)
+            if (report is null || checks.IdentityIn(report) is not { } identity)
             {
                 node.Explain(NotBack, HeldNode.FailureOf(report));
+            }
+            else if (IdentityBefore(node) is not { } before)
+            {
+                node.Explain("it has not told its identity before the command, so its return cannot be told");
+                Fail(node, outcome);
             }
             else if (identity == before)
             {
@@ -296,6 +289,19 @@ internal sealed class BatchCheck(
                 Return(node, outcome);
             }
         }
+    }
+
+    private string? IdentityBefore(HeldNode node)
+    {
+        if (!_identities.ContainsKey(node.Name) && node.AskedBy is { } id
+            && checks.Read(id.ToString(), CheckSender.SilenceTime, CheckSender.SilenceTime)
+                .TryGetValue(node.Name, out EventReport? told)
+            && checks.IdentityIn(told) is { } identity)
+        {
+            _identities[node.Name] = identity;
+        }
+
+        return _identities.GetValueOrDefault(node.Name);
     }
 
     // The node may have stored a result that it could not report before it went down.
@@ -317,7 +323,8 @@ internal sealed class BatchCheck(
         if (!node.Report.IsSuccess && !node.WasCutOff)
         {
             node.Explain(
-                "the command has not succeeded", node.Report.IsFinal ? HeldNode.FailureOf(node.Report) : "no result");
+                node.HasCrashed ? "it has crashed during the command" : "the command has not succeeded",
+                node.Report.IsFinal ? HeldNode.FailureOf(node.Report) : "no result");
             Fail(node, outcome);
             return;
         }

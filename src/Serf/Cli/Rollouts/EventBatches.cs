@@ -76,7 +76,7 @@ internal sealed class EventBatches(
     {
         if (Check is not null)
         {
-            return !History.TimedOut.Contains(node)
+            return (!History.TimedOut.Contains(node) || BatchCheck.IsAway(report))
                 && Check.TryAdopt(node, batch, History.IdentityBefore(node, batch), report, outcome);
         }
 

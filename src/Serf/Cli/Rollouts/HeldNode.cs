@@ -1,6 +1,7 @@
 using System;
 using Serf.Agent.Json;
 using Serf.Cli.Results;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Primitives.Text;
@@ -27,7 +28,13 @@ internal sealed class HeldNode(string name, string commandId, EventReport report
     /// <summary>The restart or the reboot has happened.</summary>
     public bool IsBack => _backAt != 0;
 
-    public bool WasCutOff => IsCutOff(Report, hasBegun);
+    public bool WasCutOff => IsCutOff(Report);
+
+    /// <summary>The agent has died with the command, which may have done half of its work.</summary>
+    public bool HasCrashed => !WasCutOff && LacksExitCode(Report, hasBegun);
+
+    /// <summary>The command that has asked for its identity, if an earlier part of the rollout has.</summary>
+    public EventId? AskedBy { get; init; }
 
     /// <summary>Why it has not succeeded so far.</summary>
     public string Reason { get; private set; } = "";
@@ -35,8 +42,12 @@ internal sealed class HeldNode(string name, string commandId, EventReport report
     /// <summary>The reason with its details.</summary>
     public string Status => Reason + _detail;
 
+    /// <summary>A stop of the agent or the machine has ended the command. After a crash, no duration is known.</summary>
+    public static bool IsCutOff(EventReport report) => report is { State: RunState.Ended, Results: [.., { } last] }
+        && (last.Kind == FailureKind.Terminated || (last.Kind == FailureKind.Interrupted && last.Duration != default));
+
     /// <summary>The command has run, and its exit code went with the agent.</summary>
-    public static bool IsCutOff(EventReport report, bool hasBegun) => report switch
+    public static bool LacksExitCode(EventReport report, bool hasBegun) => report switch
     {
         { State: RunState.Ended, Results: [.., { } last] } =>
             last.Kind is FailureKind.Interrupted or FailureKind.Terminated

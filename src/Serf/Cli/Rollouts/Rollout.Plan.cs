@@ -58,10 +58,8 @@ internal sealed partial class Rollout
         List<RpcMember> left = Register(_rest);
         List<RpcMember> down = _rest.FindAll(static member => !ClusterSelection.IsAlive(member));
         CheckDown(down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf), _rest.FindAll(CanRun).Count);
-        if (!IsKeptForDown && down.Count > 0)
+        if (!IsKeptForDown)
         {
-            string what = sender.IsQuery ? "receive the query" : "run the command";
-            Warn($"unless they are back for their batch, these members will not {what}", down.ConvertAll(NameOf));
             _rest.RemoveAll(left.Contains);
             _nodes.ExceptWith(left.ConvertAll(NameOf));
         }
@@ -73,6 +71,13 @@ internal sealed partial class Rollout
         }
 
         TakeLateResults(waits);
+        down.RemoveAll(member => _outcome.Reports.ContainsKey(NameOf(member)));
+        if (!IsKeptForDown && down.Count > 0)
+        {
+            string what = sender.IsQuery ? "receive the query" : "run the command";
+            Warn($"unless they are back for their batch, these members will not {what}", down.ConvertAll(NameOf));
+        }
+
         if (_rest.FindAll(GoesFirst) is { Count: > 0 } first && first.Count < _rest.Count)
         {
             Warn("these members go first, because their last run has not succeeded", first.ConvertAll(NameOf));

@@ -77,7 +77,20 @@ internal static class CommandWords
             throw new CommandException(
                 $"-{name} follows the command. Put flags before it, or begin the command with --.", isUsage: true);
         }
+
+        // The value of a flag, or a flag with a missing or typographic dash.
+        string first = flags.Arguments[0];
+        string flag = first.TrimStart('\u2013', '\u2014').Split('=')[0];
+        if (!flags.HasSeparator && flags.Arguments.Contains("--")
+            && (first is "true" or "false" or "%" || (flag != first && flags.TakesNext(flag))))
+        {
+            throw new CommandException(StrayText(flags), isUsage: true);
+        }
     }
+
+    /// <summary>The error for a word between the flags and <c>--</c>.</summary>
+    public static string StrayText(FlagSet flags) =>
+        VisibleText.Of($"'{flags.Arguments[0]}' is not a flag, and would run as a program. {Remedy}.");
 
     /// <exception cref="CommandException">The first word selects nodes as for ssh or Ansible, or is a file.</exception>
     public static void CheckFirstWord(FlagSet flags, List<RpcMember> members, List<string> files, CliContext context)

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cli.Parsing;
 using Serf.Primitives.Text;
 
@@ -21,7 +22,7 @@ internal sealed class HealthFlags(FlagSet flags)
                                     check within this time. Default: 10m.
         """;
 
-    private readonly Flag<string> _check = flags.AddText("check");
+    private readonly Flag<List<string>> _check = flags.AddList("check");
     private readonly Flag<bool> _restart = flags.AddBool("restart");
     private readonly Flag<bool> _reboot = flags.AddBool("reboot");
     private readonly Flag<TimeSpan> _timeout = flags.AddDuration("check-timeout", TimeSpan.FromMinutes(10));
@@ -29,7 +30,7 @@ internal sealed class HealthFlags(FlagSet flags)
     public bool IsWanted => _check.IsSet || AwaitsReturn;
 
     /// <summary>Empty for none.</summary>
-    public string Check => _check.Value;
+    public string Check => _check.IsSet ? _check.Value[0] : "";
 
     /// <summary>The agent or the machine must start anew.</summary>
     public bool AwaitsReturn => _restart.Value || _reboot.Value;
@@ -52,6 +53,9 @@ internal sealed class HealthFlags(FlagSet flags)
         string? error = !IsWanted ? (_timeout.IsSet ? "-check-timeout needs -check, -restart or -reboot." : null)
             : !hasBatches ? "-check, -restart and -reboot need -batch. For all nodes at once, use -batch=100%."
             : _check.IsSet && Check.Trim().Length == 0 ? "-check needs a command. Is a variable empty?"
+            : _check.Value.Count > 1 ? "-check may be given once. Join the commands with &&."
+            : Check.StartsWith('-') ? "-check needs a command, such as -check='curl -fsS localhost:8080'."
+            : !flags.HasSeparator && flags.Arguments.Contains("--") ? CommandWords.StrayText(flags)
             : Timeout <= TimeSpan.Zero ? "-check-timeout must be positive."
             : null;
         if (error is not null)
