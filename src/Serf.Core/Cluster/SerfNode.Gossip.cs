@@ -165,6 +165,7 @@ internal sealed partial class SerfNode : ISwimObserver
             bool? ignoresOld = join ? _operations.Joins.IgnoresOld(exchange) : null;
             bool isInside = ignoresOld == true && _operations.Joins.LeadsToOwnCluster(exchange);
             _pushPull.Replay.Merge(view, ignoresOld, isInside, now);
+            _operations.Joins.RecordMembers();
         }
     }
 

@@ -90,7 +90,7 @@ internal sealed partial class SerfNode
         _pushPull = new PushPullParts(_node, _eventState, _members, _membership, _events, _queries.Clock);
         _keys = new KeyOperations(_node, _members, _queries.Sender);
         _reconnect = new ReconnectParts(_node, _members, _membership, gossip.Peers);
-        _operations = new OperationParts(_node, _members, _membership.Intents, gossip);
+        _operations = new OperationParts(_node, _members, _membership.Intents, gossip, _events.Handover);
         _succession = new NameSuccession(
             _node, _members, Absent, _membership.Persisted, gossip.Peers, _operations,
             store?.Store.FormerNode ?? default);

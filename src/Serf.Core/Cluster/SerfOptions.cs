@@ -29,6 +29,12 @@ internal sealed record SerfOptions
     /// </summary>
     public TimeSpan LeavePropagateDelay { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// Time from the start of a leave for which the node may hand over its unconfirmed events. Null for as long as
+    /// both announcements may take.
+    /// </summary>
+    public TimeSpan? EventHandoverTimeout { get; init; }
+
     public TimeSpan CoalescePeriod { get; init; } = TimeSpan.FromSeconds(3);
 
     public TimeSpan QuiescentPeriod { get; init; } = TimeSpan.FromSeconds(1);

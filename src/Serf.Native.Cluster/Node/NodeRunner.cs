@@ -25,7 +25,7 @@ internal sealed class NodeRunner : ISerfEffects
     // A handler is canceled when its query is certainly over, so that the cancellation is never reported as a failure.
     private static readonly TimeSpan _queryMargin = TimeSpan.FromMilliseconds(100);
 
-    // Longer than both announcements of a leave and the handover of a voter.
+    // Longer than both announcements of a leave and the handovers of events and of a voter.
     private static readonly TimeSpan _leaveTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ClusterFeed _feed;
@@ -62,6 +62,9 @@ internal sealed class NodeRunner : ISerfEffects
         files?.KeepMembers(Node);
         _losses = new EventLossWatch(Node, _ => feed.DeliverGap());
     }
+
+    /// <summary>Leaves a voter time for its handover within a host's default shutdown timeout.</summary>
+    public static TimeSpan EventHandoverTimeout => TimeSpan.FromSeconds(20);
 
     public SerfNode Node { get; }
 

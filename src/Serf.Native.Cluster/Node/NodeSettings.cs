@@ -66,6 +66,7 @@ internal sealed class NodeSettings
             Lifetime = lifetime,
             RejoinsAfterLeave = lifetime == NodeLifetime.Lasting,
             CoalescePeriod = TimeSpan.Zero,
+            EventHandoverTimeout = NodeRunner.EventHandoverTimeout,
             UserEventSizeMax = options.EventSizeLimit,
             QuerySizeMax = options.QuerySizeLimit,
             ExpectsPeers = Join.Addresses.Count > 0,

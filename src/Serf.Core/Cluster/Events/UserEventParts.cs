@@ -25,14 +25,18 @@ internal sealed class UserEventParts
                 node, store.Value, eventState, collisions.RecordOwn, collisions.ForgetOwn, dispatcher, members,
                 gossip.Peers, gossip.Broadcasts);
         Early = new EarlyEvents(node, eventState, gossip.Broadcasts, Stored?.Unsent);
+        Handover = new EventHandover(node, eventState, members, gossip);
         Processor = new UserEventProcessor(
-            node, eventState, Early, Gaps, retention, members, gossip.Broadcasts, dispatcher, collisions, Stored);
+            node, eventState, Early, Gaps, retention, members, gossip.Broadcasts, dispatcher, collisions, Handover,
+            Stored);
         Parts = [retention, Gaps, collisions];
     }
 
     public UserEventProcessor Processor { get; }
 
     public EarlyEvents Early { get; }
+
+    public EventHandover Handover { get; }
 
     public EventGapDetector Gaps { get; }
 

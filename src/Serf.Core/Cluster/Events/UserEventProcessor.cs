@@ -18,7 +18,7 @@ namespace Serf.Cluster.Events;
 internal sealed class UserEventProcessor(
     NodeContext node, UserEventState eventState, EarlyEvents early, EventGapDetector gaps,
     EventBufferRetention retention, IMemberView members, BroadcastQueues broadcasts, EventDispatcher dispatcher,
-    EventCollisionResolver collisions, StoredDelivery? stored)
+    EventCollisionResolver collisions, EventHandover handover, StoredDelivery? stored)
 {
     // A stored event is assigned its time and origin after its size is checked. These values have the largest
     // encoding.
@@ -182,6 +182,7 @@ internal sealed class UserEventProcessor(
                 EventRejectionKind.Overload, "event buffer is full: too many bytes of recent events");
         }
 
+        handover.Record(id, message.Coalesce);
         broadcasts.AddEvent(message);
         return null;
     }

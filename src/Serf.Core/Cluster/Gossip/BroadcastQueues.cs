@@ -30,6 +30,7 @@ internal sealed class BroadcastQueues : NodePart
     private readonly Lane _queries;
     private readonly Lane _events;
     private readonly BroadcastTree _tree;
+    private Instant _longEventAt = Instant.LongAgo;
 
     public BroadcastQueues(NodeContext node, IMemberView members, LongEventSender longEvents)
         : base(node)
@@ -124,6 +125,7 @@ internal sealed class BroadcastQueues : NodePart
         if (message.Length > MessageSizeMax)
         {
             _longEvents.Add(message, isOwn: true);
+            _longEventAt = Node.Swim.Now;
         }
         else
         {
@@ -143,11 +145,17 @@ internal sealed class BroadcastQueues : NodePart
     }
 
     /// <summary>Queues a user event of this node.</summary>
-    public void AddEvent(in UserEventMessage message)
+    public void AddEvent(in UserEventMessage message) => AddEvent(Encode(message));
+
+    /// <summary>The bytes of a user event of this node, valid until the next message is encoded.</summary>
+    public ReadOnlySpan<byte> Encode(in UserEventMessage message)
     {
         ReadOnlySpan<byte> encoded = Node.Encode(message);
-        AddEvent(encoded.Length <= MessageSizeMax ? encoded : Node.Encode(Fitted(message)));
+        return encoded.Length <= MessageSizeMax ? encoded : Node.Encode(Fitted(message));
     }
+
+    /// <summary>All members have acknowledged the events that this node has queued since that time.</summary>
+    public bool IsConfirmed(Instant since) => _tree.IsSettled && since > _tree.HandedOverAt && since > _longEventAt;
 
     /// <summary>Queues an event that this node has delivered already.</summary>
     public void AddEvent(UserEvent userEvent) => AddEvent(new UserEventMessage

@@ -56,10 +56,27 @@ internal sealed class JoinOperations(
 
     /// <summary>
     /// The exchange belongs to a join, but this node is in the cluster already: the target was a member when
-    /// the exchange began, or has become one through another target.
+    /// the exchange began, or has become one through another exchange.
     /// </summary>
     public bool LeadsToOwnCluster(StreamId exchange) =>
         _joins.TryPeek(out Join? join) && join.ToMembers.Contains(exchange);
+
+    /// <summary>Call this after each state. A rejoin or a peer's own exchange may be faster than the join.</summary>
+    public void RecordMembers()
+    {
+        if (!_joins.TryPeek(out Join? join))
+        {
+            return;
+        }
+
+        foreach ((StreamId open, NodeAddress address) in join.Exchanges)
+        {
+            if (members.HasAliveAt(address))
+            {
+                join.ToMembers.Add(open);
+            }
+        }
+    }
 
     public override void Advance(Instant now)
     {
@@ -132,14 +149,6 @@ internal sealed class JoinOperations(
         if (outcome.Error is null)
         {
             join.Count++;
-            foreach ((StreamId open, NodeAddress address) in join.Exchanges)
-            {
-                if (members.HasAliveAt(address))
-                {
-                    join.ToMembers.Add(open);
-                }
-            }
-
             join.HasReachedOthers |=
                 !outcome.IsItself && target.Address != Node.Swim.Options.AdvertiseAddress;
         }

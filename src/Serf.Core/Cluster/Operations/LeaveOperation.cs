@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.Events;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -8,9 +9,10 @@ namespace Serf.Cluster.Operations;
 /// <summary>
 /// The steps of a graceful leave (<c>docs/protocol/cluster.md#leaving-a-cluster</c>): the intent, a moment
 /// for it to spread, the announcement in the gossip layer, and a moment in which late peers still get acks.
+/// The last step lasts until the node's unconfirmed events are handed over.
 /// </summary>
 internal sealed class LeaveOperation(
-    NodeContext node, IMemberView members, IntentTracker intents, BroadcastQueues broadcasts)
+    NodeContext node, IMemberView members, IntentTracker intents, BroadcastQueues broadcasts, EventHandover handover)
     : NodePart(node)
 {
     // Time for the intent to reach all members, after this node has sent it for the second time: some steps
@@ -20,6 +22,7 @@ internal sealed class LeaveOperation(
 
     private CallCompleted? _onCompleted;
     private Phase _phase;
+    private Instant _handoverUntil;
 
     private enum Phase : byte
     {
@@ -48,6 +51,7 @@ internal sealed class LeaveOperation(
         Node.State = LifecycleState.Leaving;
         Node.IsRetiring = retires;
         _onCompleted = onCompleted;
+        _handoverUntil = now + (Node.Options.EventHandoverTimeout ?? (2 * Node.Options.BroadcastTimeout));
         Node.Snapshot?.Leave(now);
         ReadOnlySpan<byte> message = intents.MakeOwnLeave(now);
         if (members.HasOtherAlive)
@@ -85,10 +89,7 @@ internal sealed class LeaveOperation(
                     Announce(now);
                     break;
                 case Phase.Announcement:
-                    // If all members are eager, no member waits for a tick, and the leave spreads in a
-                    // fraction of the time.
-                    bool isFast = Node.Swim.HasOnlyEagerPeers;
-                    Enter(Phase.Propagation, now + (Node.Options.LeavePropagateDelay / (isFast ? 2 : 1)));
+                    Propagate(now);
                     break;
                 default:
                     Node.State = LifecycleState.Left;
@@ -104,6 +105,7 @@ internal sealed class LeaveOperation(
         if (_phase != Phase.None)
         {
             Enter(Phase.None, Instant.Never);
+            handover.End();
             Node.Complete(_onCompleted!, null);
         }
     }
@@ -120,6 +122,14 @@ internal sealed class LeaveOperation(
         {
             Enter(Phase.Spread, now + _intentSpreadTime);
         }
+    }
+
+    private void Propagate(Instant now)
+    {
+        // If all members are eager, no member waits for a tick, and the leave spreads in a fraction of the time.
+        Instant end = now + (Node.Options.LeavePropagateDelay / (Node.Swim.HasOnlyEagerPeers ? 2 : 1));
+        bool handsOver = handover.TryBegin(at => DueAt = Instant.Max(end, at), now);
+        Enter(Phase.Propagation, handsOver ? Instant.Max(end, _handoverUntil) : end);
     }
 
     private void Announce(Instant now)

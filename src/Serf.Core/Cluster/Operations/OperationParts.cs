@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Events;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -22,13 +23,14 @@ internal sealed class OperationParts
     // Forced leaves that no member has heard. A node that is alone may lag behind the cluster's Lamport clock.
     private readonly List<Removal> _unheard = [];
 
-    public OperationParts(NodeContext node, IMemberView members, IntentTracker intents, GossipParts gossip)
+    public OperationParts(
+        NodeContext node, IMemberView members, IntentTracker intents, GossipParts gossip, EventHandover handover)
     {
         (_node, _members, _intents, _broadcasts) = (node, members, intents, gossip.Broadcasts);
         _forceLeaves = new BroadcastWaiters(node, ForceLeaveTimeout);
         _tagChanges = new BroadcastWaiters(node, TagsTimeout);
         Joins = new JoinOperations(node, members, gossip.Peers, intents);
-        Leave = new LeaveOperation(node, members, intents, gossip.Broadcasts);
+        Leave = new LeaveOperation(node, members, intents, gossip.Broadcasts, handover);
         Tags = new LocalTags(node, _tagChanges);
     }
 

@@ -26,6 +26,9 @@ internal sealed class BroadcastTree(
     /// <inheritdoc cref="TreeSender.IsSettled"/>
     public bool IsSettled => _sender.IsSettled;
 
+    /// <inheritdoc cref="TreeSender.HandedOverAt"/>
+    public Instant HandedOverAt => _sender.HandedOverAt;
+
     /// <inheritdoc cref="TreeBranch.SumOf"/>
     public uint MemberSum => TreeBranch.SumOf(Node.Members);
 

@@ -63,6 +63,9 @@ internal sealed class TreeSender(
     /// <summary>All members have acknowledged the last message.</summary>
     public bool IsSettled { get; private set; }
 
+    /// <summary>When gossip last took messages that some member may lack. No ack confirms those.</summary>
+    public Instant HandedOverAt { get; private set; } = Instant.LongAgo;
+
     public override Instant Deadline => Instant.Min(Count > 0 ? _sendAt : Instant.Never, _checkAt);
 
     private bool HasTimedOut => _stable < _next && _checkAt == Instant.Never;
@@ -79,6 +82,7 @@ internal sealed class TreeSender(
             || !TryBeginSession(now))
         {
             HandOverUnsent();
+            HandedOverAt = now;
             return false;
         }
 
@@ -139,6 +143,7 @@ internal sealed class TreeSender(
     /// <summary>Gossip takes all messages that some member may lack.</summary>
     public void HandOver()
     {
+        HandedOverAt = _unstable.IsEmpty ? HandedOverAt : Node.Now;
         VarintReader messages = new(_unstable.Messages);
         while (!messages.Rest.IsEmpty && Count + gossip.Eager.UnsentCount < gossip.CountMax)
         {
@@ -306,7 +311,7 @@ internal sealed class TreeSender(
             return;
         }
 
-        _hasLastMessage = false;
+        (_hasLastMessage, HandedOverAt) = (false, Node.Now);
         BeginRound(Node.Now);
         _ = _queue.Take(new GossipTarget(SentBits: 1), overhead: 0, int.MaxValue, int.MaxValue, gossip);
         _queue.EndRound();
