@@ -198,6 +198,35 @@ public sealed class CheckTests : CommandCluster
     }
 
     [Fact]
+    public void A_hanging_check_gets_only_the_rest_of_the_time()
+    {
+        Agent web = Webs(1)[0];
+
+        AssertEnds(1, "check not passed", RunAsAnna(web, "-batch=1", $"-check={Sleep}", "-check-timeout=2s", "true"));
+
+        AwaitNoChildren();
+        AwaitText(() => web.Run("history"), "within 2s");
+    }
+
+    [Fact]
+    public void A_broken_entry_node_goes_alone_before_those_that_serve()
+    {
+        Agent[] webs = Webs(4);
+        string check = "-check=case $SERF_SELF_NAME in web1 | web3) false; esac";
+        AssertEnds(1, "2 of 4", RunAsAnna(webs[0], "-batch=4", "-failures=2", check, "-check-timeout=1s", "true"));
+
+        SerfProcess run = BeginAsAnna(webs[0], "-batch=2", "-restart", Mark);
+        foreach (int index in (int[])[2, 0, 1, 3])
+        {
+            AwaitText(() => run.Error, index % 2 == 0 ? $"for web{index + 1} to restart" : "for web2, web4 to restart");
+            End(webs[index], Signal.Kill);
+            webs[index] = Return($"web{index + 1}", webs[index == 0 ? 1 : 0]);
+        }
+
+        AssertEnds(0, "(?s)1 of 3: web3\n.*2 of 3: web1\n.*3 of 3: web2, web4\n.*4 of 4", ResultOf(run));
+    }
+
+    [Fact]
     public void An_entry_node_that_stays_away_is_reported_once()
     {
         Agent web = Webs(1)[0];

@@ -29,7 +29,7 @@ public sealed class KeptEventTests : QueueTest
     }
 
     [Fact]
-    public void A_rollout_names_the_event_of_each_batch()
+    public void A_rollout_without_a_handler_leaves_nothing()
     {
         Agent sender = Life("n0", null);
         AwaitWhole(sender, Life("n1", sender));
@@ -37,10 +37,21 @@ public sealed class KeptEventTests : QueueTest
         CliResult rollout = sender.Cli("event", "-batch=1", "queue");
 
         Assert.Equal(1, rollout.ExitCode);
-        string[] lines = (rollout.Output + rollout.Error).Split('\n');
-        string[] events = Array.FindAll(lines, line => line.StartsWith("Event ", StringComparison.Ordinal));
-        Assert.Equal(2, events.Length);
-        Assert.All(events, line => Assert.Matches($"The event is kept until .* -cancel={line.Split(' ')[1]}\n", rollout.Error));
+        Assert.Contains("no live node has a handler for 'queue'", rollout.Output + rollout.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("queue", sender.Run("history"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_rollout_names_the_job_that_stays()
+    {
+        Agent sender = Life("n0", null);
+        AwaitWhole(sender, Life("n1", sender, $"-event-handler=one:queue=while [ -d {Folder} ]; do sleep 0.1; done"));
+
+        CliResult rollout = sender.Cli("event", "-batch=1", "-node=n1", "-wait=2s", "queue");
+
+        Assert.Equal(1, rollout.ExitCode);
+        string id = (rollout.Output + rollout.Error).Split("Event ")[1].Split('\n')[0];
+        Assert.Matches($"The job stays in its queue .* -cancel={id}\n", rollout.Error);
     }
 
     [Fact]

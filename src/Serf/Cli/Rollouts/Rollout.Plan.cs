@@ -53,6 +53,13 @@ internal sealed partial class Rollout
             throw new CommandException("Error: no live member matches the filters");
         }
 
+        // Each batch of a mistyped name would be kept for a later handler. A query may be answered by a client.
+        if (IsKeptForDown && !members.Exists(CanRun) && flags.Resume.Length == 0 && expectation.NeededOf(1) > 0)
+        {
+            throw new CommandException(VisibleText.Of(
+                $"Error: no live node has a handler for '{sender.Name}'; see 'serf handlers'. Nothing was sent"));
+        }
+
         Order();
         selection.WarnOfPartialMatches(_rest);
         List<RpcMember> left = Register(_rest);
@@ -117,12 +124,11 @@ internal sealed partial class Rollout
     }
 
     // Such a node may be out of service already, and the others may be all that still serve.
-    private bool GoesFirst(RpcMember member) => RankOf(member) == 0;
+    private bool GoesFirst(RpcMember member) => RankOf(member) < 2;
 
-    private int RankOf(RpcMember member) => IsKeptForDown && !ClusterSelection.IsAlive(member) ? 3
-        : IsEntry(member) ? 2
-        : sender.History?.Failed.Contains(NameOf(member)) == true ? 0
-        : 1;
+    // The rollout cannot go on without its entry node, which is therefore the last of its group.
+    private int RankOf(RpcMember member) => IsKeptForDown && !ClusterSelection.IsAlive(member) ? 4
+        : (sender.History?.Failed.Contains(NameOf(member)) == true ? 0 : 2) + (IsEntry(member) ? 1 : 0);
 
     private void Order() => _rest.Sort((one, other) =>
         RankOf(one) - RankOf(other) is not 0 and int order ? order : one.Name.CompareTo(other.Name));
@@ -257,7 +263,8 @@ internal sealed partial class Rollout
                 (count, bytes) = (0, nameSize);
             }
 
-            bool isFull = isAlive && (count == size || (count > 0 && IsEntry(member)));
+            bool isFull = isAlive
+                && (count == size || (count > 0 && (IsEntry(member) || batches[^1].Members.Exists(IsEntry))));
             if (batches[^1].Members.Count > 0 && (isFull || bytes > sender.NameRoom))
             {
                 batches[^1] = (batches[^1].Members, count > 0 && count < size && !isFull);

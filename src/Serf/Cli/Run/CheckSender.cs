@@ -98,9 +98,9 @@ internal sealed class CheckSender(RpcClient client, SignFlag sign, HealthFlags f
             ? !flags.AwaitsReboot ? line : boot.Length > 0 ? boot : null
             : null;
 
-    /// <summary>Runs the user's check once.</summary>
+    /// <summary>Runs the user's check once. The nodes end it when the client stops waiting.</summary>
     public Dictionary<string, EventReport> Check(List<string> nodes, TimeSpan limit) =>
-        Run(flags.Check, TargetOf(nodes, isCheck: true), limit, SilenceTime);
+        Run(flags.Check, TargetOf(nodes, isCheck: true, Math.Ceiling(limit.TotalSeconds)), limit, SilenceTime);
 
     /// <summary>Tells later rollouts that these nodes have failed, although their command has succeeded.</summary>
     public void RecordTimeout(CliContext context, List<string> nodes)
@@ -129,8 +129,9 @@ internal sealed class CheckSender(RpcClient client, SignFlag sign, HealthFlags f
     }
 
     // Without the tag filters of the rollout, because the command may have changed the tags.
-    private static EventTarget TargetOf(List<string> nodes, bool isCheck = false) =>
-        EventTarget.Of(nodes.ConvertAll(ByteString.FromText), isCheck ? [RolloutMark.CheckFilter] : []).With(_options);
+    private static EventTarget TargetOf(List<string> nodes, bool isCheck = false, double seconds = TrySeconds) =>
+        EventTarget.Of(nodes.ConvertAll(ByteString.FromText), isCheck ? [RolloutMark.CheckFilter] : [])
+            .With(new RemoteCommand((int)Math.Min(seconds, TrySeconds)));
 
     private static string OwnBootId()
     {
