@@ -39,6 +39,28 @@ public sealed class MistakeTests : InviteTest
     }
 
     [Fact]
+    public void A_stopped_node_without_a_record_of_the_old_key_asks_its_last_peers()
+    {
+        Machine web1 = First();
+        (Machine web2, Machine web3) = (Add("web2", web1), Add("web3", web1));
+        web2.AwaitAlive(3);
+        web3.AwaitAlive(3);
+        Stop(web1);
+        Eventually.True("web1 has left", Patience, () => web2.Run("members", "-status=left").Length > 0);
+        web2.Run("keys", "-rotate", "-force");
+        Stop(web3);
+        File.Delete(web3.Keyring + ".removed");
+        string token = web1.Start().Invite();
+
+        Fail(web3.Join(token), "works with other members", $"delete {web3.Keyring}");
+
+        Assert.Equal(web2.Keys, web3.Keys);
+        File.Delete(web3.Keyring);
+        Succeed(web3.Join(web1.Invite()));
+        Assert.Equal(web1.Keys, web3.Keys);
+    }
+
+    [Fact]
     public void The_first_version_of_the_file_of_removed_keys_is_read()
     {
         Machine web1 = Blank("web1");

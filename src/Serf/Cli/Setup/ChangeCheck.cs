@@ -109,7 +109,7 @@ internal sealed class ChangeCheck(AgentConfig before, AgentOptions options, CliC
             NodeAddress bind = SetupAddress.NetworkOf(options).Bind;
             using GossipProbe direct = new(keyring, options.Get(Settings.Label), bind);
             using GossipProbe relayed = new(keyring, options.Get(Settings.Label), bind);
-            if (direct.IsAcked(peers))
+            if (direct.IsAcked(peers.ConvertAll(static one => one.Address)))
             {
                 if (relayed.IsRelayed(peers, address, name))
                 {

@@ -34,8 +34,8 @@ internal sealed class GossipProbe(Keyring keyring, string label, NodeAddress bin
     public bool IsAcked(NodeAddress member) => Awaits(() => Ping(member, back: default));
 
     /// <summary>The same for any of these members.</summary>
-    public bool IsAcked(List<RpcMember> members) => Awaits(
-        () => Some(members).ForEach(member => Ping(member.Address, back: default)));
+    public bool IsAcked(List<NodeAddress> members) => Awaits(
+        () => members[..Math.Min(members.Count, MemberCountMax)].ForEach(member => Ping(member, back: default)));
 
     /// <summary>Whether one of the members gets an ack from the node of this name at this address.</summary>
     public bool IsRelayed(List<RpcMember> members, NodeAddress address, string name)

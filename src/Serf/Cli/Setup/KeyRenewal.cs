@@ -2,13 +2,15 @@ using System;
 using System.Collections.Generic;
 using Serf.Agent.Addressing;
 using Serf.Agent.Configuration;
+using Serf.Agent.Files;
 using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
+using Serf.Cluster.Members;
+using Serf.Cluster.Snapshot;
 using Serf.Hosts;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 using Serf.Wire.Crypto;
 
 namespace Serf.Cli.Setup;
@@ -20,6 +22,8 @@ namespace Serf.Cli.Setup;
 /// <param name="options">The settings that the node will have.</param>
 internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliContext context)
 {
+    private const int SnapshotSizeMax = 16 * 1024 * 1024;
+
     // Provisioning repeats the first token at every boot, also after its inviter has been retired.
     private static readonly TimeSpan _knownInviterTimeout = TimeSpan.FromSeconds(3);
 
@@ -116,10 +120,7 @@ internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliCont
                 + "Nothing was changed");
         }
 
-        using RpcClient? agent = keyring is null ? null : LocalAgent.TryConnect(files.Existing, options);
-        string? name = agent?.OwnName();
-        List<RpcMember> peers =
-            agent is null ? [] : LocalAgent.LiveMembers(agent).FindAll(one => one.Name.ToString() != name);
+        List<NodeAddress> peers = keyring is null ? [] : Peers();
         if (peers.Count == 0)
         {
             return;
@@ -129,9 +130,31 @@ internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliCont
         if (probe.IsAcked(peers))
         {
             throw new SerfException("the key of this node works with other members, " + cure + "If instead all that "
-                + "'serf members' lists here as alive have missed a rotation, stop this agent, and repeat this "
-                + "command. Nothing was changed");
+                + "this node reaches have missed a rotation, stop this agent, delete " + files.KeyringPath
+                + ", and repeat this command. Nothing was changed");
         }
+    }
+
+    // The live members, or for a stopped agent those that it would rejoin.
+    private List<NodeAddress> Peers()
+    {
+        using RpcClient? agent = LocalAgent.TryConnect(files.Existing, options);
+        if (agent is not null)
+        {
+            string? name = agent.OwnName();
+            return LocalAgent.LiveMembers(agent).FindAll(one => one.Name.ToString() != name)
+                .ConvertAll(static one => one.Address);
+        }
+
+        SnapshotReader reader = new(rejoinAfterLeave: true, new WarningLog());
+        reader.Read(RecordFile.Read(options.Get(Settings.SnapshotPath), SnapshotSizeMax));
+        List<NodeAddress> known = [];
+        foreach (KnownPeer peer in reader.Finish().KnownPeers())
+        {
+            known.Add(peer.Address);
+        }
+
+        return known;
     }
 
     private void Replace(Keyring offered, string inviter)
