@@ -40,6 +40,24 @@ reaches_all() {
     check 'a command changes both machines' "serf wait -alive=2 && $run -expect=2 -- 'touch /srv/x /root/x && mount -t tmpfs x /mnt && umount /mnt'"
 }
 
+# shuts_down NAME ADDRESS SHELL DIRECTORY: a command without an end gets a signal before systemd would kill the agent.
+# SHELL runs the client as the agent's user, whose key is in DIRECTORY.
+shuts_down() {
+    cat >"$directory/$1/opt/endless.sh" <<END
+trap 'touch $4/ended; exit' TERM
+touch $4/begun
+sleep 3600 & wait
+END
+    inside "$3 '/opt/serf wait -ready && /opt/serf run -n -sign=$4/key -- exec sh /opt/endless.sh'" >/dev/null 2>&1 &
+    await 'a command runs' "[ -e $4/begun ]"
+    # The client must not stop the command when the shutdown ends it.
+    inside 'kill -KILL $(pgrep -f "^/opt/serf run")'
+    inside 'systemctl poweroff' || :
+    halted "$1"
+    boot "$1" "$2"
+    check 'the shutdown has ended the command in time' "[ -e $4/ended ]"
+}
+
 fleet() {
     say "Two servers with -root"
     bare 1
@@ -148,6 +166,7 @@ crash() {
         /opt/newer/serf install -root; grep signers.: /etc/serf/00-root.json; grep -F \* /etc/serf/run-signer-anna.json'
     inside 'systemctl start serf'
     runs root /opt/newer/serf
+    shuts_down web3 10.0.0.3 'sh -c' /opt
     check 'it is removed, and keeps its key' 'serf install -remove && ! systemctl is-active serf && ! systemctl cat serf &&
         [ ! -e /usr/local/bin/serf ] && [ -e /var/lib/serf/keyring.json ] && /opt/serf install -remove'
     check 'it comes back in the sandbox' '/opt/serf init -service'
@@ -170,6 +189,7 @@ user() {
     await 'the agent is back before a login' 'pgrep -u anna -x serf'
     check 'it upgrades itself' "su - anna -c '/opt/serf wait -ready && /opt/serf run -n -sign=key -file=/opt/newer/serf -- ./serf install'"
     await 'the new program runs' 'cmp /proc/$(pgrep -u anna -x serf)/exe /opt/newer/serf'
+    shuts_down web4 10.0.0.4 "su - anna -c" /home/anna
     check 'it is removed' "su - anna -c '/opt/serf install -remove' && ! pgrep -u anna -x serf && [ -e /home/anna/.serf/keyring ]"
     power_off web4
 }

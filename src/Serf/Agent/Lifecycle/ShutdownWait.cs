@@ -17,6 +17,9 @@ internal sealed class ShutdownWait(
     // systemd writes this when the machine begins to shut down. Unlike its bus, any service can read it.
     private const string LoginBlockPath = "/run/nologin";
 
+    // A user's manager stops before that file appears, so the user's unit writes the manager's state at each stop.
+    private const string ManagerStateName = "/manager-state";
+
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _machineShutdownTime = TimeSpan.FromSeconds(20);
 
@@ -72,13 +75,17 @@ internal sealed class ShutdownWait(
         }
     }
 
-    // The file also exists during the boot, with another text.
-    private static bool IsMachineStopping()
+    // The first file also exists during the boot, with another text.
+    private static bool IsMachineStopping() => Begins(LoginBlockPath, "System is going down"u8)
+        || (Environment.GetEnvironmentVariable("RUNTIME_DIRECTORY") is { } directory
+            && Begins(directory + ManagerStateName, "stopping"u8));
+
+    private static bool Begins(string path, ReadOnlySpan<byte> start)
     {
         Span<byte> text = stackalloc byte[64];
-        int file = Libc.OpenFile(LoginBlockPath, Libc.OpenReadOnly);
+        int file = Libc.OpenFile(path, Libc.OpenReadOnly);
         _ = Libc.ReadAt(file, 0, text, out int size);
         Descriptors.Close(ref file);
-        return text[..size].StartsWith("System is going down"u8);
+        return text[..size].StartsWith(start);
     }
 }

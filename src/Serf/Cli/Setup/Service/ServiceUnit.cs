@@ -42,6 +42,7 @@ internal sealed class ServiceUnit(string? home)
         Environment=SERF_RELOAD_SOCKET=%t/serf/reload.sock
         ExecStart="%h/.local/bin/serf" agent "-config-dir=%h/.serf"
         ExecReload="%h/.local/bin/serf" reload -rpc-addr=unix://${SERF_RELOAD_SOCKET} -rpc-auth=
+        ExecStop=-/bin/sh -c 'systemctl --user is-system-running >"$$RUNTIME_DIRECTORY/manager-state"'
         KillSignal=SIGINT
         KillMode=mixed
         TimeoutStopSec=30
