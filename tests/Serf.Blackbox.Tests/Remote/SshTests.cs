@@ -125,6 +125,30 @@ public sealed class SshTests : BlackboxTest
     }
 
     [Fact]
+    public void A_link_that_is_cut_between_batches_starts_no_further_batch()
+    {
+        Expect(@"1 not begun.*To resume.*lost the connection to ssh://web1.*status 1", """
+            anna serf run -batch=1 -pause=5s -- 'echo $SERF_SELF_NAME >>/run/runs' >/run/rollout.log 2>&1 &
+            await grep -q Pausing /run/rollout.log
+            cut_links
+            wait $!
+            status=$?; cat /run/rollout.log; (exit $status)
+            """);
+        Expect(@"\Aweb1\n\z", "await has_no_leftovers; cat /run/runs");
+    }
+
+    [Fact]
+    public void A_silent_link_is_given_up_at_the_third_interval_whatever_the_configuration_says() => Expect(
+        "serveralivecountmax 2\nserveraliveinterval 15\n",
+        """
+        echo 'ServerAliveCountMax 100' >>anna/.ssh/config
+        mkdir anna/bin
+        printf '#!/bin/sh\n%s -G "$@" | grep ^serveralive | sort >&2\n' "$(command -v ssh)" >anna/bin/ssh
+        chmod 755 anna/bin anna/bin/ssh
+        anna env PATH="/home/anna/bin:$PATH" serf members
+        """);
+
+    [Fact]
     public void A_cut_link_during_an_upload_sends_no_command()
     {
         Expect(@"lost the connection to ssh://web1.*No event was sent.*status 1", """

@@ -74,8 +74,13 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
     private SshProcess LogIn()
     {
         bool hasTerminal = Terminal.HasControlling();
+
+        // ssh gives up one interval after its last unanswered message: after 45 seconds.
         List<string> arguments =
-            ["-T", "-a", "-x", "-oClearAllForwardings=yes", "-oRemoteCommand=none", "-oServerAliveInterval=15"];
+        [
+            "-T", "-a", "-x", "-oClearAllForwardings=yes", "-oRemoteCommand=none", "-oServerAliveInterval=15",
+            "-oServerAliveCountMax=2",
+        ];
         arguments.AddRange(mayPrompt ? [] : ["-oBatchMode=yes"]);
 
         // The limit would include a person's answer to the prompt of a jump host.
