@@ -19,7 +19,7 @@ PEER ?= /usr/bin/serf
 PEERS ?= 100
 
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
-  fleet-test balancer eviction rolling containers bench compare crowd ssh restart links
+  fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh restart links
 
 ##@ Simulator and fuzzer
 
@@ -106,6 +106,20 @@ outcomes: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/se
 
 fleet-test: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## follow the README on Debian systems with systemd and sshd, through reboots and upgrades; needs debootstrap
 	sh build/test-fleet.sh '$(or $(SERF_BINARY),out/serf)' $(ARGS)
+
+setup-test: deb ## follow docs/setup.md on such systems, and restart them
+	sh build/test-setup.sh out/serf-native_*_$$(dpkg --print-architecture).deb
+
+service-test: deb ## install, upgrade and interrupt the binary's service on such systems: ARGS='fleet crash user group'
+	sh build/test-service.sh out/serf-native_*_$$(dpkg --print-architecture).deb $(ARGS)
+
+repeat-test: deb ## repeat, correct and undo the setup on such systems
+	sh build/test-repeat.sh out/serf-native_*_$$(dpkg --print-architecture).deb
+
+ssh-test: CLIENTS := Cli Commands Events Files Membership Results WorkQueue
+ssh-test: prerequisites-test $(if $(SERF_BINARY),,out/serf) ## run the end-to-end tests of the client commands through a fake ssh
+	SERF_THROUGH_SSH=1 SERF_BINARY="$(abspath $(or $(SERF_BINARY),out/serf))" sh build/test.sh tests/Serf.Blackbox.Tests \
+	  --filter "Route!=Direct&($$(printf 'FullyQualifiedName~Blackbox.%s.\n' $(CLIENTS) | paste -sd '|'))"
 
 balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
 	sh build/isolated.sh python3 tests/balancer/scenario.py out/serf

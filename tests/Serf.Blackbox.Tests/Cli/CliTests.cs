@@ -179,6 +179,7 @@ public sealed class CliTests : BlackboxTest
     [InlineData("monitor")]
     [InlineData("tags", "-set", "a=b")]
     [InlineData("tags", "-set", "noequals")]
+    [Trait("Route", "Direct")]
     public void An_agent_that_is_not_there_is_reported(params string[] arguments)
     {
         string address = $"{NextAddress()}:17373";

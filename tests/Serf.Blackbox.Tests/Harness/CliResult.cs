@@ -42,7 +42,7 @@ public sealed partial record CliResult(string Output, string Error, int ExitCode
     {
         using SerfProcess process = new(binary, arguments, environment);
         int exitCode = process.WaitForExit(limit ?? TimeSpan.FromSeconds(30));
-        return new CliResult(process.Output, process.Error, exitCode);
+        return new CliResult(process.Output, ThroughSsh.Comparable(process.Error), exitCode);
     }
 
     // The reasons of a failed join follow their log line on lines of their own, and an empty line ends them.

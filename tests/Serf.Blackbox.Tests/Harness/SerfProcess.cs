@@ -79,6 +79,7 @@ public sealed partial class SerfProcess : IDisposable
             start.Environment[name] = value;
         }
 
+        ThroughSsh.Apply(file, start.ArgumentList, start.Environment);
         Description = string.Join(' ', words);
         _process = Process.Start(start) ?? throw new InvalidOperationException(Description);
         _process.StandardInput.Close();

@@ -228,7 +228,7 @@ public sealed class RolloutOrderTests : CommandCluster
         AwaitText(() => rollout.Output + rollout.Error, kind == "run" ? "Command " : "Event ");
         End(ci, Signal.Kill);
 
-        string line = LineOf(webs[1], ResultOf(rollout)).Replace(ci.Rpc, webs[1].Rpc, StringComparison.Ordinal);
+        string line = LineOf(webs[1], ResultOf(rollout)).Replace(ci.Address, webs[1].Address, StringComparison.Ordinal);
         SerfProcess resumed = Keep(new SerfProcess("sh", ["-c", line]));
         AwaitText(() => resumed.Error, "still run their earlier batch: web1");
         File.Delete(PathOf("hold-web1"));
