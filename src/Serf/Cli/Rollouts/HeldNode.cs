@@ -42,7 +42,7 @@ internal sealed class HeldNode(string name, string commandId, EventReport report
     /// <summary>The reason with its details.</summary>
     public string Status => Reason + _detail;
 
-    /// <summary>A stop of the agent or the machine has ended the command. After a crash, no duration is known.</summary>
+    /// <summary>A stop of the agent or the machine has ended the command. A crash leaves no duration.</summary>
     public static bool IsCutOff(EventReport report) => report is { State: RunState.Ended, Results: [.., { } last] }
         && (last.Kind == FailureKind.Terminated || (last.Kind == FailureKind.Interrupted && last.Duration != default));
 

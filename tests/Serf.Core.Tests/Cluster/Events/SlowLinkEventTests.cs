@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
-using Serf.Simulation;
 using Serf.Simulation.Agents;
 using Xunit;
 
