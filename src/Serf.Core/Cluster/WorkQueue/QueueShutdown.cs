@@ -59,6 +59,19 @@ internal sealed class QueueShutdown(
         DueAt = now;
     }
 
+    /// <summary>
+    /// A member has joined or restarted while the agent still waits for its commands. It may lack what only this node
+    /// knows, so its claims must ask this node.
+    /// </summary>
+    public void OnMemberArrived(Instant now)
+    {
+        if ((registry.Traits & HelloTraits.Stopped) != 0)
+        {
+            registry.Traits &= ~HelloTraits.Stopped;
+            registry.OnChanged(now);
+        }
+    }
+
     public void RecordAsked(QueuePeer peer, TableSection section, IncomingCall? call, Instant now)
     {
         if (_asked.Contains(peer))

@@ -201,6 +201,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         if (_isUsed && !isGone && _peers.FindUnfailed(name.Span) is { IsAlive: true } peer)
         {
             JobUpdateReplicator.OnPeerReturned(peer);
+            _shutdown.OnMemberArrived(now);
         }
 
         if (isGone)
@@ -476,6 +477,11 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     private void HandleHello(JobHello hello, QueuePeer from, Instant now)
     {
         JobHello? last = from.Hello;
+        if (last?.Session != hello.Session)
+        {
+            _shutdown.OnMemberArrived(now);
+        }
+
         hello.Queues.ForEach(worker => _classifier.Merge(worker.Queue, now));
         hello.Changed.ForEach(queue => _classifier.Merge(queue, now));
         if (!_registry.HandleHello(hello, from, now))
