@@ -31,6 +31,7 @@ internal static class Program
         new("install", "Install or upgrade the systemd service", static flags => new InstallCommand(flags)),
         new("invite", "Print a token with which a new node joins", static flags => new InviteCommand(flags)),
         new("join", "Join the agent to a cluster", static flags => new JoinCommand(flags)),
+        new("kept", "Show, roll back or delete kept events", static flags => new KeptCommand(flags)),
         new(
             "keygen", "Generate an encryption key or a signing key",
             static flags => new KeygenCommand(flags)),

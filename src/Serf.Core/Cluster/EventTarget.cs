@@ -36,9 +36,11 @@ internal sealed class EventTarget
         Files = EventFiles.Parse(tags[EventFiles.TagName.Span]);
         Command = RemoteCommand.Parse(tags[RemoteCommand.TagName.Span]);
         Rollout = RolloutMark.Parse(tags[RolloutMark.TagName.Span].ToString());
+        Keep = KeepMark.Parse(tags[KeepMark.TagName.Span].ToString());
         (WireTags, _wireNodes, _filters) = (tags, [.. nodes], [.. tags.Entries]);
         _filters.RemoveAll(tag => (tag.Key == EventFiles.TagName && Files is not null)
             || (tag.Key == RemoteCommand.TagName && Command is not null)
+            || (tag.Key == KeepMark.TagName && Keep is not null)
             || (tag.Key == RolloutMark.TagName && Rollout != default));
         Tags = HasOptions ? Tags.From(_filters) : tags;
         _nodes = _wireNodes;
@@ -95,11 +97,14 @@ internal sealed class EventTarget
     /// <summary>See <see cref="RolloutMark"/>; the default unless the event is a batch.</summary>
     public EventId Rollout { get; }
 
+    /// <summary>Null unless the event belongs to a kept rollout.</summary>
+    public KeepMark? Keep { get; }
+
     /// <summary>The target says more than which nodes are meant.</summary>
-    public bool HasOptions => Files is not null || Command is not null || Rollout != default;
+    public bool HasOptions => Files is not null || Command is not null || Rollout != default || Keep is not null;
 
     /// <summary>An event that runs no handler must not replace one that does.</summary>
-    public bool MayCoalesce => Command is null && Files is not { IsFetchOnly: true };
+    public bool MayCoalesce => Command is null && Keep is null && Files is not { IsFetchOnly: true };
 
     /// <summary>There is no filter.</summary>
     public bool IsEverybody => _nodes.Count + _filters.Count == 0;
@@ -156,6 +161,8 @@ internal sealed class EventTarget
 
     public EventTarget With(RemoteCommand command) => With(RemoteCommand.TagName, command.TagValue);
 
+    public EventTarget With(KeepMark mark) => With(KeepMark.TagName, mark.TagValue);
+
     /// <summary>The same tag filters and options for one batch of a rollout.</summary>
     /// <remarks>Earlier releases count the mark as a filter. The names make up for one that has no room.</remarks>
     public EventTarget ForBatch(List<ByteString> nodes, EventId rollout) =>
@@ -169,6 +176,7 @@ internal sealed class EventTarget
     {
         target = Rollout == default ? target : target.With(RolloutMark.TagName, RolloutMark.TagValue(Rollout));
         target = Files is null ? target : target.With(Files);
+        target = Keep is null ? target : target.With(Keep);
         return Command is null ? target : target.With(Command);
     }
 
@@ -234,7 +242,7 @@ internal sealed class EventTarget
         // Nothing is known about the program of a member that failed before this node's start.
         List<MemberInfo> others = known.FindAll(static member =>
             !member.Release.IsAtLeast112 && member.Versions != default && member.Status != MemberStatus.Left);
-        if (Files is not null && FilesError(known, others) is { } unable)
+        if ((Files is not null || Keep is not null) && FilesError(known, others) is { } unable)
         {
             return unable;
         }
@@ -281,12 +289,16 @@ internal sealed class EventTarget
     {
         const int NameCountMax = 10;
         List<MemberInfo> unable = known.FindAll(member => foreign.Contains(member)
-            || (member.Release is { IsKnown: true, IsAtLeast118: false }
+            || (member.Release.IsKnown && !(Keep is null ? member.Release.IsAtLeast118 : member.Release.IsAtLeast119)
+                && Keep?.Step != KeepStep.Deletion && (Keep is null || member.Status == MemberStatus.Alive)
                 && (IsEverybody || Selects(member.Name, member.Tags))));
         List<string> names = unable[..Math.Min(unable.Count, NameCountMax)].ConvertAll(static member =>
             $"{member.Name} ({(member.Release.IsKnown ? member.Release.ToString() : "HashiCorp Serf")})");
+        string need = Keep is null
+            ? "receive files, which needs Serf.Native 1.18"
+            : "keep events, which needs Serf.Native 1.19";
         return unable.Count == 0 ? null
-            : $"these members cannot receive files, which needs Serf.Native 1.18 or later: {string.Join(", ", names)}"
+            : $"these members cannot {need} or later: {string.Join(", ", names)}"
                 + (unable.Count > NameCountMax ? $" and {unable.Count - NameCountMax} more" : "");
     }
 
@@ -301,6 +313,11 @@ internal sealed class EventTarget
         if (_filters.Exists(static tag => tag.Key == RemoteCommand.TagName))
         {
             return "the command's options are not valid";
+        }
+
+        if (_filters.Exists(static tag => tag.Key == KeepMark.TagName) || (Keep is not null && Command is not null))
+        {
+            return "the mark of a kept event is not valid";
         }
 
         if (_filters.Exists(static tag => tag.Key == PackedFilters.TagName))

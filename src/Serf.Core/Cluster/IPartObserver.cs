@@ -23,7 +23,10 @@ internal interface IPartObserver
     void OnLeaveIntent(ReadOnlySpan<byte> name, bool isMember, Instant now);
 
     /// <returns>Null if this node may send a user event of this name.</returns>
-    EventRejection? RejectionOf(ReadOnlySpan<byte> wireName);
+    EventRejection? RejectionOf(ReadOnlySpan<byte> wireName, byte[]? payload);
+
+    /// <summary>The sum over the table of kept events, for a state exchange.</summary>
+    ulong KeptSum { get; }
 
     /// <returns>The name with a <see cref="SenderMark"/>; empty if this node sends the event without one.</returns>
     ByteString MarkedName(ReadOnlySpan<byte> wireName);

@@ -101,14 +101,23 @@ internal sealed class UserEvent : SerfEvent
     /// <summary>The rollout that the event is a batch of; the default for none.</summary>
     public EventId Rollout => _parts is null ? default : RolloutMark.Resolve(_parts.Rollout, LamportTime);
 
+    /// <summary>Null unless the event belongs to a kept rollout.</summary>
+    public KeepMark? Keep => _parts?.Keep;
+
+    /// <summary>The event only changes the table of kept events. No handler receives it.</summary>
+    public bool IsKeptRecord => Keep is { Step: not KeepStep.Batch } mark
+        && (mark.Step == KeepStep.Deletion || Target is not { Nodes.Count: > 0 });
+
     /// <summary>The name with the filters of the target. Events are merged by it.</summary>
     public ByteString MergeName => _parts?.MergeName ?? WireName;
 
     /// <summary>Null for none. <see cref="SignatureGate"/> checks it.</summary>
     public Signature? Signature => _parts?.Signature;
 
-    public SignedContent Content =>
-        new(SignedKind.Event, Name, _parts is null ? default : ByteString.Copy(_parts.Signed.Span[Name.Length..]),
+    /// <summary>The signature of a record also holds for the node that sends it to itself.</summary>
+    public SignedContent Content => Keep is { Step: not KeepStep.Batch }
+        ? new(SignedKind.Record, Name, EventTarget.Encode([], EventTarget.In(WireName).WireTags), Payload)
+        : new(SignedKind.Event, Name, _parts is null ? default : ByteString.Copy(_parts.Signed.Span[Name.Length..]),
             Payload);
 
     /// <summary>The name for handlers and clients.</summary>
@@ -169,7 +178,7 @@ internal sealed class UserEvent : SerfEvent
     /// When the event was sent, in milliseconds since 1970. The time in a valid signature takes precedence.
     /// If the sender did not add a time, this is the time of acceptance, or 0 if that is not known either.
     /// </summary>
-    public long SentAt => Admission?.Signer is not null ? Signature!.SignedAt
+    public long SentAt => Admission?.Signer is not null && Keep is not { Step: KeepStep.Record } ? Signature!.SignedAt
         : Origin.SentAt != 0 ? Origin.SentAt : AcceptedAt;
 
     /// <summary>No run begins after this time; <see cref="long.MaxValue"/> for no limit.</summary>
@@ -197,10 +206,11 @@ internal sealed class UserEvent : SerfEvent
 
     /// <summary>
     /// The other event is a newer version of this one. The order of equal events makes no difference, but equal
-    /// commands may each install something else.
+    /// commands may each install something else. Kept rollouts are ordered by their serials instead.
     /// </summary>
     public bool IsOutdatedBy(UserEvent other) => IsBefore(other) && Name == other.Name
-        && (Command is null) == (other.Command is null)
+        && (Command is null) == (other.Command is null) && other.Keep is not { Step: not KeepStep.Batch }
+        && (Keep is null || (Keep.Step == KeepStep.Batch && other.Keep is null))
         && (Command is not null || (Files?.Id ?? default) != (other.Files?.Id ?? default)
             || !Payload.AsSpan().SequenceEqual(other.Payload));
 
@@ -229,11 +239,12 @@ internal sealed class UserEvent : SerfEvent
             (Name, Signature) = (EventTarget.NameIn(MergeName), signature);
             ReadOnlySpan<byte> rest = MergeName.Span[Name.Length..];
             if ((rest.IndexOf(EventFiles.TagName.Span) >= 0 || rest.IndexOf(RemoteCommand.TagName.Span) >= 0
-                    || rest.IndexOf(RolloutMark.TagName.Span) >= 0)
+                    || rest.IndexOf(RolloutMark.TagName.Span) >= 0 || rest.IndexOf(KeepMark.TagName.Span) >= 0)
                 && EventTarget.In(MergeName) is { HasOptions: true } target)
             {
                 (Files, Command, MergeName) = (target.Files, target.Command, target.AddFiltersTo(Name));
                 (MayCoalesce, Rollout) = (target.MayCoalesce, target.Rollout);
+                Keep = Command is null ? target.Keep : null;
             }
         }
 
@@ -253,6 +264,8 @@ internal sealed class UserEvent : SerfEvent
         public RemoteCommand? Command { get; }
 
         public EventId Rollout { get; }
+
+        public KeepMark? Keep { get; }
 
         /// <summary>Nothing here belongs to one event, or is filled in later.</summary>
         public bool HasOnlyMark => Name.Length == MergeName.Length && Signature is null && Files is null

@@ -113,6 +113,9 @@ internal sealed partial class SerfNode : ISwimObserver
                 return true;
             case SerfMessageType.EventBatch when hasHeader:
                 return TryHandleBatch(body, call, now);
+            case SerfMessageType.KeptTable when hasHeader:
+                _node.Later(_ => Kept.Exchange.Respond(call, Kept.IsOpen));
+                return true;
             case SerfMessageType.Once when hasHeader:
                 return _once.HandleCall(body, incoming);
             case SerfMessageType type when hasHeader && JobMessage.HasType(type):
@@ -158,6 +161,7 @@ internal sealed partial class SerfNode : ISwimObserver
             if (!view.Store.IsEmpty)
             {
                 _workQueue.OnStoreSeen(now);
+                OnStoreDigest(view.Store);
             }
 
             // A node receives every event sent since it joined the cluster. An event that is still in flight
@@ -231,7 +235,8 @@ internal sealed partial class SerfNode : ISwimObserver
                 return _queries.Responder.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query
                 or SerfMessageType.QueryResponse or SerfMessageType.StoreRequest or SerfMessageType.StoreResponse
-                or SerfMessageType.PieceRequest or SerfMessageType.Call or SerfMessageType.EventBatch:
+                or SerfMessageType.PieceRequest or SerfMessageType.Call or SerfMessageType.EventBatch
+                or SerfMessageType.KeptTable:
                 return false;
             default:
                 _node.ThrottledLog.Write(

@@ -17,12 +17,20 @@ internal sealed partial class SerfNode : IPartObserver
         _membership.Persisted.Record();
         _results.Selection.OnMemberEvent(kind, member, now);
         _workQueue.OnMemberEvent(kind, member);
+        Kept.Exchange.OnMemberChanged(now);
+        if (member.Name == Name)
+        {
+            Kept.Requests.Wake(now);
+        }
     }
 
     void IPartObserver.OnLeaveIntent(ReadOnlySpan<byte> name, bool isMember, Instant now) =>
         _once.OnLeave(name, isMember, now);
 
-    EventRejection? IPartObserver.RejectionOf(ReadOnlySpan<byte> wireName) => _workQueue.RejectionOf(wireName);
+    EventRejection? IPartObserver.RejectionOf(ReadOnlySpan<byte> wireName, byte[]? payload) =>
+        RejectionOfKept(wireName, payload) ?? _workQueue.RejectionOf(wireName);
+
+    ulong IPartObserver.KeptSum => Kept.Table.Sum;
 
     ByteString IPartObserver.MarkedName(ReadOnlySpan<byte> wireName) => _workQueue.MarkedName(wireName);
 
@@ -31,6 +39,11 @@ internal sealed partial class SerfNode : IPartObserver
     void IPartObserver.OnEventAccepted(UserEvent userEvent, Instant now)
     {
         _workQueue.Accept(userEvent, now);
+        if (userEvent.Keep is { } mark)
+        {
+            Kept.Accept(userEvent, mark, now);
+        }
+
         if (userEvent.Files is { } files)
         {
             Files.OnEventAccepted(userEvent, files, now);

@@ -5,6 +5,7 @@ using Serf.Cluster.Delivery;
 using Serf.Cluster.Events;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
@@ -96,7 +97,11 @@ internal sealed partial class SerfNode
             store?.Store.FormerNode ?? default);
         _workQueue = new WorkQueueCoordinator(
             _node, _eventState, _members, gossip.Peers, store?.Store, _events.Stored, _dispatcher.CutOff);
-        Files = new FileExchange(_node, _members, Absent, gossip.Peers, _workQueue.FilesOfJobs);
+        Kept = new KeptEvents(_node, _members, Absent, gossip.Peers, _workQueue.MayHaveStore, SendKept)
+        {
+            OnSaved = OnResultsChanged,
+        };
+        Files = new FileExchange(_node, _members, Absent, gossip.Peers, NeededFiles);
         _storeEnd = store?.Store.End ?? 0;
         _router = new ResultRouter(_node, _members, new MemberSender(_node, gossip.Peers));
         _outputs = new OutputExchange(_node, _members, gossip.Peers, _router);
@@ -110,7 +115,8 @@ internal sealed partial class SerfNode
             _operations.Leave, _membership.Tracker, _membership.Intents, .. _reconnect.Parts, _broadcasts,
             .. _events.Parts, _dispatcher, gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
             .. _queries.Parts, _results, _once, _workQueue, _membership.Persisted, .. _events.Stored?.Parts ?? [],
-            Files, _outputs, _succession, gossip.Peers.Transfers, _broadcasts.Bursts, Commands,
+            Files, _outputs, _succession, gossip.Peers.Transfers, _broadcasts.Bursts, Commands, Kept, Kept.Exchange,
+            Kept.Requests,
         ];
         SetClocks(memberClock, snapshot);
     }

@@ -101,7 +101,7 @@ internal sealed class HostedHandlers : ILocalHandlers
     OutputHolder? ILocalHandlers.HolderOf(EventId id) => null;
 
     private static bool Reaches(UserEvent userEvent) =>
-        userEvent.Delivery is DeliveryKind.Handlers or DeliveryKind.Prefetch;
+        userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, IsKeptRecord: false };
 
     private static string TextOf(ByteString bytes, ref (ByteString Bytes, string Text) last) =>
         (last = last.Bytes == bytes ? last : (bytes, bytes.ToString())).Text;

@@ -117,6 +117,11 @@ internal sealed class SerfAgent
         (_node, _loop, _joins) = (_router.Node, _router.Loop, _router.Joins);
         _store?.Start(_loop, Handlers);
         _tags = new AgentTags(options, _node, _loop, log);
+        if (_store is not null)
+        {
+            KeptFile.Open(options, _node, _tags, _loop, _store.Run, log);
+        }
+
         _address = new AgentAddress(
             network, _effects, _node, log, keys.Exist, address => _joins.ChangeAddress(address));
         _leave = new GracefulLeave(_node, _loop, _joins, Handlers, notices, log);

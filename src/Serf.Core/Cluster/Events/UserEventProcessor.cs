@@ -67,7 +67,7 @@ internal sealed class UserEventProcessor(
         };
         EventRejection? rejection = stored is null && lifetime > 0
             ? EventRejection.Invalid("an event that expires needs an agent with an event store")
-            : Error(message) ?? node.Observer.RejectionOf(name);
+            : Error(message) ?? node.Observer.RejectionOf(name, payload);
         if (rejection is not null)
         {
             onCompleted(default, rejection);
@@ -342,9 +342,10 @@ internal sealed class UserEventProcessor(
         int encodedSize = WireCodec.SizeOf(message);
 
         // The configured limit is for what users write. A list of nodes has only the limit of the protocol.
-        int exemptSize = encodedSize > node.Options.UserEventSizeMax
-            ? new UserEvent(0, ByteString.Copy(message.Name), null, false).Target?.NodesSize ?? 0
-            : 0;
+        // So has a kept event, whose batches were within the limit of their sender.
+        UserEvent? large =
+            encodedSize > node.Options.UserEventSizeMax ? new(0, ByteString.Copy(message.Name), null, false) : null;
+        int exemptSize = large is { Keep.Step: KeepStep.Record } ? encodedSize : large?.Target?.NodesSize ?? 0;
         string? error = SizeError("user event", size, exemptSize, "before")
             ?? SizeError("encoded user event", encodedSize, exemptSize, "after");
         if (error is null && stored is not null)

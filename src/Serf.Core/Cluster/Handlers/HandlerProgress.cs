@@ -44,6 +44,11 @@ internal sealed class HandlerProgress
     // with files therefore follow the others, and have a count of their own.
     private const int FileCountPlace = 32;
 
+    // Earlier releases write zeros at both places.
+    private const int KeptVersionPlace = 33;
+    private const int KeptStart = StoredSize - KeptProgress.StoredSize;
+    private const byte KeptFormatVersion = 1;
+
     // Taken, and not finished.
     private readonly SortedDictionary<ulong, OpenEvent> _open = [];
     private readonly HashSet<ulong> _withFiles = [];
@@ -73,6 +78,8 @@ internal sealed class HandlerProgress
 
     /// <summary>Events that were taken and are not finished, by their positions.</summary>
     public IReadOnlyDictionary<ulong, OpenEvent> Open => _open;
+
+    public KeptProgress Kept { get; } = new();
 
     /// <summary>The process of the last run; 0 for none. It may have ended.</summary>
     public int Process { get; private set; }
@@ -278,6 +285,8 @@ internal sealed class HandlerProgress
         BinaryPrimitives.WriteInt32LittleEndian(destination[24..], Process);
         BinaryPrimitives.WriteInt32LittleEndian(destination[28..], count - fileCount);
         destination[FileCountPlace] = (byte)fileCount;
+        destination[KeptVersionPlace] = Kept.IsEmpty ? (byte)0 : KeptFormatVersion;
+        Kept.Write(destination[KeptStart..]);
         BinaryPrimitives.WriteUInt32LittleEndian(destination, Crc32.HashToUInt32(destination[4..]));
     }
 
@@ -298,6 +307,7 @@ internal sealed class HandlerProgress
         }
 
         Reset(next);
+        Kept.Read(source[KeptVersionPlace] == KeptFormatVersion ? source[KeptStart..StoredSize] : default);
         ProcessStart = BinaryPrimitives.ReadUInt64LittleEndian(source[16..]);
         Process = BinaryPrimitives.ReadInt32LittleEndian(source[24..]);
         for (int index = 0; index < count + source[FileCountPlace]; index++)

@@ -21,6 +21,8 @@ internal sealed class HandlerScheduler(
 
     public HandlerTable Table { get; } = new(observer, host, queueDepthMax);
 
+    public KeptRuns Kept => field ??= new(Table);
+
     /// <summary>It runs on the same thread, and follows the settings and the end of the handlers.</summary>
     public CommandRunner Commands { get; } = new(observer, host, commandHost);
 
@@ -67,6 +69,7 @@ internal sealed class HandlerScheduler(
     public void Configure(IReadOnlyList<HandlerRule> handlers, ulong end)
     {
         Table.Configure(handlers, end);
+        Kept.OnHandlersChanged();
         foreach (HandlerQueue queue in Table.Queues)
         {
             ReadStored(queue);
@@ -231,7 +234,18 @@ internal sealed class HandlerScheduler(
 
     public override void Complete(HandlerQueue script, HandlerInvocation invocation, RunOutcome outcome)
     {
+        UserEvent? userEvent = invocation.Event as UserEvent;
+        if (userEvent is not null && !script.TakesJobs)
+        {
+            KeptRuns.End(script, invocation, outcome);
+        }
+
         bool isOver = EndStored(script, invocation, ref outcome);
+        if (userEvent is not null)
+        {
+            Kept.Report(userEvent, isOver);
+        }
+
         Observer.Ended(invocation, script.Command, outcome, isOver);
         script.LastStatus = outcome.IsFetched ? script.LastStatus : outcome.Failure ?? "ok";
         Free(script);
@@ -330,7 +344,7 @@ internal sealed class HandlerScheduler(
         if (Gate is null || (Gate.Signers.IsEmpty && invocation.Event.Admission is null)
             || Gate.RejectionOf(invocation, Host.WallTime) is not { } reason)
         {
-            return null;
+            return Kept.Check(script, invocation);
         }
 
         Observer.Report(
@@ -340,6 +354,12 @@ internal sealed class HandlerScheduler(
 
     protected override void Launch(HandlerQueue script, HandlerInvocation invocation)
     {
+        if (KeptRuns.Concerns(script, invocation))
+        {
+            LaunchKept(script, invocation);
+            return;
+        }
+
         if (invocation.Source is StoredEventQueue source)
         {
             // If the agent is killed, the next one knows of this run.
@@ -367,6 +387,17 @@ internal sealed class HandlerScheduler(
     {
         invocation.Source?.End(invocation, new RunOutcome("", IsAttempt: false), Retries);
         Free(script);
+    }
+
+    // After a power failure, the handler must not seem to have the version that it has begun to replace.
+    private void LaunchKept(HandlerQueue script, HandlerInvocation invocation)
+    {
+        if (!TryCompleteWithoutRun(script, invocation))
+        {
+            Kept.Begin(script, (UserEvent)invocation.Event);
+            Table.Save(script.Stored!.Checkpoint);
+            StartSynced(script, invocation, SyncOf(script.Stored.Checkpoint));
+        }
     }
 
     // A method of its own, so that other runs allocate no closure.

@@ -72,6 +72,9 @@ internal sealed class StoredEventQueue : HandlerSource
     /// </summary>
     public bool MustSync { get; private set; }
 
+    /// <summary>An event of a kept rollout waits, with all events after it.</summary>
+    public bool HoldsKept { get; set; }
+
     /// <summary>The store has further events that are not in memory.</summary>
     public bool IsBehind { get; private set; }
 
@@ -113,7 +116,8 @@ internal sealed class StoredEventQueue : HandlerSource
                 return long.MaxValue;
             }
 
-            long next = _waiting.Count == 0 ? long.MaxValue : _retryAt;
+            bool isHeld = HoldsKept && _waiting.First?.Value.Event is UserEvent { Keep: not null };
+            long next = _waiting.Count == 0 || isHeld ? long.MaxValue : _retryAt;
             foreach ((_, long at) in _retries)
             {
                 next = Math.Min(next, Math.Max(at, _retryAt));

@@ -36,6 +36,12 @@ internal sealed record HistoryEntry(
     /// <summary>A command of <c>serf run</c>. Readers that act on events must not take it for one.</summary>
     public const string CommandEvent = "command";
 
+    /// <summary>The record of a kept event, also when a node sends it to itself to run it.</summary>
+    public const string Kept = "kept";
+
+    /// <summary>The deletion of a kept event.</summary>
+    public const string KeptDeletion = "kept-delete";
+
     /// <summary>An event that only spreads the files of a rollout, and its result on a node.</summary>
     public const string Fetch = "fetch";
 
@@ -69,7 +75,7 @@ internal sealed record HistoryEntry(
     public bool IsOfQuery => Kind is Query or QueryRun;
 
     /// <summary>The entry describes a user event.</summary>
-    public bool IsOfEvent => Kind is Event or Fetch or CommandEvent;
+    public bool IsOfEvent => Kind is Event or Fetch or CommandEvent or Kept or KeptDeletion;
 
     /// <summary>The entry describes a result for a user event.</summary>
     public bool IsOfRun => Kind is Run or FetchRun;
@@ -82,7 +88,13 @@ internal sealed record HistoryEntry(
 
     public static HistoryEntry Of(UserEvent userEvent, long now) => new(
         userEvent.AcceptedAt != 0 ? userEvent.AcceptedAt : now,
-        userEvent.Files is { IsFetchOnly: true } ? Fetch : userEvent.Command is null ? Event : CommandEvent,
+        userEvent switch
+        {
+            { Files.IsFetchOnly: true } => Fetch,
+            { Keep.Step: KeepStep.Record } => Kept,
+            { Keep.Step: KeepStep.Deletion } => KeptDeletion,
+            _ => userEvent.Command is null ? Event : CommandEvent,
+        },
         userEvent.Name.ToString(),
         userEvent.Id,
         userEvent.Payload,

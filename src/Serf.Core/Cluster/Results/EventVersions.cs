@@ -27,7 +27,8 @@ internal sealed class EventVersions(UserEvent retried, bool needsSignature)
     public void Add(UserEvent other)
     {
         if (other.Name != retried.Name || other.Id == retried.Id || other.Command is not null
-            || other.Files is { IsFetchOnly: true } || (needsSignature && other.Signature is null))
+            || other.Keep is { Step: not KeepStep.Batch } || other.Files is { IsFetchOnly: true }
+            || (needsSignature && other.Signature is null))
         {
             return;
         }

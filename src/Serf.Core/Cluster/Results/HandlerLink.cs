@@ -26,6 +26,8 @@ internal sealed class HandlerLink : ILocalHandlers
     {
         (_node, _host, _thread, _stored) = (node, host, thread, stored);
         Results = new HandlerResultStore(node, host, this, stored, gate) { FirstPosition = firstPosition };
+        node.Kept.Requests.Tell = (names, isCurrent) => thread.Do(scheduler => scheduler.Kept.Update(
+            names, isCurrent, (states, over) => host.Post(now => node.Kept.Requests.Report(states, over, now), false)));
     }
 
     public HandlerResultStore Results { get; }
@@ -87,7 +89,7 @@ internal sealed class HandlerLink : ILocalHandlers
         {
             // On this thread, because runs also end after the node's. The store comes last: HandlerResultStore
             // leaves out a stored result only if it has the same one already.
-            bool isHidden = user.Files is not null || (isCommand && !result.IsSuccess);
+            bool isHidden = user.Files is not null || user.Keep is not null || (isCommand && !result.IsSuccess);
             _stored!.Add(run.Id, isHidden ? result with { IsHiddenFromEarlier = true } : result);
         }
     }

@@ -71,6 +71,13 @@ internal sealed partial class HandlerResultStore
         StartsUntil = entry.Event.Signature?.ExpiresAt ?? 0,
     };
 
+    // A record has succeeded on a node when it is on its disk.
+    private EventReport ReportOfRecord(EventRuns entry) => Publish(
+        entry,
+        !node.Kept.IsOpen ? new(RunState.NoHandler, [])
+        : node.Kept.RefusalOf(entry.Event) is { } reason ? EventReport.FailureOfCommand(reason)
+        : new(node.Kept.IsSaved(entry.Event.Id) ? RunState.Ended : RunState.Waiting, []));
+
     // Adds what all reports have. The entry is kept, because the member will ask again.
     private EventReport Publish(EventRuns entry, EventReport report)
     {

@@ -28,6 +28,12 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
             return;
         }
 
+        if (entry.Event.IsKeptRecord)
+        {
+            found(ReportOfRecord(entry));
+            return;
+        }
+
         handlers.Describe(entry.Event, handling =>
         {
             EventReport report = ReportOfHandlers(entry, handling);

@@ -10,6 +10,9 @@ internal enum SignedKind : byte
     Query = 2,
     Retry = 3,
     Stop = 4,
+
+    /// <summary>A kept event or its deletion. It does not expire, and its serial prevents replays.</summary>
+    Record = 5,
 }
 
 /// <summary>The parts of an event, a query or a retry that a signature covers.</summary>

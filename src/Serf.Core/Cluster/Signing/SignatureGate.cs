@@ -30,7 +30,9 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     public const string NoCommands = "run_signers is not set";
     public const string Replayed = "the signature was used before";
 
-    private const long LeadMillisecondsMax = 10 * 60 * 1000;
+    /// <summary>How far a signer's clock may be ahead.</summary>
+    public const long LeadMillisecondsMax = 10 * 60 * 1000;
+
     private const string Expired = "the signature has expired";
 
     private volatile Signers _signers = Signers.None;
@@ -120,7 +122,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     private Admission Recall(List<Signer> signers, UserEvent userEvent, long wallTime)
     {
         Admission found = Verify(signers, userEvent.Signature, userEvent.Content);
-        return found.Rejection is not null ? found
+        return found.Rejection is not null || found.ExpiresAt == long.MaxValue ? found
             : used.Find(userEvent.Signature!) is not { } first
                 ? found with { Rejection = TimeError(userEvent.Signature!, wallTime) }
             : first == PlaceOf(userEvent) ? found
@@ -182,7 +184,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         List<Signer> signers, Signature? signature, in SignedContent content, ulong position, long wallTime)
     {
         Admission found = Verify(signers, signature, content);
-        if (found.Rejection is not null)
+        if (found.Rejection is not null || content.Kind == SignedKind.Record)
         {
             return found;
         }
@@ -228,7 +230,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             {
                 if (check(signer.Key.Span, signature.Message(content), signature.Proof))
                 {
-                    return new(signer, null, signature.ExpiresAt);
+                    return new(signer, null, content.Kind == SignedKind.Record ? long.MaxValue : signature.ExpiresAt);
                 }
 
                 rejection = "the signature is not valid";

@@ -252,6 +252,12 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     public ByteString MarkedName(ReadOnlySpan<byte> wireName) =>
         _registry.IsActive ? _marker.MarkedName(wireName) : default;
 
+    /// <summary>False if the member has said that it has no event store.</summary>
+    public bool MayHaveStore(ClusterMember member) => _peers.Existing(member)?.Hello?.Has(HelloTraits.HasStore) != false;
+
+    /// <inheritdoc cref="WorkerRegistry.MayHandle"/>
+    public bool MayHandle(ByteString member, ByteString name) => _registry.MayHandle(member, name);
+
     /// <inheritdoc cref="IPartObserver.IsQueue"/>
     public bool IsQueue(ByteString name) => _table.Find(name) is { IsDeclared: true };
 

@@ -151,6 +151,16 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         return !name.IsEmpty && (_named.Contains(hash) || names.Contains(hash));
     }
 
+    /// <summary>False if the member is known to have no handler that receives events of the name.</summary>
+    public bool MayHandle(ByteString member, ByteString name)
+    {
+        JobHello? hello = members.Find(member.Span) is { } found ? peers.Existing(found)?.Hello : null;
+        uint hash = EventOrigin.HashOf(name.Span);
+        return member == Node.Name
+            ? (Traits & HelloTraits.HandlesAll) != 0 || _handled.Contains(hash)
+            : hello is null || hello.Has(HelloTraits.HandlesAll) || hello.Handled.Contains(hash);
+    }
+
     /// <summary>Whether this node has a <c>user:NAME</c> handler for exactly this name.</summary>
     public bool HandlesByName(JobQueue queue) => _named.Contains(queue.Hash);
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
@@ -49,6 +50,9 @@ internal interface IClientAgent
     IJobQueues Jobs { get; }
 
     FileUploads Uploads => new(store: null);
+
+    /// <inheritdoc cref="SerfNode.KeptStatuses"/>
+    List<KeptStatus> Kept() => [];
 
     /// <inheritdoc cref="FileExchange.ManifestOf"/>
     FileManifest? ManifestOf(ByteString id) => null;

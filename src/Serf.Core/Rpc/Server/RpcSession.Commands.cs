@@ -85,6 +85,11 @@ internal sealed partial class RpcSession
         { RpcCommands.Once, static (session, request) => session.Once(request) },
         { RpcCommands.OnceRun, static (session, request) => session.ReportOnceRun(request) },
         { RpcCommands.ResetVoters, static session => session.ResetVoters() },
+        {
+            RpcCommands.Kept,
+            static session =>
+                session.Reply("", new KeptReply(session._agent.Kept().ConvertAll(static one => new RpcKept(one))))
+        },
         { RpcCommands.Queues, static session => session.ListQueues() },
         { RpcCommands.Jobs, static (session, request) => session.ListJobs(request) },
         { RpcCommands.RetryJobs, static (session, request) => session.RetryJobs(request.Jobs) },

@@ -358,6 +358,7 @@ internal enum SerfMessageType : byte
     Call = 222,
     EventBatch = 223,
     JobRelay = 224,
+    KeptTable = 225,
 }
 
 /// <summary>

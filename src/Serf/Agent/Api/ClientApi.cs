@@ -10,6 +10,7 @@ using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
@@ -223,6 +224,8 @@ internal sealed class ClientApi(
 
     IReadOnlyList<MemberInfo> IClientAgent.MembersOfCluster() => _node.MembersOfCluster(MonotonicClock.Now);
 
+    List<KeptStatus> IClientAgent.Kept() => _node.KeptStatuses(MonotonicClock.Now);
+
     IReadOnlyList<MemberInfo> IClientAgent.PrunedMembers() => _node.PrunedMembers();
 
     void IClientAgent.Publish(EventRequest request, Action<EventId, EventRejection?> sent)
@@ -232,7 +235,7 @@ internal sealed class ClientApi(
             EventRejection? invalid = router.Joins.NotReadyReason is { } notReadyReason
                 ? new EventRejection(EventRejectionKind.Overload, RpcNames.NotJoined + notReadyReason)
                 : EventRejection.Invalid(target.Check(_node.MembersOfCluster(MonotonicClock.Now))
-                    ?? (target.Files is { } files ? _node.Files.Uploads.Check(files.Id) : null));
+                    ?? (target is { Files: { } files, Keep: null } ? _node.Files.Uploads.Check(files.Id) : null));
             if (invalid is not null)
             {
                 sent(default, invalid);

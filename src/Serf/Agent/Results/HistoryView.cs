@@ -101,7 +101,7 @@ internal sealed class HistoryView
                 json.Text("payload"u8, entry.Payload ?? []);
                 _ = entry.Detail.Length > 0 ? json.Text("note"u8, entry.Detail) : json;
                 break;
-            case HistoryEntry.Event or HistoryEntry.Fetch or HistoryEntry.CommandEvent:
+            case { } when entry.IsOfEvent:
                 HistoryText.WriteSubject(entry, json);
                 json.Text("sender"u8, NodeOf(entry));
                 _ = entry.Target.Length > 0 ? json.Text("target"u8, entry.Target) : json;

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Threading;
 using Serf.Agent.Invites;
 using Serf.Cluster;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Results;
 using Serf.Coordinates;
@@ -286,6 +287,25 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     /// <returns>The number of skipped events.</returns>
     public long SkipHandler(string command) =>
         Read<SkipHandlerReply>(Call(RpcCommands.SkipHandler, new(command))).Count;
+
+    /// <summary>The kept names, with the deleted ones.</summary>
+    public List<KeptStatus> Kept()
+    {
+        try
+        {
+            List<KeptStatus> statuses = [];
+            foreach (RpcKept kept in Read<KeptReply>(Call(RpcCommands.Kept)).Kept ?? [])
+            {
+                statuses.Add(kept.ToStatus());
+            }
+
+            return statuses;
+        }
+        catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
+        {
+            throw new RpcClientException("kept events need an agent of Serf.Native 1.19 or later");
+        }
+    }
 
     public QueueList Queues() => Read<QueueList>(Call(RpcCommands.Queues));
 

@@ -32,6 +32,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly Flag<bool> _dryRun = flags.AddBool("dry-run");
     private readonly Flag<bool> _stdin = flags.AddBool("stdin");
+    private readonly Flag<bool> _keep = flags.AddBool("keep");
     private readonly TargetFlags _target = new(flags);
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly RolloutFlags _rollout = new(flags);
@@ -66,6 +67,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     Implies -wait. Default: false.
           -format=text|json         Output format for -wait and -stdin; json prints one
                                     object per line. Default: text.
+          -keep                     After it has succeeded on the live nodes, run it on
+                                    each node that joins or returns. Implies -batch.
+                                    See "serf kept". Default: false.
           -node=NODE                Run handlers only on this node. May be repeated, or
                                     be a list with commas. Default: all nodes.
           -tag=KEY=EXPRESSION       Run handlers only on nodes with a matching tag.
@@ -100,6 +104,10 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf event -tag='role=^web$' -batch=3 deploy 1a2b3c4
 
+          Deploy to all web servers, and to those that come later:
+
+            $ serf event -keep -tag='role=^web$' -file=app.tar.gz deploy v4
+
           Add a job to a work queue, then one whose payload looks like a flag:
 
           $ serf event compress a.log
@@ -111,7 +119,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
     // As a payload, each of these would send the event to more nodes than was meant, or without its files or lines.
     protected override string[] RefusedArguments =>
-        ["node", "tag", "batch", "failures", "after", "also", "skip", "resume", "file", "dry-run", "stdin"];
+        ["node", "tag", "batch", "failures", "after", "also", "skip", "resume", "file", "dry-run", "stdin", "keep"];
 
     protected override int Run(CliContext context)
     {
@@ -144,6 +152,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         Expectation? expectation = ExpectFlag.Parse(_expect);
         TimeSpan timeout = TimeoutOf(_wait);
         EventTarget target = _target.Read();
+        expectation = _keep.Value ? CheckKeep(target, expectation) : expectation;
         bool isRollout = _rollout.IsWanted();
         if (_stdin.Value)
         {
@@ -172,16 +181,29 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-expect needs -wait.");
         }
 
-        if (!_target.HasLists && !target.IsPacked && !_files.IsSet && !_dryRun.Value)
+        if (!_target.HasLists && !target.IsPacked && !_files.IsSet && !_dryRun.Value && !_keep.Value)
         {
             return waits ? SendAndWait(context, target, null, expectation, timeout, isJson) : Send(context, target);
         }
 
+        return Prepare(context, target, expectation, timeout, waits);
+    }
+
+    // The steps that need the agent's members or its table of kept events.
+    private int Prepare(CliContext context, EventTarget target, Expectation? expectation, TimeSpan timeout, bool waits)
+    {
+        bool isJson = IsJson(_format);
         using RpcClient client = Connect(context, "Error sending event: ");
         ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
         List<RpcMember> members = new ClusterSelection(context, client, target).All();
         target = _target.Read(members);
         new ClusterSelection(context, client, target).RequireReadableTarget(members);
+        if (_keep.Value)
+        {
+            target = target.With(
+                KeptRollout.Mark(KeepStep.Batch, client.Kept().Find(one => one.Name.ToString() == _name)));
+        }
+
         if (_files.IsSet)
         {
             RefuseFileAsName(new ClusterSelection(context, client, target));
@@ -240,6 +262,18 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                     ? $"{TooMany}\nTo select a node, write -node={ShellWord.Of(first)} before the event's name."
                     : TooMany);
         }
+    }
+
+    /// <returns>The value of <c>-expect</c>, or its default.</returns>
+    private Expectation CheckKeep(EventTarget target, Expectation? expectation)
+    {
+        if (target.Nodes.Count > 0 || _expires.IsSet || _retry.IsSet || _stdin.Value || _printsId.Value)
+        {
+            throw Misuse("-keep cannot be used with -node, -expires, -retry, -stdin or -print-id.");
+        }
+
+        _rollout.Keep();
+        return expectation ?? KeptRollout.Expectation;
     }
 
     private void CheckStdin(CliContext context, bool isRollout)
@@ -322,9 +356,11 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 Upload = upload,
                 Output = output,
             };
-            int status = new Rollout(
-                context, ["event", .. Words], _rollout, expectation ?? Expectation.All, selection, batches)
-                .Run(client);
+            Rollout rollout =
+                new(context, ["event", .. Words], _rollout, expectation ?? Expectation.All, selection, batches);
+            int status = _keep.Value
+                ? new KeptRollout(context, client, _sign, follow).Run(rollout, selection, Request(target))
+                : rollout.Run(client);
             return output?.Conclude(status) ?? status;
         }
 

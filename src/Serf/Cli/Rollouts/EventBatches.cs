@@ -50,7 +50,7 @@ internal sealed class EventBatches(
 
     private List<string> Expected { get; set; } = [];
 
-    /// <summary>The files of the event; null for none.</summary>
+    /// <summary>The files of the event; null for none, and for those of a rollback, which the nodes have.</summary>
     public FileUpload? Upload { get; init; }
 
     /// <summary>Prints the live output; null for none.</summary>
@@ -93,7 +93,7 @@ internal sealed class EventBatches(
 
     public List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members)
     {
-        if (Upload is null)
+        if (request.Target?.Files is null)
         {
             return [];
         }
@@ -101,7 +101,7 @@ internal sealed class EventBatches(
         HashSet<string> names = [.. members.ConvertAll(static member => member.Name.ToString())];
         HashSet<string> alive = [.. members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => $"{one.Name}")];
         List<KeyValuePair<string, EventReport>> failed =
-            Prefetch.Run(context, client, Upload, request.Target!, follow, alive, Announce, Record);
+            Prefetch.Run(context, client, Upload?.Manifest, request.Target, follow, alive, Announce, Record);
         _command?.IsOver = true;
         return failed.FindAll(one => names.Contains(one.Key));
 

@@ -32,6 +32,7 @@ internal sealed partial class Rollout
     /// <param name="waits">Waits for handlers that an earlier part of the rollout has left running.</param>
     private void Plan(List<RpcMember> members, bool waits)
     {
+        members = Keeps ? members.FindAll(ClusterSelection.IsAlive) : members;
         _size = flags.BatchSizeOf(members.FindAll(CanRun).Count);
         CheckPlace(members);
         members = members.FindAll(member => !selection.IsGoneForGood(member) || flags.Also.Contains(NameOf(member)));
@@ -54,7 +55,7 @@ internal sealed partial class Rollout
         }
 
         // Each batch of a mistyped name would be kept for a later handler. A query may be answered by a client.
-        if (IsKeptForDown && !members.Exists(CanRun) && flags.Resume.Length == 0 && expectation.NeededOf(1) > 0)
+        if ((IsKeptForDown || Keeps) && !members.Exists(CanRun) && flags.Resume.Length == 0 && expectation.NeededOf(1) > 0)
         {
             throw new CommandException(VisibleText.Of(
                 $"Error: no live node has a handler for '{sender.Name}'; see 'serf handlers'. Nothing was sent"));
@@ -182,7 +183,8 @@ internal sealed partial class Rollout
         }
 
         List<RpcMember> joined = current.FindAll(one => selection.Matches(one) && selection.IsRequired(one)
-            && !one.HasUnknownTags && !_nodes.Contains(NameOf(one)) && !_done.Contains(NameOf(one)));
+            && (!Keeps || ClusterSelection.IsAlive(one)) && !one.HasUnknownTags && !_nodes.Contains(NameOf(one))
+            && !_done.Contains(NameOf(one)));
         if (joined.Count > 0)
         {
             Warn(JoinedText, joined.ConvertAll(NameOf));
@@ -209,11 +211,12 @@ internal sealed partial class Rollout
             _skipped.UnionWith(gone);
         }
 
-        List<string> down = _rest.FindAll(one => IsCommand && ClusterSelection.IsAlive(one)
+        List<string> down = _rest.FindAll(one => (IsCommand || Keeps) && ClusterSelection.IsAlive(one)
             && byName.TryGetValue(one.Name, out RpcMember now) && !ClusterSelection.IsAlive(now)).ConvertAll(NameOf);
         if (down.Count > 0)
         {
-            Warn("these members have failed or left, get no command, and count as failed", down);
+            string what = Keeps ? "batch" : "command";
+            Warn($"these members have failed or left, get no {what}, and count as failed", down);
             down.ForEach(node => _outcome.Add(node, new(RunState.NotRun, [])));
         }
 

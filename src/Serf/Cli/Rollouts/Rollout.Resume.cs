@@ -258,7 +258,11 @@ internal sealed partial class Rollout
     {
         List<string> failed =
             _outcome.Nodes(static outcome => outcome is not (NodeOutcome.Succeeded or NodeOutcome.Excused));
-        if (_hasConflict)
+        if (Keeps)
+        {
+            context.Error.Write("This version is not kept. To resume, repeat the command; see also 'serf kept'\n");
+        }
+        else if (_hasConflict)
         {
             // The newer event may have reached nodes that had finished.
             string other = IsKeptForDown ? "event" : "rollout";

@@ -36,11 +36,16 @@ internal sealed partial class Rollout(
     private int _size;
     private int _failureCountMax;
 
+    public List<string> Succeeded => _outcome.Nodes(static outcome => outcome == NodeOutcome.Succeeded);
+
     /// <summary>No node runs a command when it is back.</summary>
     private bool IsCommand => selection.Target.Command is not null;
 
+    /// <summary>The nodes that are down get no batch, and run the record when they are back.</summary>
+    private bool Keeps => selection.Target.Keep is not null;
+
     /// <summary>A node that is down runs it when it is back, and nothing can stop that.</summary>
-    private bool IsKeptForDown => !IsCommand && !sender.IsQuery;
+    private bool IsKeptForDown => !IsCommand && !sender.IsQuery && !Keeps;
 
     /// <returns>The exit code.</returns>
     /// <exception cref="CommandException">The rollout cannot start or go on.</exception>
@@ -78,12 +83,16 @@ internal sealed partial class Rollout(
         PrintSummary();
         context.Error.Write(error is { Length: > 0 } ? $"Error: {VisibleText.Of(error)}\n" : "");
         int status = error is null ? ExpectFlag.Conclude(context, _outcome, sender.Name, sender.IsQuery) : 1;
-        if (status != 0 && !client.IsInterrupted)
+        if (status != 0 && !client.IsInterrupted && !Keeps)
         {
             sender.ReportKept(_outcome.Verdict);
         }
 
-        PrintResume();
+        if (status != 0 || !Keeps)
+        {
+            PrintResume();
+        }
+
         return status;
     }
 
@@ -119,7 +128,7 @@ internal sealed partial class Rollout(
             _outcome.Add(node, report.IsFinal ? report : new(RunState.NotRun, []));
 
             // As between batches, a member that has gone down keeps its place, unless it would never run that.
-            bool keepsPlace = report.State == RunState.Down && !IsCommand;
+            bool keepsPlace = report.State == RunState.Down && IsKeptForDown;
             _rest.RemoveAll(member => !keepsPlace && NameOf(member) == node);
         }
 

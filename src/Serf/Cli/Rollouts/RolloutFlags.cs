@@ -10,16 +10,21 @@ using Serf.Primitives;
 namespace Serf.Cli.Rollouts;
 
 /// <summary>The flag <c>-batch</c>, and those that need it.</summary>
-internal sealed class RolloutFlags(FlagSet flags)
+/// <param name="resumes">False for a command that has no flags to resume.</param>
+internal sealed class RolloutFlags(FlagSet flags, bool resumes = true)
 {
-    /// <summary>The help text for these flags.</summary>
-    public const string Help = """
+    /// <summary>The help text for these flags, without those to resume.</summary>
+    public const string BatchHelp = """
           -batch=NUMBER             Run on at most this many nodes at a time: a number
                                     or a percentage, such as 3 or 10%. Default: all at
                                     once.
           -failures=NUMBER          Stop -batch when more than this number or percentage
                                     of nodes have failed. Default: what -expect allows.
           -pause=TIME               Wait this long between batches. Default: 0s.
+        """;
+
+    /// <summary>The help text for these flags.</summary>
+    public const string Help = BatchHelp + "\n" + """
           -after=NODE               Resume -batch after this node name. Default: none.
           -also=NODE                Include this earlier node when resuming with -after.
                                     May be repeated. Default: none.
@@ -31,10 +36,10 @@ internal sealed class RolloutFlags(FlagSet flags)
 
     private readonly Flag<string> _batch = flags.AddText("batch");
     private readonly Flag<string> _failures = flags.AddText("failures");
-    private readonly Flag<string> _after = flags.AddText("after");
-    private readonly Flag<List<string>> _also = flags.AddList("also");
-    private readonly Flag<List<string>> _skip = flags.AddList("skip");
-    private readonly Flag<string> _resume = flags.AddText("resume");
+    private readonly Flag<string> _after = resumes ? flags.AddText("after") : new() { Value = "" };
+    private readonly Flag<List<string>> _also = resumes ? flags.AddList("also") : new() { Value = [] };
+    private readonly Flag<List<string>> _skip = resumes ? flags.AddList("skip") : new() { Value = [] };
+    private readonly Flag<string> _resume = resumes ? flags.AddText("resume") : new() { Value = "" };
 
     public BatchPause Pause { get; } = new(flags);
 
@@ -68,6 +73,21 @@ internal sealed class RolloutFlags(FlagSet flags)
                 ? $"Invalid value for -batch: '{_batch.Value}'. Examples: 3, 10%"
             : null;
         return error is null ? _batch.IsSet : throw new CommandException(error, isUsage: true);
+    }
+
+    /// <summary>A kept event is always a rollout, for all nodes that its tags select.</summary>
+    /// <exception cref="CommandException">The flags conflict.</exception>
+    public void Keep()
+    {
+        if (_after.IsSet || _also.IsSet || _skip.IsSet || _resume.IsSet)
+        {
+            throw new CommandException(
+                "-keep cannot be used with -after, -also, -skip or -resume. To resume, repeat the command.",
+                isUsage: true);
+        }
+
+        (_batch.Value, _batch.IsSet) = (_batch.IsSet ? _batch.Value : "100%", true);
+        _ = IsWanted();
     }
 
     public int BatchSizeOf(int nodeCount) => Math.Max(CountOf(_batch.Value, nodeCount) ?? 0, 1);

@@ -56,8 +56,8 @@ internal sealed class SignFlag(FlagSet flags)
     public EventRequest Sign(EventRequest request)
     {
         TimeSpan limit = request.Lifetime > 0 ? TimeSpan.FromSeconds(request.Lifetime) : _eventLimit;
-        SignedContent content =
-            new(SignedKind.Event, request.Name, request.Target?.Bytes ?? default, request.Payload);
+        SignedKind kind = request.Target?.Keep is { Step: not KeepStep.Batch } ? SignedKind.Record : SignedKind.Event;
+        SignedContent content = new(kind, request.Name, request.Target?.Bytes ?? default, request.Payload);
         return Sign(content, limit) is { } signature
             ? request with { Name = signature.AddTo(request.Name), Lifetime = 0 }
             : request;

@@ -144,7 +144,7 @@ internal sealed class CatchUp(
             writer.SetLineages([new StoreLineage(id, since)]);
         }
 
-        StoreDigest digest = new() { Node = Node.Name, Floor = writer.Floor };
+        StoreDigest digest = new() { Node = Node.Name, Floor = writer.Floor, KeptSum = Node.Observer.KeptSum };
         digest.Lineages.AddRange(writer.Lineages);
         int count = writer.Sums.IndexFrom(BlockChecksums.BlockOf(unsent.HiddenFrom));
         for (int index = 0; index < count; index++)

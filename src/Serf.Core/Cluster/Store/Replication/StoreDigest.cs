@@ -24,6 +24,9 @@ internal sealed class StoreDigest
 
     public List<StoreLineage> Lineages { get; } = [];
 
+    /// <summary>The sum over the kept events; 0 for none. It comes last, where earlier releases do not read.</summary>
+    public ulong KeptSum { get; set; }
+
     /// <summary>The sums of all blocks that have events, in their order.</summary>
     public List<(ulong Block, ulong Sum)> Sums { get; } = [];
 
@@ -70,6 +73,11 @@ internal sealed class StoreDigest
             Varint.WriteFixed(sum, sizeof(ulong), output);
             before = block;
         }
+
+        if (KeptSum != 0)
+        {
+            Varint.WriteFixed(KeptSum, sizeof(ulong), output);
+        }
     }
 
     /// <returns>Null if the bytes are damaged, or of a later version.</returns>
@@ -104,6 +112,7 @@ internal sealed class StoreDigest
             digest.Sums.Add((block, parts.Fixed(sizeof(ulong))));
         }
 
+        digest.KeptSum = parts.Rest.Length >= sizeof(ulong) ? parts.Fixed(sizeof(ulong)) : 0;
         return parts.IsDamaged ? null : digest;
     }
 }

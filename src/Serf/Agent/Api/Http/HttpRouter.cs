@@ -1,6 +1,7 @@
 using System;
 using System.Text;
 using Serf.Agent.Api.Http.Endpoints;
+using Serf.Agent.Json;
 using Serf.Cluster.Keys;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -135,6 +136,8 @@ internal sealed class HttpRouter(
             new("GET /v1/history", HttpRight.Read, request => HistoryFeed.Begin(request, agent, feeds)),
             new("GET /v1/info", HttpRight.Read, control.Info),
             new("GET /v1/handlers", HttpRight.Read, control.ListHandlers),
+            new("GET /v1/kept", HttpRight.Read, request =>
+                request.Parameters.Rest() ?? request.Reply(KeptJson.Write(new(), agent.Kept()))),
             new("GET /v1/queues", HttpRight.Read, queues.List),
             new("GET /v1/queues/*/jobs", HttpRight.Read, queues.ListJobs),
             new("GET /v1/jobs/*", HttpRight.Read, queues.Show),

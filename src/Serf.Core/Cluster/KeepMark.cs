@@ -1,0 +1,41 @@
+using System;
+using System.Globalization;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>The step of a kept rollout that an event is.</summary>
+internal enum KeepStep : byte
+{
+    Batch = (byte)'b',
+
+    /// <summary>The rollout has succeeded. A node runs the record by sending it once more, to itself.</summary>
+    Record = (byte)'r',
+
+    Deletion = (byte)'d',
+}
+
+/// <summary>
+/// Marks the events of a kept rollout (<c>docs/protocol/kept.md#events</c>). It is a filter on a tag that no node has.
+/// A signature therefore covers it, and a program that does not know it runs no handler.
+/// </summary>
+/// <param name="Serial">Orders the rollouts of a name. About the time of its start, in milliseconds since 1970.</param>
+internal sealed record KeepMark(KeepStep Step, ulong Serial)
+{
+    public const int SerialSize = 6;
+
+    /// <summary>The names that can be kept at a time.</summary>
+    public const int NameCountMax = 8;
+
+    public static ByteString TagName { get; } = ByteString.FromText("\0keep");
+
+    public ByteString TagValue => ByteString.FromText((char)Step + Serial.ToString(CultureInfo.InvariantCulture));
+
+    /// <returns>Null if the value is not valid.</returns>
+    public static KeepMark? Parse(string value) =>
+        value is ['b' or 'r' or 'd', >= '1' and <= '9', ..]
+        && ulong.TryParse(value.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out ulong serial)
+        && serial >> (8 * SerialSize) == 0
+            ? new((KeepStep)value[0], serial)
+            : null;
+}

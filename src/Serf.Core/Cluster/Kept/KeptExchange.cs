@@ -1,0 +1,129 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Swim.PushPull;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.Kept;
+
+/// <summary>Fetches the tables of members (<c>docs/protocol/kept.md#comparing-tables</c>).</summary>
+/// <param name="mayHaveStore">False for a member that is known to have no event store.</param>
+/// <param name="take">Receives each record of a member.</param>
+/// <param name="onCurrent">Runs when <see cref="IsCurrent"/> has become true.</param>
+internal sealed class KeptExchange(
+    NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers, KeptTable table,
+    Predicate<ClusterMember> mayHaveStore, Action<UserEvent, Instant> take, Action<Instant> onCurrent)
+    : NodePart(node)
+{
+    // A member that has just returned may know no more than this node.
+    private const int MemberCountMax = 3;
+
+    // The others may be gone for good.
+    private static readonly TimeSpan _waitTime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(1);
+
+    private Instant _giveUpAt = Instant.Never;
+    private int _round;
+    private bool _isFetching;
+
+    /// <summary>No comparison is open.</summary>
+    public bool IsCurrent => _giveUpAt == Instant.Never;
+
+    public override Instant Deadline => Instant.Min(DueAt, _giveUpAt);
+
+    /// <summary>Begins a comparison with several members. Their earlier answers no longer count.</summary>
+    public void Compare(Instant now) => (_round, DueAt, _giveUpAt) = (_round + 1, now, now + _waitTime);
+
+    /// <summary>A member may have joined, and can be asked at once.</summary>
+    public void OnMemberChanged(Instant now) => DueAt = DueAt == Instant.Never ? DueAt : now;
+
+    /// <summary>A state exchange has shown the sum over a member's table.</summary>
+    public void OnSum(ByteString name, ulong sum, Instant now)
+    {
+        if (sum != 0 && sum != table.Sum && !_isFetching && members.Find(name.Span) is { } member)
+        {
+            _isFetching = true;
+            Fetch(member, now, (_, _) => _isFetching = false);
+        }
+    }
+
+    /// <summary>Answers a member. The answer of a node without an event store is empty, and does not count.</summary>
+    public void Respond(StreamCall call, bool hasStore)
+    {
+        using ByteBuffer response = new();
+        response.WriteByte((byte)SerfMessageType.KeptTable);
+        if (hasStore)
+        {
+            table.WriteRecords(response);
+        }
+
+        call.Respond(response.Written);
+    }
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        List<ClusterMember> able = members.FindOthers(
+            one => one is { Status: MemberStatus.Alive, Release.IsAtLeast119: true } && mayHaveStore(one));
+        bool hasJoined = absent.HasMetMember || !Node.Options.ExpectsPeers;
+        if ((able.Count == 0 && hasJoined && !absent.ExpectsAny(now)) || _giveUpAt <= now)
+        {
+            End(now);
+            return;
+        }
+
+        (int round, int openCount, bool isAnswered) = (++_round, Math.Min(able.Count, MemberCountMax), false);
+        DueAt = openCount == 0 ? now + _retryInterval : DueAt;
+        for (int left = openCount; left > 0; left--)
+        {
+            int index = Node.Random.Next(able.Count);
+            Fetch(able[index], now, Fetched);
+            able.RemoveAt(index);
+        }
+
+        void Fetched(bool isSuccess, Instant at)
+        {
+            isAnswered |= isSuccess;
+            if (--openCount > 0 || round != _round)
+            {
+                return;
+            }
+
+            DueAt = at + _retryInterval;
+            if (isAnswered)
+            {
+                End(at);
+            }
+        }
+    }
+
+    private void End(Instant now)
+    {
+        (_round, DueAt, _giveUpAt) = (_round + 1, Instant.Never, Instant.Never);
+        onCurrent(now);
+    }
+
+    private void Fetch(ClusterMember member, Instant now, Action<bool, Instant> onCompleted)
+    {
+        if (!peers.Call(member, [(byte)SerfMessageType.KeptTable], now, Handle))
+        {
+            Node.Later(at => onCompleted(false, at));
+        }
+
+        void Handle(PeerOutcome outcome, Instant at)
+        {
+            using ByteBuffer? response = outcome.Response;
+            ReadOnlySpan<byte> bytes = response is null ? default : response.Written;
+            VarintReader parts = new(bytes is [(byte)SerfMessageType.KeptTable, ..] ? bytes[1..] : default);
+            List<UserEvent> records = KeptTable.ReadRecords(ref parts);
+            if (!parts.IsDamaged)
+            {
+                records.ForEach(record => take(record, at));
+            }
+
+            onCompleted(!parts.IsDamaged, at);
+        }
+    }
+}

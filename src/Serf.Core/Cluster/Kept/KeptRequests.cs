@@ -1,0 +1,145 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.Kept;
+
+/// <summary>
+/// Compares this node's handlers with the table (<c>docs/protocol/kept.md#runs</c>). If one is behind, the node sends
+/// the record to itself. The run then has the order, retries, files and results of any stored event.
+/// </summary>
+/// <param name="save">Runs when the table has changed.</param>
+internal sealed class KeptRequests(
+    NodeContext node, KeptTable table, KeptExchange exchange, KeptRequests.Sender send,
+    Action<Tags, Instant> setTags, Action<Instant> save)
+    : NodePart(node)
+{
+    // After a request that has started no handler, as when no live member has the files.
+    private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(10), TimeSpan.FromMinutes(10));
+
+    // No end is reported for an event that an operator has skipped.
+    private static readonly TimeSpan _timeout = TimeSpan.FromHours(1);
+
+    private readonly List<Request> _requests = [];
+    private List<KeptName> _states = [];
+    private Tags _tags = Tags.Empty;
+
+    /// <summary>Sends an event, and calls back with null or the reason why it was not sent.</summary>
+    public delegate void Sender(ByteString wireName, byte[]? payload, Action<string?> onCompleted, Instant now);
+
+    /// <summary>Passes the names, and whether the table is current, to <see cref="KeptRuns.Update"/>.</summary>
+    public Action<List<KeptName>, bool>? Tell { get; set; }
+
+    /// <summary>The table has changed, or a comparison has begun or ended.</summary>
+    public void Update() => Tell?.Invoke(
+        table.Entries.ConvertAll(static entry => new KeptName(entry.Name, entry.Serial, entry.IsDeleted)),
+        exchange.IsCurrent);
+
+    /// <summary>This node's tags have changed.</summary>
+    public void Wake(Instant now) => DueAt = _states.Count == 0 ? DueAt : now;
+
+    /// <summary>Takes the answer of the handlers.</summary>
+    /// <param name="over">The event for which a handler has run for the last time; null for none.</param>
+    public void Report(List<KeptName> states, UserEvent? over, Instant now)
+    {
+        (_states, DueAt) = (states, now);
+        if (over is null || table.Find(over.Name) is not { } entry)
+        {
+            return;
+        }
+
+        ulong content = KeptVersion.ContentOf(over);
+        if (content != entry.Content && states.Exists(one => one.Name == over.Name && one.Content == content))
+        {
+            (entry.Content, entry.Label) = (content, KeptEntry.LabelOf(over));
+            save(now);
+        }
+
+        if (over.Keep is { Step: KeepStep.Record } mark)
+        {
+            _requests.Find(one => one.Entry == entry && one.Serial == mark.Serial)?.End(now);
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        _requests.RemoveAll(request => request.Entry.Serial != request.Serial);
+        List<KeyValuePair<ByteString, ByteString>> tags = [];
+        List<string> failed = [];
+        foreach (KeptName state in _states)
+        {
+            if (table.Find(state.Name) is not { IsDeleted: false } entry)
+            {
+                continue;
+            }
+
+            failed.AddRange(state.Content == KeptVersion.Failed ? [entry.Name.ToString()] : []);
+            if (state.Content > KeptVersion.Failed)
+            {
+                tags.Add(Tag(KeptEntry.TagPrefix + entry.Name, entry.LabelOf(state.Content)));
+            }
+
+            if (entry.Record is { } record && state.Serial < entry.Serial && exchange.IsCurrent && Node.IsAlive
+                && record.Target?.Selects(Node.Name, Node.Tags) != false)
+            {
+                Ask(entry, record, now);
+            }
+        }
+
+        tags.AddRange(failed.Count > 0 ? [Tag(KeptEntry.FailedTag, string.Join(',', failed))] : []);
+        if (Tags.From(tags) is { } wanted && !wanted.IsSameAs(_tags))
+        {
+            _tags = wanted;
+            Node.Later(at => setTags(wanted, at));
+        }
+    }
+
+    private static KeyValuePair<ByteString, ByteString> Tag(string key, string value) =>
+        new(ByteString.FromText(key), ByteString.FromText(value));
+
+    private void Ask(KeptEntry entry, UserEvent record, Instant now)
+    {
+        if (_requests.Find(one => one.Entry == entry) is not { } request)
+        {
+            _requests.Add(request = new Request(entry, entry.Serial) { RepeatAt = now });
+        }
+
+        if (request.RepeatAt <= now)
+        {
+            (request.RepeatAt, request.Count) = (now + _timeout, request.Count + 1);
+            Node.Log.Write(LogLevel.Info, $"serf: Running the kept event {entry.Name} {KeptEntry.LabelOf(record)}");
+            ByteString name = new EventTarget([Node.Name], EventTarget.In(record.WireName).WireTags)
+                .AddTo(EventTarget.NameIn(record.WireName));
+            Node.Later(at => send(name, record.Payload is [] ? null : record.Payload, Sent, at));
+        }
+
+        DueAt = Instant.Min(DueAt, request.RepeatAt);
+
+        void Sent(string? error)
+        {
+            if (error is not null)
+            {
+                Node.Log.Write(LogLevel.Warn, $"serf: Cannot run the kept event {entry.Name} yet: {error}");
+                request.End(now);
+                Wake(now);
+            }
+        }
+    }
+
+    private sealed class Request(KeptEntry entry, ulong serial)
+    {
+        public KeptEntry Entry => entry;
+
+        public ulong Serial => serial;
+
+        public int Count { get; set; }
+
+        public Instant RepeatAt { get; set; }
+
+        public void End(Instant now) => RepeatAt = now + _backoff.DelayAfter(Count - 1);
+    }
+}

@@ -1,0 +1,141 @@
+using System;
+using System.Buffers.Binary;
+using System.Collections.Generic;
+using System.IO.Hashing;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Kept;
+
+/// <summary>The records of kept events, and their file (<c>docs/protocol/kept.md#table</c>).</summary>
+internal sealed class KeptTable
+{
+    /// <summary>Names, with the deleted ones. Two sides of a partition may each have kept the most that they can.</summary>
+    public const int EntryCountMax = 64;
+
+    public const int FileSizeMax = EntryCountMax * 3 * Limits.UserEventSizeMax;
+
+    private const byte Version = 1;
+
+    /// <summary>Ordered by name.</summary>
+    public List<KeptEntry> Entries { get; } = [];
+
+    /// <summary>Equal for tables with the same latest records; 0 without any.</summary>
+    public ulong Sum
+    {
+        get
+        {
+            ulong sum = 0;
+            Entries.ForEach(entry => sum += entry.Latest?.Id.Mixed ?? 0);
+            return sum;
+        }
+    }
+
+    /// <summary>The records and deletions that follow, as <see cref="WriteRecords"/> writes them.</summary>
+    public static List<UserEvent> ReadRecords(ref VarintReader parts)
+    {
+        List<UserEvent> records = [];
+        for (ulong count = parts.Number(2 * EntryCountMax); count > 0; count--)
+        {
+            UserEvent record = new(0, ByteString.Copy(parts.Text()), parts.Text().ToArray(), coalesce: false);
+            if (record.IsKeptRecord && record.WireName.Length + record.Payload!.Length <= Limits.UserEventSizeMax)
+            {
+                records.Add(record);
+            }
+        }
+
+        return records;
+    }
+
+    public KeptEntry? Find(ByteString name) => Entries.Find(entry => entry.Name == name);
+
+    /// <returns>Null if there is no room for the name.</returns>
+    public KeptEntry? Use(ByteString name)
+    {
+        if (Find(name) is { } found)
+        {
+            return found;
+        }
+
+        if (Entries.Count == EntryCountMax)
+        {
+            KeptEntry? oldest = null;
+            Entries.ForEach(one => oldest = one.IsDeleted && !(oldest?.Serial <= one.Serial) ? one : oldest);
+            if (oldest is null)
+            {
+                return null;
+            }
+
+            Entries.Remove(oldest);
+        }
+
+        KeptEntry entry = new(name);
+        Entries.Insert(Entries.FindLastIndex(one => one.Name < name) + 1, entry);
+        return entry;
+    }
+
+    public List<UserEvent> Records()
+    {
+        List<UserEvent> records = [];
+        foreach (KeptEntry entry in Entries)
+        {
+            records.AddRange(entry.Latest is null ? [] : entry.Before is null ? [entry.Latest] : [entry.Latest, entry.Before]);
+        }
+
+        return records;
+    }
+
+    public void WriteRecords(ByteBuffer output)
+    {
+        List<UserEvent> records = Records();
+        Varint.Write((ulong)records.Count, output);
+        foreach (UserEvent record in records)
+        {
+            Varint.WriteText(record.WireName.Span, output);
+            Varint.WriteText(record.Payload, output);
+        }
+    }
+
+    public byte[] ToFile()
+    {
+        using ByteBuffer output = new();
+        output.WriteByte(Version);
+        WriteRecords(output);
+        foreach (KeptEntry entry in Entries)
+        {
+            Varint.WriteText(entry.Name.Span, output);
+            Varint.Write(entry.BegunSerial, output);
+            Varint.Write(entry.BegunContent, output);
+            Varint.Write(entry.Content, output);
+            Varint.WriteText(ByteString.FromText(entry.Label).Span, output);
+        }
+
+        Varint.WriteFixed(Crc32.HashToUInt32(output.Written), sizeof(uint), output);
+        return output.Written.ToArray();
+    }
+
+    /// <returns>False if the file is damaged.</returns>
+    /// <exception cref="SerfException">A later release has written it.</exception>
+    public bool TryLoad(ReadOnlySpan<byte> file)
+    {
+        if (file.Length <= sizeof(uint)
+            || BinaryPrimitives.ReadUInt32LittleEndian(file[^sizeof(uint)..]) != Crc32.HashToUInt32(file[..^sizeof(uint)]))
+        {
+            return false;
+        }
+
+        if (file[0] != Version)
+        {
+            throw new SerfException("the file 'kept' of the event store is from a later release. Upgrade Serf");
+        }
+
+        VarintReader parts = new(file[1..^sizeof(uint)]);
+        ReadRecords(ref parts).ForEach(record => Use(record.Name)?.Add(record));
+        while (!parts.Rest.IsEmpty && Use(ByteString.Copy(parts.Text())) is { } entry)
+        {
+            (entry.BegunSerial, entry.BegunContent, entry.Content) = (parts.Number(), parts.Number(), parts.Number());
+            entry.Label = ByteString.Copy(parts.Text()).ToString();
+        }
+
+        return true;
+    }
+}

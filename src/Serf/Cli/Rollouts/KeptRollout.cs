@@ -1,0 +1,85 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Signing;
+using Serf.Cluster;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
+
+namespace Serf.Cli.Rollouts;
+
+/// <summary>The steps before and after the batches of a kept rollout (<c>docs/protocol/kept.md#events</c>).</summary>
+/// <param name="follow">The request for results, without the ID.</param>
+internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag sign, FollowRunsRequest follow)
+{
+    // The node's release and lifetime share the room for tags.
+    private const int TagReserve = 32;
+
+    /// <summary>The default of <c>-expect</c>. Nodes that are down get the record when they return.</summary>
+    public static Expectation Expectation => Expectation.All with { IsOfLiving = true };
+
+    /// <summary>The mark of a step that is later than all that the agent has seen for the name.</summary>
+    public static KeepMark Mark(KeepStep step, KeptStatus? status) => new(
+        step, Math.Max((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), (status?.Serial ?? 0) + 1));
+
+    /// <summary>Sends the batches, and the record if they have succeeded.</summary>
+    /// <param name="request">Its target has the mark of the batches.</param>
+    /// <returns>The exit code.</returns>
+    public int Run(Rollout rollout, ClusterSelection selection, EventRequest request)
+    {
+        string label = KeptEntry.LabelOf(new UserEvent(0, request.Target!.AddTo(request.Name), request.Payload, false));
+        CheckTagRoom(selection.All().FindAll(selection.Matches), request.Name, label);
+        if (rollout.Run(client) != 0)
+        {
+            return 1;
+        }
+
+        EventTarget target = request.Target.With(request.Target.Keep! with { Step = KeepStep.Record });
+        Send(request with { Target = target }, rollout.Succeeded);
+        List<RpcMember> down = selection.All().FindAll(
+            member => selection.Matches(member) && !ClusterSelection.IsAlive(member) && member.IsExpected);
+        string rest = down.Count > 0 ? " Down: " + NameList.Of(down.ConvertAll(static one => one.Name)) : "";
+        context.Error.Write(VisibleText.Of($"Kept {request.Name} {label}. New nodes run it when they join.{rest}") + "\n");
+        return 0;
+    }
+
+    /// <summary>Sends a record or a deletion, and waits until these nodes have synced it.</summary>
+    /// <exception cref="CommandException">One of them has not.</exception>
+    public void Send(EventRequest request, List<string> nodes)
+    {
+        string id = client.Publish(sign.Sign(request with { Coalesce = false }));
+        Dictionary<string, EventReport> reports = [];
+        client.ReadReports(follow with { Id = id }, (node, report) => reports[node] = report);
+
+        // A node without an event store keeps nothing.
+        nodes = nodes.FindAll(
+            node => reports.GetValueOrDefault(node) is not ({ IsSuccess: true } or { State: RunState.NoHandler }));
+        if (nodes is [{ } first, ..])
+        {
+            string reason = reports.GetValueOrDefault(first) is { Results: [.., { } last] } ? last.Failure : "no answer";
+            throw new CommandException(VisibleText.Of(
+                $"Error: {NameList.Of(nodes)} did not confirm the record ({reason}). Other nodes may have it. "
+                + "See 'serf kept', and repeat the command"));
+        }
+    }
+
+    private static void CheckTagRoom(List<RpcMember> members, ByteString name, string label)
+    {
+        KeyValuePair<ByteString, ByteString> tag =
+            new(ByteString.FromText(KeptEntry.TagPrefix + name), ByteString.FromText(label));
+        members = members.FindAll(member => ClusterSelection.IsAlive(member)
+            && TagsCodec.Encode(Tags.From([.. member.Tags.Entries, tag]), SerfOptions.ProtocolVersionMax).Length
+                > Limits.MetaSizeMax - TagReserve);
+        if (members.Count > 0)
+        {
+            throw new CommandException(VisibleText.Of(
+                $"Error: no room for the tag {tag.Key} on {NameList.Of(members.ConvertAll(static one => one.Name))}: "
+                + $"a node's tags have at most {Limits.MetaSizeMax} bytes. Nothing was sent"));
+        }
+    }
+}
