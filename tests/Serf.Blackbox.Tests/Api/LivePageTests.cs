@@ -323,6 +323,43 @@ public sealed class LivePageTests : BlackboxTest
     }
 
     [Fact]
+    public void Kept_events_are_shown_as_text_with_the_nodes_that_lack_them()
+    {
+        Require.Browser();
+        const string Name = "<img src>";
+        string signers = Write("signers.json", "{}");
+        string[] Flags(string name) =>
+        [
+            $"-event-store={PathOf(name)}", $"-config-file={signers}",
+            $"-event-handler=user:{Name}=test \"$(cat)\" != $SERF_SELF_NAME",
+        ];
+        Agent first = StartServing("first", Flags("first"));
+        Start("second", [$"-join={first.Gossip}", .. Flags("second")]);
+        Browser browser = Open(first);
+        browser.AwaitText("#verdict", "All 2 members alive");
+        Assert.Equal(string.Empty, browser.Text("#kept"));
+
+        first.Run("event", "-keep", Name, "v1");
+        first.Run("event", "-keep", Name, "<img>");
+        browser.AwaitText("#kept", $"{Name} kept <img>, before v1\n");
+        browser.AwaitText("#kept .good", "2 of 2");
+
+        Assert.Equal(1, first.Cli("event", "-keep", Name, "second").ExitCode);
+        browser.AwaitText("#kept", "0 of 2; first: second; second: failed");
+        browser.AwaitText("#kept", "A rollout has not finished.");
+
+        string key = first.Run("keygen", "-sign", PathOf("key")).Trim();
+        Write("signers.json", $$"""{"signers": {"*": ["ops:{{key}}"]} }""");
+        first.Run("reload");
+        browser.AwaitText("#kept .bad", "New nodes refuse it: it is not signed");
+        Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
+
+        first.Run("kept", "-delete", $"-sign={PathOf("key")}", Name);
+        Eventually.True("the list is hidden", TimeSpan.FromSeconds(20), () => browser.Text("#kept").Length == 0);
+        Assert.Empty(browser.Surprises);
+    }
+
+    [Fact]
     public void Jobs_do_not_hide_a_failed_deploy_even_after_a_restart()
     {
         Require.Browser();

@@ -219,9 +219,9 @@ public sealed class CliTests : BlackboxTest
         string[] commands =
         [
             "init", "invite", "join", "members", "run", "event", "query", "top", "history", "agent", "leave",
-            "completion", "decode", "dial-stdio", "force-leave", "handlers", "info", "install", "keygen", "keys",
-            "monitor", "once", "queue", "reachability", "reload", "reset", "rtt", "settings", "tags", "version", "wait",
-            "watch",
+            "completion", "decode", "dial-stdio", "force-leave", "handlers", "info", "install", "kept", "keygen",
+            "keys", "monitor", "once", "queue", "reachability", "reload", "reset", "rtt", "settings", "tags", "version",
+            "wait", "watch",
         ];
         string[] listed = text.Split('\n')
             .Where(line => line.StartsWith("    ", StringComparison.Ordinal) && char.IsAsciiLetter(line[4]))

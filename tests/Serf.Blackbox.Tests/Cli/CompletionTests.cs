@@ -26,7 +26,7 @@ public sealed class CompletionTests : BlackboxTest
 
     [Theory]
     [InlineData("members", "mem")]
-    [InlineData("keygen keys", "ke")]
+    [InlineData("kept keygen keys", "ke")]
     [InlineData("-help", "-h")]
     [InlineData("-format=", "members", "-f")]
     [InlineData("--format=", "members", "--f")]

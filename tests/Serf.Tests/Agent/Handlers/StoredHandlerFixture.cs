@@ -12,6 +12,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Repair;
 using Serf.Primitives;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Tests.Agent.Handlers;
@@ -34,10 +35,12 @@ public abstract class StoredHandlerFixture : IDisposable
     protected StoredHandlerFixture()
     {
         _files = new StoreDirectory(Places);
-        Store = StoreLoader.Open(_files, new StoreOptions { Node = ByteString.FromText("n1") }, Observer);
+        Store = StoreLoader.Open(_files, new StoreOptions { Node = Node }, Observer);
         Observer.Reading = (queue, position) => ThreadPool.QueueUserWorkItem(_ => Read(queue, position));
         Runner = NewRunner();
     }
+
+    private protected static ByteString Node { get; } = ByteString.FromText("n1");
 
     private protected string Log => Path.Combine(Folder, "log");
 
@@ -113,14 +116,20 @@ public abstract class StoredHandlerFixture : IDisposable
         for (int number = 0; number < count; number++)
         {
             byte[] payload = Encoding.ASCII.GetBytes($"{Store.End}");
-            UserEvent sent = new(Store.End + 1, ByteString.FromText("item"), payload, coalesce: false);
-            lock (_gate)
-            {
-                Assert.Null(Store.Append([sent], 1));
-            }
-
-            Runner.Invoke(HandlerFixture.Invocation(sent));
+            Send(ByteString.FromText("item"), payload);
         }
+    }
+
+    private protected void Send(ByteString wireName, byte[] payload)
+    {
+        UserEvent sent = new(Store.End + 1, wireName, payload, coalesce: false);
+        sent.CheckTarget(Node, Tags.Empty);
+        lock (_gate)
+        {
+            Assert.Null(Store.Append([sent], 1));
+        }
+
+        Runner.Invoke(HandlerFixture.Invocation(sent));
     }
 
     private void Read(StoredEventQueue queue, ulong position)
@@ -131,6 +140,7 @@ public abstract class StoredHandlerFixture : IDisposable
             Store.Read(ref position, found);
         }
 
+        found.ForEach(one => one.CheckTarget(Node, Tags.Empty));
         Runner.Do(scheduler => scheduler.Fill(queue, found.ConvertAll(one => HandlerFixture.Invocation(one)), position, 0));
     }
 

@@ -48,6 +48,7 @@ public sealed class ReadOnlyCommandTests : IDisposable
     [InlineData("info")]
     [InlineData("handlers")]
     [InlineData("history")]
+    [InlineData("kept")]
     [InlineData("wait -alive=1")]
     public void A_command_that_only_reads_succeeds(string line) => Assert.Equal(0, Run("look", line.Split(' ')).Status);
 

@@ -1,0 +1,168 @@
+using System;
+using System.Buffers.Binary;
+using System.Collections.Generic;
+using System.IO;
+using System.IO.Hashing;
+using System.Linq;
+using System.Text;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Kept;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Kept;
+
+// An agent wrote the files of version 1 after four rollouts: deploy v1 and v2 with a file and a filter, config c1, and
+// config bad, which failed.
+public sealed class KeptTableTests
+{
+    private static readonly ByteString _deploy = ByteString.FromText("deploy");
+    private static readonly ByteString _config = ByteString.FromText("config");
+
+    [Fact]
+    public void A_table_of_version_1_is_read_and_written_as_it_was()
+    {
+        KeptTable table = Loaded();
+
+        Assert.Equal([_config, _deploy], table.Entries.Select(entry => entry.Name));
+        (KeptEntry config, KeptEntry deploy) = (table.Entries[0], table.Entries[1]);
+        Assert.Equal(("c1 -", true, "c1"), (Describe(config), config.IsUnfinished, config.Label));
+        Assert.Equal(("v2 v1", false, "v2"), (Describe(deploy), deploy.IsUnfinished, deploy.Label));
+        Assert.Equal((1798565833693UL, "role=^web$"), (deploy.Serial, deploy.Record!.Target!.ToString()));
+        Assert.NotNull(deploy.Record.Files);
+        Assert.Equal(KeptVersion.ContentOf(deploy.Record), deploy.Content);
+        Assert.Equal(Version1("kept"), table.ToFile());
+    }
+
+    [Fact]
+    public void A_progress_of_version_1_is_read_and_written_as_it_was()
+    {
+        byte[] stored = Version1("progress")[..HandlerProgress.StoredSize];
+        KeptTable table = Loaded();
+        HandlerProgress progress = new();
+
+        Assert.True(progress.TryRead(stored));
+
+        (KeptVersion config, KeptVersion deploy) = (progress.Kept.Find(_config)!, progress.Kept.Find(_deploy)!);
+        Assert.Equal((table.Entries[0].BegunSerial, KeptVersion.Failed), (config.Serial, config.Content));
+        Assert.Equal((table.Entries[1].Serial, table.Entries[1].Content), (deploy.Serial, deploy.Content));
+        Assert.Null(progress.Kept.Find(ByteString.FromText("other")));
+        byte[] written = new byte[HandlerProgress.StoredSize];
+        progress.Write(written);
+        Assert.Equal(stored, written);
+    }
+
+    [Fact]
+    public void A_full_progress_has_room_for_all_kept_names_and_drops_one_that_is_no_longer_kept()
+    {
+        List<ByteString> names = [.. Enumerable.Range(0, 9).Select(number => ByteString.FromText($"name{number}"))];
+        List<ByteString> kept = [.. names.Where((_, index) => index != 3)];
+        HandlerProgress progress = new();
+        names.ForEach(name => progress.Kept.Add(name, kept).Serial = 7);
+        for (ulong position = 0; position < 32; position++)
+        {
+            progress.Take(position);
+            progress.Begin(position);
+        }
+
+        byte[] stored = new byte[HandlerProgress.StoredSize];
+        progress.Write(stored);
+        HandlerProgress again = new();
+
+        Assert.True(again.TryRead(stored));
+        Assert.Equal(kept, names.Where(name => again.Kept.Find(name)?.Serial == 7));
+        Assert.Equal(progress.Open, again.Open);
+    }
+
+    [Fact]
+    public void A_table_that_is_damaged_or_cut_short_yields_nothing()
+    {
+        byte[] file = Version1("kept");
+        KeptTable table = new();
+        for (int index = 0; index < file.Length; index++)
+        {
+            Assert.False(table.TryLoad(file.AsSpan(..index)));
+            file[index] ^= 3;
+            Assert.False(table.TryLoad(file));
+            file[index] ^= 3;
+        }
+
+        Assert.Empty(table.Entries);
+    }
+
+    [Fact]
+    public void A_table_of_a_later_version_is_refused()
+    {
+        byte[] file = Version1("kept");
+        file[0] = 2;
+        BinaryPrimitives.WriteUInt32LittleEndian(file.AsSpan(^4..), Crc32.HashToUInt32(file.AsSpan(..^4)));
+
+        SerfException refusal = Assert.Throws<SerfException>(() => new KeptTable().TryLoad(file));
+
+        Assert.Contains("from a later release", refusal.Message, StringComparison.Ordinal);
+    }
+
+    // The payloads of records in the order of their serials; a dash is a deletion.
+    [Theory]
+    [InlineData("v1 v2 v3 v4", "v4 v3")]
+    [InlineData("v1 v2 v2 v2", "v2 v1")]
+    [InlineData("v1 v2 v3 v1 v1", "v1 v3")]
+    [InlineData("v1 v1", "v1 -")]
+    [InlineData("v1 v2 -", "- -")]
+    [InlineData("v1 - v2 v3", "v3 v2")]
+    public void Records_give_the_same_entry_in_any_order(string payloads, string expected)
+    {
+        UserEvent[] records = [.. payloads.Split(' ').Select((payload, index) => RecordOf(index + 1, payload))];
+        KeptEntry first = EntryOf(records);
+
+        Assert.All(Orders(records).Select(EntryOf), entry =>
+        {
+            Assert.Equal(expected, Describe(entry));
+            Assert.Equal((first.Serial, first.Before?.Id), (entry.Serial, entry.Before?.Id));
+            Assert.DoesNotContain(records, entry.Add);
+        });
+    }
+
+    [Fact]
+    public void Of_two_records_with_one_serial_the_same_wins_in_either_order()
+    {
+        UserEvent[] records = [RecordOf(5, "left"), RecordOf(5, "right")];
+
+        Assert.Single(Orders(records).Select(order => Describe(EntryOf(order))).Distinct());
+    }
+
+    private static byte[] Version1(string name) =>
+        File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Kept/version1", name));
+
+    private static KeptTable Loaded()
+    {
+        KeptTable table = new();
+        Assert.True(table.TryLoad(Version1("kept")));
+        return table;
+    }
+
+    private static UserEvent RecordOf(int serial, string payload)
+    {
+        KeepMark mark = new(payload == "-" ? KeepStep.Deletion : KeepStep.Record, (ulong)serial);
+        byte[] bytes = payload == "-" ? [] : Encoding.ASCII.GetBytes(payload);
+        return new UserEvent(0, new EventTarget([], Tags.Empty).With(mark).AddTo(_deploy), bytes, coalesce: false);
+    }
+
+    private static KeptEntry EntryOf(UserEvent[] records)
+    {
+        KeptEntry entry = new(_deploy);
+        Array.ForEach(records, record => entry.Add(record));
+        return entry;
+    }
+
+    private static string Describe(KeptEntry entry) => $"{LabelOf(entry.Record)} {LabelOf(entry.Before)}";
+
+    private static string LabelOf(UserEvent? record) => record is null ? "-" : KeptEntry.LabelOf(record);
+
+    private static IEnumerable<UserEvent[]> Orders(UserEvent[] records) => records.Length == 0
+        ? [[]]
+        : records.SelectMany((first, index) =>
+            Orders([.. records[..index], .. records[(index + 1)..]]).Select(rest => rest.Prepend(first).ToArray()));
+}
