@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Once;
 using Serf.Cluster.Results;
 using Serf.Cluster.Store;
@@ -10,11 +11,12 @@ using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
 using Serf.Primitives;
 using Serf.Simulation.Nodes;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Agents;
 
 /// <summary>The event store of a <see cref="SimAgent"/>, the files beside it, and the thread of their disk.</summary>
-internal sealed class AgentStore : IStoreRunner, IStoredResults
+internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
 {
     private readonly SimAgent _agent;
     private readonly Lane _thread;
@@ -43,6 +45,11 @@ internal sealed class AgentStore : IStoreRunner, IStoredResults
         Events.Synced = () => _agent.Handlers.Do(static scheduler => scheduler.Table.SaveCheckpoints());
         Events.FirstNeeded = () => _agent.Handlers.FirstNeeded;
         _agent.Host.Serf.KeepMembers(machine.Members, WriteMembers, _agent.Now, machine.Place);
+        if (machine.Release.IsAtLeast119)
+        {
+            _agent.Host.Serf.Kept.Open(machine.Kept, this, _agent.Now);
+        }
+
         machine.RecordedCommands.ForEach(
             run => Add(run.Event.Id, RunResults.OfInterruptedCommand(run.Handler, _agent.WallTime)));
         machine.RecordedCommands.Clear();
@@ -90,6 +97,15 @@ internal sealed class AgentStore : IStoreRunner, IStoredResults
         AuxiliaryRecords.Write(id, result, record);
         _ = Events.AddNotes(record.Written.ToArray());
     });
+
+    void IKeptHost.Save(byte[] content, Action<string?, Instant> onCompleted) => RunSynced(() =>
+    {
+        bool isFull = _agent.Machine.Store!.IsFull;
+        _agent.Machine.Kept = isFull ? _agent.Machine.Kept : content;
+        _agent.Post(now => onCompleted(isFull ? "no space left on device" : null, now));
+    });
+
+    void IKeptHost.SetTags(Tags tags, Instant now) => _agent.KeptTags = tags;
 
     private void WriteMembers(byte[] content, Action onCompleted) => RunSynced(() =>
     {

@@ -110,6 +110,12 @@ internal sealed class Machine
     /// <summary>The file of <see cref="PersistedMembers"/>.</summary>
     public byte[] Members { get; set; } = [];
 
+    /// <summary>The file of the table of kept events.</summary>
+    public byte[] Kept { get; set; } = [];
+
+    /// <summary>How often its event store was deleted.</summary>
+    public int WipeCount { get; private set; }
+
     /// <summary>The fingerprint of where its data is; 0 for unknown. A copy of a whole disk may keep it.</summary>
     public ulong Place { get; set; }
 
@@ -201,7 +207,8 @@ internal sealed class Machine
     public void WipeStore()
     {
         (Store, Checkpoints) = (new StoreDisk(Cluster.Random), NoCheckpoints());
-        (Votes.Content, Signatures, Members) = ([], [], []);
+        (Votes.Content, Signatures, Members, Kept) = ([], [], [], []);
+        WipeCount++;
     }
 
     /// <summary>Before the first start: takes copies of another machine's snapshot, members and votes.</summary>

@@ -14,6 +14,7 @@ using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Nodes;
 using Serf.Simulation.Stores;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Agents;
 
@@ -70,6 +71,9 @@ internal sealed class SimAgent : IHandlerLinkHost
     public Instant StartedAt { get; }
 
     public Instant EndedAt { get; private set; } = Instant.Never;
+
+    /// <summary>The tags that show its versions of kept events. The simulator does not gossip them.</summary>
+    public Tags KeptTags { get; set; } = Tags.Empty;
 
     public bool IsKilled { get; private set; }
 

@@ -9,6 +9,7 @@ using Serf.Simulation.Events;
 using Serf.Simulation.Faults;
 using Serf.Simulation.Files;
 using Serf.Simulation.Jobs;
+using Serf.Simulation.Kept;
 using Serf.Simulation.Once;
 using Serf.Simulation.Reports;
 using Serf.Simulation.Verdicts;
@@ -67,6 +68,7 @@ internal sealed class FullWorld(
             new FileWorkload(
                 cluster) { IsSigned = random.Below(2) == 0, HasJobs = earlierSlot < 0 && random.Below(2) == 0 },
             new CommandWorkload(cluster) { SkewMax = random.Swarm(1000, 10_000), OutputSizeMax = 20_000 },
+            new KeptWorkload(cluster) { IsSigned = random.Below(2) == 0 },
         ];
         WaitingClients clients = new(cluster);
         workloads.ForEach(workload => workload.Accepted = clients.Await);
