@@ -14,7 +14,17 @@ internal sealed partial class SerfNode
     public KeptEvents Kept { get; }
 
     /// <summary>The kept names, with the deleted ones, and the version that each member has.</summary>
-    public List<KeptStatus> KeptStatuses(Instant now) => Kept.Table.Entries.ConvertAll(entry =>
+    public List<KeptStatus> KeptStatuses(Instant now)
+    {
+        List<KeptEntry> refused = Kept.Refused.Entries.FindAll(one => Kept.Table.Find(one.Name) is null);
+        return
+        [
+            .. Kept.Table.Entries.ConvertAll(entry => StatusOf(entry, now)),
+            .. refused.ConvertAll(entry => StatusOf(entry, now) with { Serial = 0 }),
+        ];
+    }
+
+    private KeptStatus StatusOf(KeptEntry entry, Instant now)
     {
         Admission? admission = AdmissionOf(entry.Record);
         List<KeptNode> nodes = KeptStatus.NodesOf(
@@ -32,7 +42,7 @@ internal sealed partial class SerfNode
             GoesBack = goesBack,
             IsBeforeVerified = AdmissionOf(entry.Before) is { Rejection: null },
         };
-    });
+    }
 
     private Admission? AdmissionOf(UserEvent? record) =>
         record is null ? null : _node.Effects.Gate?.Admit(record, _node.WallTime);

@@ -322,7 +322,7 @@ internal sealed class SerfAgent
 
     /// <summary>Applies the signers, handlers, tags and retry join of a new configuration.</summary>
     /// <inheritdoc cref="AgentTags.Reload" path="/param"/>
-    public void Reload(AgentOptions options, Action<string> failed, Action<string?> applied)
+    public void Reload(AgentOptions options, Action<string> warn, Action<string> failed, Action<string?> applied)
     {
         new ProtectedNamesFile(_options.Config, _log).Save(options);
         Protection protection = new(options);
@@ -331,6 +331,7 @@ internal sealed class SerfAgent
         {
             protection.WriteTo(_log, LiveSettings.Protection);
             LiveSettings.Apply(options, protection);
+            _node.Kept.SignerWarnings().ForEach(warn);
             _joins.Reload(options);
             _tags.Reload(options.Tags, now, failed, applied);
             done.Set();

@@ -49,7 +49,8 @@ internal sealed class KeptProgress
     {
         if (_versions.Count == KeepMark.NameCountMax)
         {
-            _versions.RemoveAt(Math.Max(_versions.FindIndex(one => !kept.Exists(other => HashOf(other) == one.Name)), 0));
+            int spare = _versions.FindIndex(one => !kept.Exists(other => HashOf(other) == one.Name));
+            _versions.RemoveAt(Math.Max(spare, 0));
         }
 
         _versions.Add(new KeptVersion(HashOf(name)));

@@ -11,7 +11,7 @@ internal sealed record KeptName(ByteString Name, ulong Latest, bool IsDeleted)
     /// <summary>The lowest serial among the handlers; <see cref="ulong.MaxValue"/> without a handler.</summary>
     public ulong Serial { get; init; } = ulong.MaxValue;
 
-    /// <summary>As in <see cref="KeptVersion"/>. Handlers that differ count as running, unless one has failed.</summary>
+    /// <summary>As in <see cref="KeptVersion"/>. Handlers that differ count as running, or as failed.</summary>
     public ulong Content { get; init; }
 }
 
@@ -31,7 +31,7 @@ internal sealed class KeptRuns(HandlerTable table)
     private Action<List<KeptName>, UserEvent?>? _report;
 
     /// <param name="isCurrent">False while a later record may be on its way. Marked events wait then.</param>
-    /// <param name="report">Receives the state of the names now and at each change, with the event that is over.</param>
+    /// <param name="report">Receives the states now and at each change, with the event that is over.</param>
     public void Update(List<KeptName> names, bool isCurrent, Action<List<KeptName>, UserEvent?> report)
     {
         (_names, _isCurrent, _report) = (names, isCurrent, report);

@@ -48,7 +48,8 @@ internal sealed class KeptEntry(ByteString name)
     public bool IsDeleted => Record is null && !IsUnfinished;
 
     /// <summary>The version as tags show it: the payload, or a hash if that is empty, long or not one word.</summary>
-    public static string LabelOf(UserEvent userEvent) => userEvent.Payload is { Length: > 0 and <= LabelSizeMax } payload
+    public static string LabelOf(UserEvent userEvent) =>
+        userEvent.Payload is { Length: > 0 and <= LabelSizeMax } payload
         && !payload.AsSpan().ContainsAnyExceptInRange((byte)'!', (byte)'~') && !payload.AsSpan().Contains((byte)',')
             ? ByteString.Copy(payload).ToString()
             : HashLabelOf(KeptVersion.ContentOf(userEvent));

@@ -40,6 +40,9 @@ internal sealed class KeptEvents : NodePart
 
     public KeptTable Table { get; } = new();
 
+    /// <summary>The records that the signers have refused since the start. They are only shown.</summary>
+    public KeptTable Refused { get; } = new();
+
     public KeptExchange Exchange { get; }
 
     public KeptRequests Requests { get; }
@@ -115,25 +118,26 @@ internal sealed class KeptEvents : NodePart
     /// <summary>The disk has all that this record has changed.</summary>
     public bool IsSaved(EventId id) => !_unsaved.Contains(id) && !_saving.Contains(id);
 
-    /// <returns>Why a record that this node has received is not the latest on its disk; null if it is, or will be.</returns>
+    /// <returns>Why a received record is not the latest on the disk; null if it is, or will be.</returns>
     public string? RefusalOf(UserEvent record) => Check(record)
         ?? (Table.Find(record.Name) is not { } entry || entry.Serial < record.Keep!.Serial ? "the record was not stored"
             : entry.Latest!.WireName != record.WireName ? "a later rollout is kept"
             : IsSaved(record.Id) ? null
             : _saveError);
 
-    /// <summary>The signers have changed. Warns of records that a new node with the same ones would refuse.</summary>
-    public void ReviewSigners()
+    /// <returns>A warning for each record that a new node with this node's signers would refuse.</returns>
+    public List<string> SignerWarnings()
     {
+        List<string> warnings = [];
         foreach (KeptEntry entry in Table.Entries)
         {
             if (entry.Record is { } record && SignerErrorOf(record) is { } error)
             {
-                Node.Log.Write(
-                    LogLevel.Warn,
-                    $"serf: New nodes refuse the kept event '{entry.Name}': {error}. Repeat its command as a signer");
+                warnings.Add($"new nodes refuse the kept event '{entry.Name}': {error}. Let a signer repeat it");
             }
         }
+
+        return warnings;
     }
 
     /// <returns>Why this node does not send a marked event for a client; null if it does.</returns>
@@ -203,13 +207,16 @@ internal sealed class KeptEvents : NodePart
             return false;
         }
 
-        if ((Check(record) ?? ((entry = Table.Use(record.Name)) is null ? "too many names are kept" : null)) is { } error)
+        string? error = Check(record);
+        if (error is not null || (entry = Table.Use(record.Name)) is null)
         {
+            error ??= "too many names are kept";
             Node.ThrottledLog.Write(now, LogLevel.Warn, $"serf: Refusing the kept event '{record.Name}': {error}");
+            _ = SignerErrorOf(record) is not null && Refused.Use(record.Name)?.Add(record) == true;
             return false;
         }
 
-        if (!entry!.Add(record))
+        if (!entry.Add(record))
         {
             return false;
         }

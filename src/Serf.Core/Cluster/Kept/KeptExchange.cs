@@ -26,7 +26,9 @@ internal sealed class KeptExchange(
 
     private Instant _giveUpAt = Instant.Never;
     private int _round;
-    private bool _isFetching;
+
+    /// <summary>A member's table differs, and is being fetched.</summary>
+    public bool IsFetching { get; private set; }
 
     /// <summary>No comparison is open.</summary>
     public bool IsCurrent => _giveUpAt == Instant.Never;
@@ -42,10 +44,10 @@ internal sealed class KeptExchange(
     /// <summary>A state exchange has shown the sum over a member's table.</summary>
     public void OnSum(ByteString name, ulong sum, Instant now)
     {
-        if (sum != 0 && sum != table.Sum && !_isFetching && members.Find(name.Span) is { } member)
+        if (sum != 0 && sum != table.Sum && !IsFetching && members.Find(name.Span) is { } member)
         {
-            _isFetching = true;
-            Fetch(member, now, (_, _) => _isFetching = false);
+            IsFetching = true;
+            Fetch(member, now, (_, _) => IsFetching = false);
         }
     }
 

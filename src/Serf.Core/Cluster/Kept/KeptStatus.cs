@@ -31,7 +31,7 @@ internal sealed record KeptStatus(
     /// <summary>The agent's <c>signers</c> accept <see cref="Before"/>, and would refuse a forged one.</summary>
     public bool IsBeforeVerified { get; init; }
 
-    /// <summary>A rollback leads to <see cref="Before"/>. Otherwise it undoes an unfinished rollout or a canary.</summary>
+    /// <summary>A rollback leads to <see cref="Before"/>. Otherwise it restores the kept version.</summary>
     public bool GoesBack { get; init; }
 
     public bool IsDeleted => Record is null && !IsUnfinished;

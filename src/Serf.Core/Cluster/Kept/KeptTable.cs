@@ -9,7 +9,7 @@ namespace Serf.Cluster.Kept;
 /// <summary>The records of kept events, and their file (<c>docs/protocol/kept.md#table</c>).</summary>
 internal sealed class KeptTable
 {
-    /// <summary>Names, with the deleted ones. Two sides of a partition may each have kept the most that they can.</summary>
+    /// <summary>Names, with the deleted ones. Each side of a partition may have kept eight.</summary>
     public const int EntryCountMax = 64;
 
     public const int FileSizeMax = EntryCountMax * 3 * Limits.UserEventSizeMax;
@@ -78,7 +78,8 @@ internal sealed class KeptTable
         List<UserEvent> records = [];
         foreach (KeptEntry entry in Entries)
         {
-            records.AddRange(entry.Latest is null ? [] : entry.Before is null ? [entry.Latest] : [entry.Latest, entry.Before]);
+            records.AddRange(entry.Latest is null ? [] : [entry.Latest]);
+            records.AddRange(entry.Before is null ? [] : [entry.Before]);
         }
 
         return records;
@@ -117,8 +118,8 @@ internal sealed class KeptTable
     /// <exception cref="SerfException">A later release has written it.</exception>
     public bool TryLoad(ReadOnlySpan<byte> file)
     {
-        if (file.Length <= sizeof(uint)
-            || BinaryPrimitives.ReadUInt32LittleEndian(file[^sizeof(uint)..]) != Crc32.HashToUInt32(file[..^sizeof(uint)]))
+        int size = file.Length - sizeof(uint);
+        if (size <= 0 || BinaryPrimitives.ReadUInt32LittleEndian(file[size..]) != Crc32.HashToUInt32(file[..size]))
         {
             return false;
         }
@@ -128,7 +129,7 @@ internal sealed class KeptTable
             throw new SerfException("the file 'kept' of the event store is from a later release. Upgrade Serf");
         }
 
-        VarintReader parts = new(file[1..^sizeof(uint)]);
+        VarintReader parts = new(file[1..size]);
         ReadRecords(ref parts).ForEach(record => Use(record.Name)?.Add(record));
         while (!parts.Rest.IsEmpty && Use(ByteString.Copy(parts.Text())) is { } entry)
         {

@@ -253,7 +253,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _registry.IsActive ? _marker.MarkedName(wireName) : default;
 
     /// <summary>False if the member has said that it has no event store.</summary>
-    public bool MayHaveStore(ClusterMember member) => _peers.Existing(member)?.Hello?.Has(HelloTraits.HasStore) != false;
+    public bool MayHaveStore(ClusterMember member) =>
+        _peers.Existing(member)?.Hello?.Has(HelloTraits.HasStore) != false;
 
     /// <inheritdoc cref="WorkerRegistry.MayHandle"/>
     public bool MayHandle(ByteString member, ByteString name) => _registry.MayHandle(member, name);

@@ -7,9 +7,14 @@ using Serf.Wire.Codec;
 namespace Serf.Rpc.Protocol;
 
 /// <summary>Reply to <c>kept</c>.</summary>
-internal record struct KeptReply(IReadOnlyList<RpcKept> Kept) : IRecord
+/// <param name="IsFetching">The agent is fetching a member's table, which differs from its own.</param>
+internal record struct KeptReply(IReadOnlyList<RpcKept> Kept, bool IsFetching) : IRecord
 {
-    void IRecord.Visit<TFields>(ref TFields fields) => Kept = fields.Records(0, "Kept"u8, Kept);
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        IsFetching = fields.Flag(1, "Fetching"u8, IsFetching);
+        Kept = fields.Records(0, "Kept"u8, Kept);
+    }
 }
 
 /// <summary>A <see cref="KeptStatus"/>. Its records are names in wire format and payloads.</summary>
@@ -77,5 +82,5 @@ internal record struct RpcKept : IRecord
     }
 
     private static UserEvent? RecordOf(byte[]? wireName, byte[]? payload) =>
-        new UserEvent(0, new(wireName ?? []), payload, coalesce: false) is { IsKeptRecord: true } record ? record : null;
+        new UserEvent(0, new(wireName ?? []), payload, coalesce: false) is { IsKeptRecord: true } one ? one : null;
 }

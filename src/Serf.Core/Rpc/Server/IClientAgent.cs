@@ -51,6 +51,9 @@ internal interface IClientAgent
 
     FileUploads Uploads => new(store: null);
 
+    /// <inheritdoc cref="KeptExchange.IsFetching"/>
+    bool IsFetchingKept => false;
+
     /// <inheritdoc cref="SerfNode.KeptStatuses"/>
     List<KeptStatus> Kept() => [];
 

@@ -87,8 +87,8 @@ internal sealed partial class RpcSession
         { RpcCommands.ResetVoters, static session => session.ResetVoters() },
         {
             RpcCommands.Kept,
-            static session =>
-                session.Reply("", new KeptReply(session._agent.Kept().ConvertAll(static one => new RpcKept(one))))
+            static session => session.Reply("", new KeptReply(
+                session._agent.Kept().ConvertAll(static one => new RpcKept(one)), session._agent.IsFetchingKept))
         },
         { RpcCommands.Queues, static session => session.ListQueues() },
         { RpcCommands.Jobs, static (session, request) => session.ListJobs(request) },

@@ -62,6 +62,8 @@ internal sealed class ClientApi(
 
     IStoredEvents? IClientAgent.StoredEvents => router.Streamed;
 
+    bool IClientAgent.IsFetchingKept => _node.Kept.Exchange.IsFetching;
+
     FileUploads IClientAgent.Uploads => _node.Files.Uploads;
 
     FileManifest? IClientAgent.ManifestOf(ByteString id) => _node.Files.ManifestOf(id);

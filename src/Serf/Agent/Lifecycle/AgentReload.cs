@@ -60,6 +60,7 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
 
         agent.Reload(
             options,
+            warning => Warn(_warnings, warning),
             error => log.Console.Error(TagsFailure + error),
             rejection =>
             {

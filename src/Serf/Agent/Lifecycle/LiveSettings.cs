@@ -45,7 +45,6 @@ internal sealed class LiveSettings(
     {
         _options = options;
         gate.Signers = options.Signers;
-        node.Kept.ReviewSigners();
         handlers.SetRetries(options.HandlerRetries);
         handlers.SetLimits(options.Get(Settings.HandlerTimeout), options.Get(Settings.HandlerConcurrency));
         SetClientRules(ClientRules);

@@ -293,8 +293,16 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     {
         try
         {
+            // An agent that has just joined would seem to keep nothing.
+            KeptReply reply = Read<KeptReply>(Call(RpcCommands.Kept));
+            for (int count = 0; reply.IsFetching && count < 100; count++)
+            {
+                Sleep(TimeSpan.FromMilliseconds(100));
+                reply = Read<KeptReply>(Call(RpcCommands.Kept));
+            }
+
             List<KeptStatus> statuses = [];
-            foreach (RpcKept kept in Read<KeptReply>(Call(RpcCommands.Kept)).Kept ?? [])
+            foreach (RpcKept kept in reply.Kept ?? [])
             {
                 statuses.Add(kept.ToStatus());
             }

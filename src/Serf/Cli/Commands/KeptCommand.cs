@@ -178,8 +178,10 @@ internal sealed class KeptCommand(FlagSet flags) : ClientCommand(flags)
 
         context.Error.Write(VisibleText.Of($"Rolling {status.Name} back to {LabelOf(record)}") + "\n");
         EventTarget target = EventTarget.Of([], status.Record!.Target?.Filters ?? []);
-        target = (record.Files is { } files ? target.With(files) : target).With(KeptRollout.Mark(KeepStep.Batch, status));
-        EventRequest request = new(status.Name, record.Payload is [] ? null : record.Payload, false, 0) { Target = target };
+        target = target.With(KeptRollout.Mark(KeepStep.Batch, status));
+        target = record.Files is { } files ? target.With(files) : target;
+        EventRequest request =
+            new(status.Name, record.Payload is [] ? null : record.Payload, Coalesce: false, 0) { Target = target };
         ClusterSelection selection = new(context, client, target);
         using NewerEvents newer = new(() => Connect(context, Failure), status.Name.ToString());
         Rollout rollout = new(

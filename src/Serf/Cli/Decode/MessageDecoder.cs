@@ -257,6 +257,7 @@ internal static class MessageDecoder
             SerfMessageType.PieceResponse => ("filePiece", ReadFilePiece(message, decoded)),
             SerfMessageType.Call => ("call", ReadOwn(type, body, decoded, depth)),
             SerfMessageType.EventBatch => ("eventBatch", ReadOwn(type, body, decoded)),
+            SerfMessageType.KeptTable => ("keptTable", ReadOwn(type, body, decoded)),
             _ when JobMessage.HasType(type) =>
                 JobMessageDecoder.Read(type, body, decoded),
             _ => ((string?)null, (string?)null),
@@ -455,6 +456,7 @@ internal static class MessageDecoder
             ],
             SerfMessageType.Call => ReadCall(body, depth),
             SerfMessageType.EventBatch => ReadBatch(body),
+            SerfMessageType.KeptTable => [new("Size", (long)body.Length)],
             SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>
             [
                 new("ID", request.Id.Span.ToArray()),

@@ -44,7 +44,8 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
         List<RpcMember> down = selection.All().FindAll(
             member => selection.Matches(member) && !ClusterSelection.IsAlive(member) && member.IsExpected);
         string rest = down.Count > 0 ? " Down: " + NameList.Of(down.ConvertAll(static one => one.Name)) : "";
-        context.Error.Write(VisibleText.Of($"Kept {request.Name} {label}. New nodes run it when they join.{rest}") + "\n");
+        string text = $"Kept {request.Name} {label}. New nodes run it when they join.{rest}";
+        context.Error.Write(VisibleText.Of(text) + "\n");
         return 0;
     }
 
@@ -61,7 +62,8 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
             node => reports.GetValueOrDefault(node) is not ({ IsSuccess: true } or { State: RunState.NoHandler }));
         if (nodes is [{ } first, ..])
         {
-            string reason = reports.GetValueOrDefault(first) is { Results: [.., { } last] } ? last.Failure : "no answer";
+            string reason =
+                reports.GetValueOrDefault(first) is { Results: [.., { } last] } ? last.Failure : "no answer";
             throw new CommandException(VisibleText.Of(
                 $"Error: {NameList.Of(nodes)} did not confirm the record ({reason}). Other nodes may have it. "
                 + "See 'serf kept', and repeat the command"));

@@ -55,10 +55,18 @@ internal sealed partial class Rollout
         }
 
         // Each batch of a mistyped name would be kept for a later handler. A query may be answered by a client.
-        if ((IsKeptForDown || Keeps) && !members.Exists(CanRun) && flags.Resume.Length == 0 && expectation.NeededOf(1) > 0)
+        if ((IsKeptForDown || Keeps) && !members.Exists(CanRun) && flags.Resume.Length == 0
+            && expectation.NeededOf(1) > 0)
         {
             throw new CommandException(VisibleText.Of(
                 $"Error: no live node has a handler for '{sender.Name}'; see 'serf handlers'. Nothing was sent"));
+        }
+
+        // Otherwise nodes without the handler would fill the batches.
+        if (Keeps && _rest.Exists(CanRun))
+        {
+            _done.UnionWith(_rest.FindAll(member => !CanRun(member)).ConvertAll(NameOf));
+            _rest = _rest.FindAll(CanRun);
         }
 
         Order();

@@ -260,7 +260,10 @@ internal sealed partial class Rollout
             _outcome.Nodes(static outcome => outcome is not (NodeOutcome.Succeeded or NodeOutcome.Excused));
         if (Keeps)
         {
-            context.Error.Write("This version is not kept. To resume, repeat the command; see also 'serf kept'\n");
+            // If the agent has refused the first batch, its error follows.
+            context.Error.Write(_outcome.Reports.Count == 0
+                ? ""
+                : "This version is not kept. To resume, repeat the command; see also 'serf kept'\n");
         }
         else if (_hasConflict)
         {
