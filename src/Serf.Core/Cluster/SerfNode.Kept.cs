@@ -32,7 +32,7 @@ internal sealed partial class SerfNode
 
         // A rollback that has stopped halfway is resumed.
         string before = entry.Before is null ? "" : KeptEntry.LabelOf(entry.Before);
-        bool goesBack = entry.IsUnfinished
+        bool goesBack = entry.BegunContent != 0
             ? entry.Before is not null && entry.BegunContent == KeptVersion.ContentOf(entry.Before)
             : !nodes.Exists(node => node.State == KeptNode.Differs && node.Version != before);
         return new KeptStatus(

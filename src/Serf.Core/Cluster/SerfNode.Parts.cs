@@ -43,6 +43,10 @@ internal sealed partial class SerfNode : IPartObserver
         {
             Kept.Accept(userEvent, mark, now);
         }
+        else if (Kept.Table.Entries.Count > 0)
+        {
+            Kept.AcceptPlain(userEvent, now);
+        }
 
         if (userEvent.Files is { } files)
         {

@@ -243,7 +243,7 @@ internal sealed class HandlerScheduler(
         bool isOver = EndStored(script, invocation, ref outcome);
         if (userEvent is not null)
         {
-            Kept.Report(userEvent, isOver);
+            Kept.Report(userEvent, isOver, hasFailed: !outcome.IsSuccess);
         }
 
         Observer.Ended(invocation, script.Command, outcome, isOver);
@@ -354,7 +354,7 @@ internal sealed class HandlerScheduler(
 
     protected override void Launch(HandlerQueue script, HandlerInvocation invocation)
     {
-        if (KeptRuns.Concerns(script, invocation))
+        if (Kept.Concerns(script, invocation))
         {
             LaunchKept(script, invocation);
             return;

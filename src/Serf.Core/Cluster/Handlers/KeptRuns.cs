@@ -28,11 +28,11 @@ internal sealed class KeptRuns(HandlerTable table)
 
     private List<KeptName> _names = [];
     private bool _isCurrent = true;
-    private Action<List<KeptName>, UserEvent?>? _report;
+    private Action<List<KeptName>, UserEvent?, bool>? _report;
 
     /// <param name="isCurrent">False while a later record may be on its way. Marked events wait then.</param>
-    /// <param name="report">Receives the states now and at each change, with the event that is over.</param>
-    public void Update(List<KeptName> names, bool isCurrent, Action<List<KeptName>, UserEvent?> report)
+    /// <param name="report">Gets the states at each change, the event that is over, and whether it has failed.</param>
+    public void Update(List<KeptName> names, bool isCurrent, Action<List<KeptName>, UserEvent?, bool> report)
     {
         (_names, _isCurrent, _report) = (names, isCurrent, report);
         OnHandlersChanged();
@@ -45,9 +45,9 @@ internal sealed class KeptRuns(HandlerTable table)
     }
 
     /// <summary>A run for the event changes which version the handler has.</summary>
-    public static bool Concerns(HandlerQueue queue, HandlerInvocation invocation) =>
+    public bool Concerns(HandlerQueue queue, HandlerInvocation invocation) =>
         invocation.Event is UserEvent { Files: not { IsFetchOnly: true } } userEvent && queue.Stored is not null
-        && (userEvent.Keep is not null || VersionOf(queue, userEvent.Name) is not null);
+        && (userEvent.Keep is not null || VersionOf(queue, userEvent.Name) is not null || LatestOf(userEvent) > 0);
 
     /// <returns>Null if the program is to run.</returns>
     public RunOutcome? Check(HandlerQueue queue, HandlerInvocation invocation)
@@ -63,7 +63,7 @@ internal sealed class KeptRuns(HandlerTable table)
         }
 
         KeptVersion? version = VersionOf(queue, userEvent.Name);
-        if (mark.Serial < Math.Max(version?.Serial ?? 0, _names.Find(one => one.Name == userEvent.Name)?.Latest ?? 0))
+        if (mark.Serial < Math.Max(version?.Serial ?? 0, LatestOf(userEvent)))
         {
             return Skipped("skipped, because a later rollout replaces it");
         }
@@ -92,7 +92,11 @@ internal sealed class KeptRuns(HandlerTable table)
     {
         KeptVersion version = VersionOf(queue, userEvent.Name) ?? queue.Stored!.Checkpoint.Progress.Kept.Add(
             userEvent.Name, _names.FindAll(static one => !one.IsDeleted).ConvertAll(static one => one.Name));
-        (version.Serial, version.Content) = (userEvent.Keep?.Serial ?? version.Serial, KeptVersion.Running);
+
+        // The record must not undo an event that was sent after it.
+        ulong passed = (ulong)userEvent.SentAt > LatestOf(userEvent) ? LatestOf(userEvent) : 0;
+        version.Serial = userEvent.Keep?.Serial ?? Math.Max(version.Serial, passed);
+        version.Content = KeptVersion.Running;
         Report(over: null);
     }
 
@@ -112,14 +116,11 @@ internal sealed class KeptRuns(HandlerTable table)
     }
 
     /// <summary>A run for an event has ended.</summary>
-    public void Report(UserEvent userEvent, bool isOver)
+    public void Report(UserEvent userEvent, bool isOver, bool hasFailed)
     {
-        for (int index = 0; index < _names.Count; index++)
+        if (Find(userEvent.Name) is not null)
         {
-            if (_names[index].Name == userEvent.Name)
-            {
-                Report(isOver ? userEvent : null);
-            }
+            Report(isOver ? userEvent : null, hasFailed);
         }
     }
 
@@ -128,7 +129,24 @@ internal sealed class KeptRuns(HandlerTable table)
     private static KeptVersion? VersionOf(HandlerQueue queue, ByteString name) =>
         queue.Stored?.Checkpoint.Progress.Kept.Find(name);
 
-    private void Report(UserEvent? over) => _report?.Invoke(_names.ConvertAll(StateOf), over);
+    // Each run of any event asks, so this allocates no closure.
+    private KeptName? Find(ByteString name)
+    {
+        foreach (KeptName one in _names)
+        {
+            if (one.Name == name)
+            {
+                return one;
+            }
+        }
+
+        return null;
+    }
+
+    private ulong LatestOf(UserEvent userEvent) => Find(userEvent.Name)?.Latest ?? 0;
+
+    private void Report(UserEvent? over, bool hasFailed = false) =>
+        _report?.Invoke(_names.ConvertAll(StateOf), over, hasFailed);
 
     private KeptName StateOf(KeptName name)
     {

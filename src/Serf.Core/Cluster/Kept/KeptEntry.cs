@@ -2,6 +2,7 @@ using System;
 using System.Globalization;
 using Serf.Cluster.Handlers;
 using Serf.Primitives;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Kept;
 
@@ -16,6 +17,8 @@ internal sealed class KeptEntry(ByteString name)
 
     public const int NameSizeMax = 64;
 
+    public const int TagsSizeMax = Limits.MetaSizeMax - 32;
+
     private const int LabelSizeMax = 40;
 
     public ByteString Name => name;
@@ -23,13 +26,16 @@ internal sealed class KeptEntry(ByteString name)
     /// <summary>The latest record or deletion; null before the first rollout has succeeded.</summary>
     public UserEvent? Latest { get; set; }
 
-    /// <summary>The latest record with another content; null for none.</summary>
-    public UserEvent? Before { get; set; }
+    /// <summary>The latest record with another content, or a deletion after that; null for none.</summary>
+    public UserEvent? Previous { get; private set; }
+
+    /// <summary>The version before the kept one; null for none.</summary>
+    public UserEvent? Before => Previous is { Keep.Step: KeepStep.Record } ? Previous : null;
 
     /// <summary>The latest rollout that has begun with another content than the kept one.</summary>
     public ulong BegunSerial { get; set; }
 
-    /// <summary>The content of that rollout.</summary>
+    /// <summary>The content of an unfinished rollout, or of a canary since the record; otherwise 0.</summary>
     public ulong BegunContent { get; set; }
 
     /// <summary>The content of this node's last successful run, as <see cref="KeptVersion.Content"/>.</summary>
@@ -47,6 +53,9 @@ internal sealed class KeptEntry(ByteString name)
 
     public bool IsDeleted => Record is null && !IsUnfinished;
 
+    /// <summary>The tags leave room for the node's release and lifetime.</summary>
+    public static bool Fits(Tags tags) => TagsCodec.Encode(tags, SerfOptions.ProtocolVersionMax).Length <= TagsSizeMax;
+
     /// <summary>The version as tags show it: the payload, or a hash if that is empty, long or not one word.</summary>
     public static string LabelOf(UserEvent userEvent) =>
         userEvent.Payload is { Length: > 0 and <= LabelSizeMax } payload
@@ -63,27 +72,25 @@ internal sealed class KeptEntry(ByteString name)
     /// <returns>Whether it was new.</returns>
     public bool Add(UserEvent record)
     {
-        (UserEvent? latest, UserEvent? before) = (Latest, Before);
+        (UserEvent? latest, UserEvent? previous) = (Latest, Previous);
         if (IsLater(record, Latest))
         {
             Latest = record;
-            Before = Record is null || latest is not { Keep.Step: KeepStep.Record } ? null
-                : Differ(record, latest) ? latest
-                : Before;
+            BegunContent = IsUnfinished ? BegunContent : 0;
+            Previous = Record is null || latest is null ? null : Differ(latest, record) ? latest : Previous;
         }
-        else if (Record is { } kept && record.Keep!.Step == KeepStep.Record && Differ(record, kept)
-            && IsLater(record, Before))
+        else if (Record is { } kept && Differ(record, kept) && IsLater(record, Previous))
         {
-            Before = record;
+            Previous = record;
         }
 
-        return latest != Latest || before != Before;
+        return latest != Latest || previous != Previous;
     }
 
     private static string HashLabelOf(ulong content) => "#" + content.ToString("x12", CultureInfo.InvariantCulture);
 
-    private static bool Differ(UserEvent one, UserEvent other) =>
-        KeptVersion.ContentOf(one) != KeptVersion.ContentOf(other);
+    private static bool Differ(UserEvent one, UserEvent record) =>
+        one.Keep!.Step == KeepStep.Deletion || KeptVersion.ContentOf(one) != KeptVersion.ContentOf(record);
 
     private static bool IsLater(UserEvent one, UserEvent? other) => other is null
         || EventId.Compare(new(one.Keep!.Serial, one.Id.Hash), new(other.Keep!.Serial, other.Id.Hash)) > 0;

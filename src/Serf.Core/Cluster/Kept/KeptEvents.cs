@@ -115,6 +115,19 @@ internal sealed class KeptEvents : NodePart
         Requests.Update();
     }
 
+    /// <summary>The node has accepted an event without a mark. For a kept name, that is a canary.</summary>
+    public void AcceptPlain(UserEvent userEvent, Instant now)
+    {
+        if (Table.Find(userEvent.Name) is { Record: { } record, IsUnfinished: false, BegunContent: 0 } entry
+            && userEvent is { Command: null, Files: not { IsFetchOnly: true }, Admission: not { Rejection: not null } }
+            && (userEvent.SentAt == 0 || (ulong)userEvent.SentAt > entry.Serial)
+            && KeptVersion.ContentOf(userEvent) != KeptVersion.ContentOf(record))
+        {
+            entry.BegunContent = KeptVersion.ContentOf(userEvent);
+            Save(now);
+        }
+    }
+
     /// <summary>The disk has all that this record has changed.</summary>
     public bool IsSaved(EventId id) => !_unsaved.Contains(id) && !_saving.Contains(id);
 
@@ -147,6 +160,8 @@ internal sealed class KeptEvents : NodePart
         return !IsOpen ? "kept events need an agent with an event store"
             : (sent.IsKeptRecord ? Check(sent) : FlawOf(sent)) is { } flaw ? flaw
             : mark.Serial < entry?.Serial ? $"a later rollout of '{sent.Name}' is kept, or was deleted"
+            : entry?.Record?.Signature is not null && sent.Signature is null
+                ? $"'{sent.Name}' is kept with a signature, so this needs -sign too"
             : mark.Step == KeepStep.Deletion ? null
             : Node.Observer.IsQueue(sent.Name) ? $"'{sent.Name}' is a work queue, and jobs cannot be kept"
             : entry?.Record is { } record && !HasFiltersOf(record, sent)
@@ -202,7 +217,7 @@ internal sealed class KeptEvents : NodePart
     private bool Take(UserEvent record, Instant now)
     {
         KeptEntry? entry = Table.Find(record.Name);
-        if (entry?.Latest?.Id == record.Id || entry?.Before?.Id == record.Id)
+        if (entry?.Latest?.Id == record.Id || entry?.Previous?.Id == record.Id)
         {
             return false;
         }

@@ -43,7 +43,7 @@ internal sealed class KeptRequests(
 
     /// <summary>Takes the answer of the handlers.</summary>
     /// <param name="over">The event for which a handler has run for the last time; null for none.</param>
-    public void Report(List<KeptName> states, UserEvent? over, Instant now)
+    public void Report(List<KeptName> states, UserEvent? over, bool hasFailed, Instant now)
     {
         (_states, DueAt) = (states, now);
         if (over is null || table.Find(over.Name) is not { } entry)
@@ -60,7 +60,7 @@ internal sealed class KeptRequests(
 
         if (over.Keep is { Step: KeepStep.Record } mark)
         {
-            _requests.Find(one => one.Entry == entry && one.Serial == mark.Serial)?.End(now);
+            _requests.Find(one => one.Entry == entry && one.Serial == mark.Serial)?.End(hasFailed, now);
         }
     }
 
@@ -77,16 +77,19 @@ internal sealed class KeptRequests(
                 continue;
             }
 
-            failed.AddRange(state.Content == KeptVersion.Failed ? [entry.Name.ToString()] : []);
+            bool isBehind = entry.Record is { } kept && state.Serial < entry.Serial
+                && kept.Target?.Selects(Node.Name, Node.Tags) != false;
+            bool hasFailed = state.Content == KeptVersion.Failed
+                || (isBehind && _requests.Exists(one => one.Entry == entry && one.HasFailed));
+            failed.AddRange(hasFailed ? [entry.Name.ToString()] : []);
             if (state.Content > KeptVersion.Failed)
             {
                 tags.Add(Tag(KeptEntry.TagPrefix + entry.Name, entry.LabelOf(state.Content)));
             }
 
-            if (entry.Record is { } record && state.Serial < entry.Serial && exchange.IsCurrent && Node.IsAlive
-                && record.Target?.Selects(Node.Name, Node.Tags) != false)
+            if (isBehind && exchange.IsCurrent && Node.IsAlive)
             {
-                Ask(entry, record, now);
+                Ask(entry, entry.Record!, now);
             }
         }
 
@@ -124,7 +127,7 @@ internal sealed class KeptRequests(
             if (error is not null)
             {
                 Node.Log.Write(LogLevel.Warn, $"serf: Cannot run the kept event {entry.Name} yet: {error}");
-                request.End(now);
+                request.End(hasFailed: true, now);
                 Wake(now);
             }
         }
@@ -140,6 +143,9 @@ internal sealed class KeptRequests(
 
         public Instant RepeatAt { get; set; }
 
-        public void End(Instant now) => RepeatAt = now + _backoff.DelayAfter(Count - 1);
+        public bool HasFailed { get; private set; }
+
+        public void End(bool hasFailed, Instant now) =>
+            (RepeatAt, HasFailed) = (now + _backoff.DelayAfter(Count - 1), hasFailed);
     }
 }

@@ -79,7 +79,7 @@ internal sealed class KeptTable
         foreach (KeptEntry entry in Entries)
         {
             records.AddRange(entry.Latest is null ? [] : [entry.Latest]);
-            records.AddRange(entry.Before is null ? [] : [entry.Before]);
+            records.AddRange(entry.Previous is null ? [] : [entry.Previous]);
         }
 
         return records;

@@ -27,7 +27,8 @@ internal sealed class HandlerLink : ILocalHandlers
         (_node, _host, _thread, _stored) = (node, host, thread, stored);
         Results = new HandlerResultStore(node, host, this, stored, gate) { FirstPosition = firstPosition };
         node.Kept.Requests.Tell = (names, isCurrent) => thread.Do(scheduler => scheduler.Kept.Update(
-            names, isCurrent, (states, over) => host.Post(now => node.Kept.Requests.Report(states, over, now), false)));
+            names, isCurrent, (states, over, hasFailed) =>
+                host.Post(now => node.Kept.Requests.Report(states, over, hasFailed, now), canWait: false)));
     }
 
     public HandlerResultStore Results { get; }

@@ -36,15 +36,14 @@ internal sealed class KeptFile(string path, AgentTags tags, NodeLoop loop, Actio
 
     void IKeptHost.SetTags(Tags parts, Instant now)
     {
-        // Only a refusal comes at once. The old tags must not stay then.
-        bool hasReturned = false;
-        string? refusal = null;
-        tags.Hold(this, parts, now, (error, _, _) => refusal = hasReturned ? null : error);
-        hasReturned = true;
-        if (refusal is not null)
+        bool fits = KeptEntry.Fits(Tags.From([.. tags.Own.Entries, .. parts.Entries]));
+        if (!fits && parts.Count > 0)
         {
-            log.Write(LogLevel.Err, "agent: Cannot set the tags of kept events: " + refusal);
-            tags.Hold(this, Tags.Empty, now, static (_, _, _) => { });
+            log.Write(
+                LogLevel.Err,
+                $"agent: No room for the tags of kept events: all tags may have {KeptEntry.TagsSizeMax} bytes");
         }
+
+        tags.Hold(this, fits ? parts : Tags.Empty, now, static (_, _, _) => { });
     }
 }

@@ -20,6 +20,8 @@ namespace Serf.Cli.Commands;
 /// <summary><c>serf kept</c>: shows which node has which version of the kept events, rolls back, or deletes.</summary>
 internal sealed class KeptCommand(FlagSet flags) : ClientCommand(flags)
 {
+    private static readonly TimeSpan _joinTimeout = TimeSpan.FromSeconds(5);
+
     private readonly Flag<bool> _rollback = flags.AddBool("rollback");
     private readonly Flag<bool> _delete = flags.AddBool("delete");
     private readonly Flag<string> _expect = flags.AddText("expect");
@@ -67,7 +69,8 @@ internal sealed class KeptCommand(FlagSet flags) : ClientCommand(flags)
         TimeSpan timeout = TimeoutOf(_wait);
         using SigningKey? key = _sign.Open(context);
         using RpcClient client = Connect(context, "Error reading kept events: ");
-        ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
+        bool isChange = _rollback.Value || _delete.Value;
+        ClusterSelection.AwaitJoin(context, client, isChange || _wait.IsSet ? timeout : _joinTimeout, PollInterval);
         List<KeptStatus> statuses = client.Kept().FindAll(static one => !one.IsDeleted);
         List<string> names = statuses.ConvertAll(static one => one.Name.ToString());
         if (name is not null && !names.Contains(name))
@@ -76,7 +79,7 @@ internal sealed class KeptCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         statuses = name is null ? statuses : [statuses[names.IndexOf(name)]];
-        if (!_rollback.Value && !_delete.Value)
+        if (!isChange)
         {
             return List(context, statuses, isJson);
         }
@@ -176,7 +179,8 @@ internal sealed class KeptCommand(FlagSet flags) : ClientCommand(flags)
                 + "to a node that lists its signer, or send it again with serf event -keep"));
         }
 
-        context.Error.Write(VisibleText.Of($"Rolling {status.Name} back to {LabelOf(record)}") + "\n");
+        string source = record.Files is null ? "" : ". If no node has its files any more, send them with event -keep";
+        context.Error.Write(VisibleText.Of($"Rolling {status.Name} back to {LabelOf(record)}{source}") + "\n");
         EventTarget target = EventTarget.Of([], status.Record!.Target?.Filters ?? []);
         target = target.With(KeptRollout.Mark(KeepStep.Batch, status));
         target = record.Files is { } files ? target.With(files) : target;

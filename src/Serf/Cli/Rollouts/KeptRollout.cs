@@ -17,8 +17,9 @@ namespace Serf.Cli.Rollouts;
 /// <param name="follow">The request for results, without the ID.</param>
 internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag sign, FollowRunsRequest follow)
 {
-    // The node's release and lifetime share the room for tags.
-    private const int TagReserve = 32;
+    // The tags of the nodes travel by gossip, and may come after their results.
+    private const int TagPollCount = 100;
+    private static readonly TimeSpan _tagPollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The default of <c>-expect</c>. Nodes that are down get the record when they return.</summary>
     public static Expectation Expectation => Expectation.All with { IsOfLiving = true };
@@ -39,8 +40,18 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
             return 1;
         }
 
+        if (rollout.Succeeded is not { Count: > 0 } nodes)
+        {
+            throw new CommandException("Error: no node has succeeded, so this version is not kept");
+        }
+
         EventTarget target = request.Target.With(request.Target.Keep! with { Step = KeepStep.Record });
-        Send(request with { Target = target }, rollout.Succeeded);
+        Send(request with { Target = target }, nodes);
+        for (int count = 0; count < TagPollCount && LacksTag(request.Name, nodes); count++)
+        {
+            client.Sleep(_tagPollInterval);
+        }
+
         List<RpcMember> down = selection.All().FindAll(
             member => selection.Matches(member) && !ClusterSelection.IsAlive(member) && member.IsExpected);
         string rest = down.Count > 0 ? " Down: " + NameList.Of(down.ConvertAll(static one => one.Name)) : "";
@@ -70,18 +81,21 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
         }
     }
 
+    private bool LacksTag(ByteString name, List<string> nodes) => client.Kept().Exists(status => status.Name == name
+        && status.Nodes.Exists(
+            node => node.State is not (KeptNode.Current or KeptNode.Down) && nodes.Contains(node.Name)));
+
     private static void CheckTagRoom(List<RpcMember> members, ByteString name, string label)
     {
         KeyValuePair<ByteString, ByteString> tag =
             new(ByteString.FromText(KeptEntry.TagPrefix + name), ByteString.FromText(label));
         members = members.FindAll(member => ClusterSelection.IsAlive(member)
-            && TagsCodec.Encode(Tags.From([.. member.Tags.Entries, tag]), SerfOptions.ProtocolVersionMax).Length
-                > Limits.MetaSizeMax - TagReserve);
+            && !KeptEntry.Fits(Tags.From([.. member.Tags.Entries, tag])));
         if (members.Count > 0)
         {
             throw new CommandException(VisibleText.Of(
                 $"Error: no room for the tag {tag.Key} on {NameList.Of(members.ConvertAll(static one => one.Name))}: "
-                + $"a node's tags have at most {Limits.MetaSizeMax} bytes. Nothing was sent"));
+                + $"it needs the tags to be within {KeptEntry.TagsSizeMax} bytes. Nothing was sent"));
         }
     }
 }
