@@ -53,7 +53,7 @@ internal sealed partial class HandlerResultStore
             HasRunJob = own.HasRunJob,
             Results =
             [
-                .. own.Results,
+                .. new List<HandlerResult>(own.Results).FindAll(result => IsOfJob(result, handling)),
                 .. new List<HandlerResult>(newer.Results).FindAll(result => !IsOfJob(result, handling)),
             ],
         };
