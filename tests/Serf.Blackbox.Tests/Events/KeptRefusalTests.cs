@@ -36,12 +36,13 @@ public sealed class KeptRefusalTests : KeptCluster
         RollOut(web1, "v1", Sign("anna"));
         string signers = Signers("bob");
 
-        web1.Run("reload");
+        CliResult reload = web1.Cli("reload");
 
-        web1.Process.WaitForOutput("New nodes refuse the kept event 'deploy'");
+        Assert.Contains("new nodes refuse the kept event 'deploy'", reload.Output + reload.Error, StringComparison.Ordinal);
         Assert.Contains("Warning: new nodes refuse deploy", web1.Cli("kept").Error, StringComparison.Ordinal);
         Agent web2 = Web("web2", web1, signers);
         web2.Process.WaitForOutput("Refusing the kept event 'deploy'");
+        AssertEnds(1, "Warning: new nodes refuse deploy", web2.Cli("kept"));
         Assert.Equal("", Runs(web2));
 
         RollOut(web1, "v1", Sign("bob"));

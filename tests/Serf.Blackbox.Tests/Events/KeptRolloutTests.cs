@@ -186,6 +186,39 @@ public sealed class KeptRolloutTests : KeptCluster
     }
 
     [Fact]
+    public void A_rollback_after_a_failed_canary_restores_the_kept_version_and_a_failure_everywhere_is_not_kept()
+    {
+        Agent web1 = Web("web1", null);
+        RollOut(web1, "v1");
+        RollOut(web1, "v2");
+        Write("fail-web1-v3", "");
+        AssertEnds(1, "web1: failed", Deploy(web1, "-node=web1", Archive("v3.tar", 10), "deploy", "v3"));
+
+        AssertEnds(0, "Rolling deploy back to v2", web1.Cli("kept", "-rollback", "deploy"));
+        AssertEnds(1, "no node has succeeded", Roll(web1, "v3", "-expect=0"));
+        Assert.Equal("v1 v2 v3 v2 v3", Runs(web1));
+    }
+
+    [Fact]
+    public void The_record_does_not_undo_a_later_event_on_a_node_that_returns()
+    {
+        Agent web1 = Web("web1", null);
+        Agent web2 = Web("web2", web1);
+        RollOut(web1, "v1");
+        End(web2, Signal.Kill);
+        AwaitStatus(web1, web2, "failed");
+        RollOut(web1, "v2");
+        AssertEnds(0, "web1: ok", Deploy(web1, "-expect=alive", Archive("fix.tar", 10), "deploy", "fix"));
+
+        web2 = Return("web2", web1);
+        AwaitTag(web2, "fix");
+
+        // This run comes after any that the record has caused.
+        RollOut(web1, "v3");
+        Assert.EndsWith(" fix v3", Runs(web2), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_new_node_whose_handler_fails_has_no_tag_and_waits_for_a_repeat()
     {
         Agent web1 = Web("web1", null);

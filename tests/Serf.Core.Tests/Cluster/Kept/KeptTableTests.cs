@@ -112,6 +112,8 @@ public sealed class KeptTableTests
     [InlineData("v1 v1", "v1 -")]
     [InlineData("v1 v2 -", "- -")]
     [InlineData("v1 - v2 v3", "v3 v2")]
+    [InlineData("v1 - v2", "v2 -")]
+    [InlineData("v1 v2 - v2", "v2 -")]
     public void Records_give_the_same_entry_in_any_order(string payloads, string expected)
     {
         UserEvent[] records = [.. payloads.Split(' ').Select((payload, index) => RecordOf(index + 1, payload))];
