@@ -92,7 +92,8 @@ power_on() {
     done
     echo "$first" >"$directory/$1.pid"
     # The hardware address stays the same across boots, or the other systems would send to the old one for a while.
-    nsenter -t "$hub" -n sh -ec "ip link add p$first type veth peer name eth0 address 02:00:00:00:01:0${2##*.} netns $first
+    hardware=$(printf 02:00:00:00:01:%02x "${2##*.}")
+    nsenter -t "$hub" -n sh -ec "ip link add p$first type veth peer name eth0 address $hardware netns $first
         ip link set p$first master hub up"
 }
 

@@ -16,7 +16,7 @@ for number in 1 2 3; do add_server "$number"; done
 follow README.md servers
 follow_deploy
 
-[ $# -gt 0 ] || set -- lifetime reboots balancer
+[ $# -gt 0 ] || set -- lifetime reboots balancer kept
 for part; do . "$parts/$part.sh"; done
 
 say "The README's last step"

@@ -21,6 +21,7 @@ NODES = ["lb", *WEBS, *OTHERS]
 ADDRESS = {name: f"127.0.39.{n}" for n, name in enumerate(NODES, 1)}
 KEY, WRONG_KEY = (base64.b64encode(os.urandom(32)).decode() for _ in range(2))
 RATE = 50
+DEPLOY = "serf event -keep -tag=role=web -file=app.tar.gz"
 
 agents: dict[str, subprocess.Popen] = {}
 answers: list[tuple[float, str]] = []  # When a request was sent, and "200 web01 v1" or the failure.
@@ -65,18 +66,18 @@ def install_recipe() -> str:
     writer = re.sub(r" *(user|group) haproxy\n", "", writer)  # a user namespace has no such user
     write_program("write-haproxy", writer.replace("bind :80", f"bind {ADDRESS['lb']}:8000"))
     write_program("deploy", blocks["deploy"].replace("/srv/myapp", str(Path.cwd())))
-    # A query cannot carry a file, so all handlers unpack this one.
     subprocess.run(["tar", "-czf", "app.tar.gz", "deploy"], check=True)
     write_program("install-app", f"""#!/bin/sh
 name=$SERF_SELF_NAME
 version=$(basename "${{1%.*}}")
-if grep -q "server $name " haproxy.cfg; then echo "$name" >> undrained; fi
+if grep -qs "server $name " haproxy.cfg; then echo "$name" >> undrained; fi
 if [ -e "$name.pid" ]; then kill "$(cat "$name.pid")"; rm "$name.pid"; fi
 sleep 0.5
 if [ -e "$name.broken" ]; then echo "no space left on device"; exit 1; fi
 exec '{sys.executable}' -S '{HERE}/server.py' "${{SERF_RPC_ADDR%:*}}" "$name $version" "$name.pid"
 """)
     watch = re.search(r"^ExecStart=(.*)", blocks["serf-haproxy.service"], re.MULTILINE)[1]
+    watch = watch.replace("serf watch", "serf watch " + re.search(r"```text filter\n(.*)", page)[1])
     return watch.replace("%%", "%").replace("/usr/local/bin/", "./")
 
 
@@ -84,9 +85,9 @@ def start_agent(name: str, key: str = KEY) -> None:
     address = ADDRESS[name]
     words = ["serf", "agent", f"-node={name}", f"-bind={address}", f"-rpc-addr={address}:7373", f"-encrypt={key}"]
     words += [f"-retry-join={ADDRESS[seed]}" for seed in ("lb", "db01", "db02")] + ["-retry-interval=1s"]
+    words += [f"-event-store={name}.events"]
     if name in WEBS:
-        handler = f"SERF_RPC_ADDR={address}:7373 SERF_FILE=app.tar.gz ./deploy"
-        words += ["-tag=role=web", f"-event-handler=user:deploy,query:deploy={handler}"]
+        words += ["-tag=role=web", f"-event-handler=user:deploy=SERF_RPC_ADDR={address}:7373 ./deploy"]
     with open(name + ".log", "a") as log:
         agents[name] = subprocess.Popen(words, stdout=log, stderr=log)
 
@@ -175,21 +176,26 @@ def check_version(version: str) -> None:
     check(not Path("undrained").exists(), "a server was restarted while HAProxy had it")
 
 
+def fail_deploy(version: str) -> None:
+    Path("web05.broken").touch()
+    check(show(f"{DEPLOY} -batch=3 deploy {version}").returncode == 1, "the deploy has not failed")
+    time.sleep(3)
+    check(not {text for _, text in answers} & {f"200 {name} {version}" for name in WEBS[6:]}, "the deploy went on")
+    Path("web05.broken").unlink()
+
+
 def deploys() -> None:
-    for kind, good, bad in ("query", "v2", "v3"), ("event", "v4", "v5"):
-        with step(f"A rolling deploy by {kind}", 6):
-            check(show(f"serf {kind} -tag=role=web -batch=3 deploy {good}").returncode == 0, "the deploy has failed")
-            check_version(good)
-        with step(f"A node fails in a deploy by {kind}", 6):
-            Path("web05.broken").touch()
-            result = show(f"serf {kind} -tag=role=web -batch=3 deploy {bad}")
-            check(result.returncode == 1, "the deploy has not failed")
-            time.sleep(3)
-            check(not {text for _, text in answers} & {f"200 {name} {bad}" for name in WEBS[6:]}, "the deploy went on")
-            Path("web05.broken").unlink()
-            commands = re.findall(r"serf (?:query|event) .*", result.stdout)
-            check({show(command).returncode for command in commands} == {0}, "the printed command does not finish it")
-            check_version(bad)
+    with step("A rolling deploy", 6):
+        check(show(f"{DEPLOY} -batch=3 deploy v2").returncode == 0, "the deploy has failed")
+        check_version("v2")
+    with step("A node fails, and the deploy is repeated", 6):
+        fail_deploy("v3")
+        check(show(f"{DEPLOY} -batch=3 deploy v3").returncode == 0, "the same command does not finish it")
+        check_version("v3")
+    with step("A node fails, and the deploy is rolled back", 6):
+        fail_deploy("v4")
+        check(show("serf kept -rollback -batch=3 deploy").returncode == 0, "the rollback has failed")
+        check_version("v3")
 
 
 def restart(name: str, how: signal.Signals, delay: float, pause: float) -> None:
@@ -259,7 +265,10 @@ def main(program: Path) -> int:
     with open("watch.log", "w") as log:
         watch = subprocess.Popen("exec " + install_recipe(), shell=True, env=environment("lb"), stdout=log, stderr=log)
     try:
-        start_machines(NODES)
+        for name in NODES:
+            start_agent(name)
+        check(show(f"serf wait -alive={len(NODES)} >/dev/null && {DEPLOY} deploy v1").returncode == 0, "v1 has failed")
+        wait_for_all()
         threading.Thread(target=load, args=(stop,)).start()
         for part in deploys, restarts, wrong_key, deaths:
             part()

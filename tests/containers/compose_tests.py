@@ -62,6 +62,31 @@ def compose() -> None:
         deploy_to(names[::-1], "v7")
 
 
+def await_kept(names: list[str], version: str) -> None:
+    for name in names:
+        wait_for(f"{name} has {version}", lambda: attempt("podman", "exec", name, "cat", "/data/version").stdout == version + "\n")
+    wait_for("serf kept agrees", lambda: attempt("podman", "exec", names[0], "serf", "kept", "deploy").returncode == 0)
+    print(f"  {len(names)} containers have {version}")
+
+
+def compose_kept() -> None:
+    with service():
+        first = up(3)
+        podman("exec", first[0], "serf", "wait", "-alive=3")
+        for version in "v1", "v2":
+            podman("exec", first[0], "serf", "event", "-keep", "deploy", version)
+        names = scale(5)
+        await_kept(names, "v2")
+
+        # No container and no volume remains from the time of the deploy.
+        podman("stop", *first)
+        podman("rm", "-v", *first)
+        names = scale(3)
+        await_kept(names, "v2")
+        podman("exec", names[0], "serf", "kept", "-rollback", "deploy")
+        await_kept(scale(4), "v1")
+
+
 def compose_rotation() -> None:
     with service():
         names = up(2, "--scale=serf=2")
@@ -77,4 +102,4 @@ def compose_rotation() -> None:
         check_rotated(names[0])
 
 
-TESTS = [compose, compose_rotation]
+TESTS = [compose, compose_kept, compose_rotation]

@@ -1,15 +1,14 @@
 # Deploys behind load balancers, under load. web5 runs HAProxy on port 80, as in the recipe, and nginx on port 81.
 
-# put PATH: installs the recipes' file of that name on the current system.
-put() {
-    block docs/recipes.md "$1" >"$directory/$host$1"
-    case $1 in *.service) ;; *) chmod 755 "$directory/$host$1" ;; esac
+# in_pairs NAME: prints a block of the recipe, signed and for two servers at a time.
+in_pairs() {
+    block docs/recipes.md "$1" | sed 's/-batch=1/-batch=2 -sign=ssh-agent/'
 }
 
-# recipe VERSION: prints the recipe's deploy, two servers at a time.
+# recipe VERSION: prints the recipe's deploy.
 recipe() {
     echo "rm build/version; echo $1 >build/version"
-    block docs/recipes.md deploy | sed "s/-batch=1/-batch=2 -sign=ssh-agent/; s/deploy v2/deploy $1/"
+    in_pairs deploy | sed "s/deploy v2/deploy $1/"
 }
 
 say "Two load balancers"
@@ -21,15 +20,9 @@ for host in $web; do
     install "$parts/install-app" "$directory/$host/usr/local/bin"
     check 'it is a web server' 'serf reload && serf tags -set role=web'
 done
-host=web5
-put /usr/local/bin/write-haproxy
-put /etc/systemd/system/serf-haproxy.service
-install "$parts/write-nginx" "$directory/web5/usr/local/bin"
-sed 's/haproxy/nginx/; s/HAProxy/nginx/' "$directory/web5/etc/systemd/system/serf-haproxy.service" \
-    >"$directory/web5/etc/systemd/system/serf-nginx.service"
-check 'they start' 'systemctl daemon-reload && systemctl enable --now serf-haproxy serf-nginx'
-await 'they have four servers' '[ "$(cat /run/serf-haproxy/haproxy.cfg /run/serf-nginx/nginx.conf | grep -c :8080)" = 8 ]'
-await 'they answer' 'curl -fsS localhost:80 && curl -fsS localhost:81'
+locally 'r0 is deployed' "$(recipe r0)"
+start_balancers web5
+balances web5 $web
 
 say "The README's deploy"
 begin_load web5:80 web5:81
@@ -49,9 +42,11 @@ touch "$directory/web3/etc/breaks-r4" "$directory/web4/etc/breaks-r4"
 as_anna "$(recipe r4)" >"$directory/out" 2>&1 && fail 'a failed deploy has succeeded'
 cat "$directory/out"
 serves r4 web1 web2
-locally 'it is rolled back' "$(recipe r3)"
+balances web5 web1 web2
+locally 'it is rolled back' "$(in_pairs rollback)"
 cat "$directory/out"
 serves r3 $web
+locally 'all have the kept version' 'serf kept'
 locally 'all agents restart' 'serf run -batch=1 -restart -- systemctl restart --no-block serf'
 end_load
 [ "$failures" = 0 ] || fail "$failures requests have failed"

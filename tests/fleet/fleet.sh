@@ -38,7 +38,7 @@ export -p | grep -E ' (PATH|SERF_[A-Z_]+)=' >~/exports"
 
 add_system() {
     create "$1"
-    for number in 1 2 3 4 5; do echo "10.0.0.$number web$number"; done >>"$directory/$1/etc/hosts"
+    for number in $(seq 5) $(seq 11 16); do echo "10.0.0.$number web$number"; done >>"$directory/$1/etc/hosts"
     chroot "$directory/$1" useradd -m -s /bin/bash anna
 }
 
@@ -127,6 +127,35 @@ grow() {
         locally "web$new joins" "scp out/serf web$new: && serf invite | ssh web$new sudo ./serf join -service -root -"
     done
     deploy
+}
+
+# put PATH: installs the recipes' file of that name on the current system.
+put() {
+    block docs/recipes.md "$1" >"$directory/$host$1"
+    case $1 in *.service) ;; *) chmod 755 "$directory/$host$1" ;; esac
+}
+
+# start_balancers SERVER: runs HAProxy on port 80 there, as the rolling deploy has it, and nginx on port 81.
+start_balancers() {
+    host=$1
+    units=$directory/$host/etc/systemd/system
+    put /usr/local/bin/write-haproxy
+    put /etc/systemd/system/serf-haproxy.service
+    sed -i "s/serf watch/& $(block docs/recipes.md filter)/" "$units/serf-haproxy.service"
+    install "$parts/write-nginx" "$directory/$host/usr/local/bin"
+    sed 's/haproxy/nginx/; s/HAProxy/nginx/' "$units/serf-haproxy.service" >"$units/serf-nginx.service"
+    check 'the load balancers start' 'systemctl daemon-reload && systemctl enable --now serf-haproxy serf-nginx'
+    await 'they answer' 'curl -fsS localhost:80 && curl -fsS localhost:81'
+}
+
+# balances BALANCER SERVER...: waits until both load balancers have exactly these servers.
+balances() {
+    host=$1
+    shift
+    expected=$(for one; do echo "10.0.0.${one#web}:8080"; done | sort)
+    for file in serf-haproxy/haproxy.cfg serf-nginx/nginx.conf; do
+        await "$file has $*" "[ \"\$(grep -o '[0-9.]*:8080' /run/$file | sort)\" = '$expected' ]"
+    done
 }
 
 # begin_load HOST:PORT...: the workstation sends requests to these addresses.

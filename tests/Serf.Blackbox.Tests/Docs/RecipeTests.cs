@@ -57,7 +57,7 @@ public sealed partial class RecipeTests : BlackboxTest
     }
 
     [Fact]
-    public void A_rolling_deploy_loses_no_request_and_stops_at_a_failure()
+    public void A_rolling_deploy_loses_no_request_stops_at_a_failure_and_reaches_a_new_server()
     {
         Require.Isolation("haproxy", "curl", "pgrep", "python3");
         const string Handler = "/etc/serf/handlers/deploy";
@@ -66,8 +66,8 @@ public sealed partial class RecipeTests : BlackboxTest
         Install("/usr/local/bin/install-app", $$"""
             #!/bin/sh
             name=$SERF_SELF_NAME
-            while grep -q "server $name " /run/serf-haproxy/haproxy.cfg; do sleep 0.1; done
-            until [ "$(pgrep -c -x -r R,S,D haproxy)" = 1 ]; do sleep 0.1; done
+            while grep -qs "server $name " /run/serf-haproxy/haproxy.cfg; do sleep 0.1; done
+            until [ "$(pgrep -c -x -r R,S,D haproxy)" -le 1 ]; do sleep 0.1; done
             kill "$(cat "$name.pid")"
             while curl -s "${SERF_RPC_ADDR%:*}:8080" > /dev/null; do sleep 0.1; done
             [ ! -e "$name.broken" ] || exit 1
@@ -75,25 +75,36 @@ public sealed partial class RecipeTests : BlackboxTest
             """);
         Install(Handler, _page[Handler].Replace("sleep 5", "sleep 2", StringComparison.Ordinal));
         Run($"export SERVER='{_server}'");
-        Run("mkdir -p srv/myapp build; echo v2 > build/version; head -c 1000000 /dev/urandom > build/program");
-        StartBalancer("-event-store=events1");
+        Run("mkdir -p srv/myapp build; echo v1 > build/version; head -c 1000000 /dev/urandom > build/program");
+        StartBalancer("-event-store=events1", _page["filter"].Trim());
         int[] nodes = [2, 3, 4, 5, 6, 7];
-        Array.ForEach(nodes, node => StartWebServer(node, $"-event-store=events{node} -event-handler=user:deploy={Relocated(Handler)}"));
+        Array.ForEach(nodes, Start);
+        AwaitMembers(7);
+        Run(_page["deploy"].Replace("-batch=1", "", StringComparison.Ordinal).Replace("v2", "v1", StringComparison.Ordinal));
         AwaitServers([.. nodes.Select(node => $"web{node} v1")]);
-        Run("touch web5.broken");
+        Run("touch web5.broken; echo v2 > build/version");
         Run("until [ -e stop ]; do curl -s -o /dev/null -w '%{http_code}\\n' 127.0.0.1; sleep 0.02; done > codes & load=$!");
 
-        string output = _shell.Run(_page["deploy"].Replace("-batch=1", "-batch=2", StringComparison.Ordinal));
+        string deploy = _page["deploy"].Replace("-batch=1", "-batch=2", StringComparison.Ordinal);
+
+        string output = _shell.Run(deploy);
 
         Assert.EndsWith("status 1\n", output, StringComparison.Ordinal);
         AwaitServers("web2 v2", "web3 v2", "web4 v2", "web6 v1", "web7 v1");
 
         Run("rm web5.broken; python3 -S \"$SERVER\" 127.0.0.5 'web5 v1' web5.pid");
-        Run(output.Split('\n').Single(line => line.StartsWith("  serf event ", StringComparison.Ordinal)));
-        AwaitServers([.. nodes.Select(node => $"web{node} v2")]);
+        Run(deploy.TrimEnd().Split('\n')[^1]);
+        Start(8);
+        AwaitServers([.. nodes.Append(8).Select(node => $"web{node} v2")]);
+
+        // Only web5 has run the handler twice.
+        Assert.Equal("8\n", Run("ls -d srv/myapp/v2.* | wc -l"));
         Run("for release in srv/myapp/v2.*; do diff -r build $release || echo $release >> differs; done; [ ! -e differs ]");
         Run("touch stop; wait $load");
         Assert.Equal(["200"], Recorded("codes").Distinct());
+
+        void Start(int node) =>
+            StartWebServer(node, $"-event-store=events{node} -event-handler=user:deploy={Relocated(Handler)}");
     }
 
     [Fact]
@@ -225,9 +236,10 @@ public sealed partial class RecipeTests : BlackboxTest
     }
 
     /// <summary>Creates the unit's directories and runs its command, as systemd does.</summary>
-    private void StartUnit(string name)
+    private void StartUnit(string name, string watchFlags = "")
     {
         ILookup<string, string> settings = Relocated(_page[Units + name])
+            .Replace("serf watch", $"serf watch {watchFlags}", StringComparison.Ordinal)
             .Split('\n').Select(line => line.Split('=', 2)).ToLookup(pair => pair[0], pair => pair[^1]);
         foreach (string directory in settings["RuntimeDirectory"].Select(value => $"run/{value}")
             .Concat(settings["StateDirectory"].Select(value => $"var/lib/{value}")))
@@ -252,13 +264,13 @@ public sealed partial class RecipeTests : BlackboxTest
         StartAgent(node, $"web{node}", $"-tag=role=web {flags}");
     }
 
-    private void StartBalancer(string flags = "")
+    private void StartBalancer(string flags = "", string watchFlags = "")
     {
         // A user namespace has no user haproxy.
         const string Script = "/usr/local/bin/write-haproxy";
         Install(Script, Environment.IsPrivilegedProcess ? null : Regex.Replace(_page[Script], " *(user|group) haproxy\n", ""));
         StartAgent(1, "lb", flags);
-        StartUnit("serf-haproxy.service");
+        StartUnit("serf-haproxy.service", watchFlags);
     }
 
     private void AwaitMembers(int count) => Run($"serf wait -alive={count}");
