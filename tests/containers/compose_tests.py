@@ -64,7 +64,8 @@ def compose() -> None:
 
 def await_kept(names: list[str], version: str) -> None:
     for name in names:
-        wait_for(f"{name} has {version}", lambda: attempt("podman", "exec", name, "cat", "/data/version").stdout == version + "\n")
+        wait_for(f"{name} has {version}",
+                 lambda: attempt("podman", "exec", name, "cat", "/data/version").stdout == version + "\n")
     wait_for("serf kept agrees", lambda: attempt("podman", "exec", names[0], "serf", "kept", "deploy").returncode == 0)
     print(f"  {len(names)} containers have {version}")
 

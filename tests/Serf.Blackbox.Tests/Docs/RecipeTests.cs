@@ -80,7 +80,8 @@ public sealed partial class RecipeTests : BlackboxTest
         int[] nodes = [2, 3, 4, 5, 6, 7];
         Array.ForEach(nodes, Start);
         AwaitMembers(7);
-        Run(_page["deploy"].Replace("-batch=1", "", StringComparison.Ordinal).Replace("v2", "v1", StringComparison.Ordinal));
+        Run(_page["deploy"]
+            .Replace("-batch=1", "", StringComparison.Ordinal).Replace("v2", "v1", StringComparison.Ordinal));
         AwaitServers([.. nodes.Select(node => $"web{node} v1")]);
         Run("touch web5.broken; echo v2 > build/version");
         Run("until [ -e stop ]; do curl -s -o /dev/null -w '%{http_code}\\n' 127.0.0.1; sleep 0.02; done > codes & load=$!");

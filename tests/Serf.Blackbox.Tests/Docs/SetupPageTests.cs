@@ -67,9 +67,9 @@ public sealed partial class SetupPageTests : BlackboxTest
 
         On(2, Page("security.md")["change"]);
         Install(4);
-        AddHandler(4);
-        FollowRecipes(4);
         Run(_setup["add"].Split('\n')[0]);
+        On(4, _setup["handler"] + "mkdir -p /srv/myapp");
+        FollowRecipes(4);
         On(4, "serf wait -name=web4 -tag=kept.deploy=v2 -alive=1");
         Assert.Equal("v2\n", Run("cat web4/srv/myapp/version"));
         On(4, "echo v1.2.3 > version; tar -czf app.tar.gz version");
