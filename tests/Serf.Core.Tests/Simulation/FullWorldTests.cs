@@ -34,6 +34,7 @@ public sealed class FullWorldTests
                 "success of an earlier agent reported", "equal jobs", "once: Won", "once: Taken", "once: NoMajority",
                 "deploy succeeded", "encode succeeded", "prefetch", "command with files: None", "stopped by anna",
                 "refused: the signature was used before", "refused: expired", "the agent ended during the run",
+                "kept: node caught up", "kept: handler skipped", "kept: record confirmed", "kept: rollout stopped",
             ],
             sight => Assert.True(sights.GetValueOrDefault(sight) > 0, $"{sight} was not seen"));
         Assert.All(

@@ -161,7 +161,7 @@ internal sealed class KeptEvents : NodePart
             : (sent.IsKeptRecord ? Check(sent) : FlawOf(sent)) is { } flaw ? flaw
             : mark.Serial < entry?.Serial ? $"a later rollout of '{sent.Name}' is kept, or was deleted"
             : entry?.Record?.Signature is not null && sent.Signature is null
-                ? $"'{sent.Name}' is kept with a signature, so this needs -sign too"
+                ? $"'{sent.Name}' is kept with a signature, and this is not signed. Use -sign"
             : mark.Step == KeepStep.Deletion ? null
             : Node.Observer.IsQueue(sent.Name) ? $"'{sent.Name}' is a work queue, and jobs cannot be kept"
             : entry?.Record is { } record && !HasFiltersOf(record, sent)
