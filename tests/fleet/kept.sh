@@ -21,7 +21,8 @@ destroy() {
     shift
     locally "$old is reset" "ssh $old sudo serf reset -yes"
     balances web2 "$@"
-    await 'its requests are over' '[ "$(pgrep -c -x -r R,S,D haproxy)" = 1 ] && ! pgrep -f "[w]orker process is shutting"'
+    await 'its requests are over' \
+        '[ "$(pgrep -c -x -r R,S,D haproxy)" = 1 ] && ! pgrep -f "[w]orker process is shutting"'
     power_off "$old"
     rm -rf "${directory:?}/$old"
     members=$(for one in $members; do [ "$one" = "$old" ] || printf ' %s' "$one"; done)
