@@ -72,7 +72,7 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
     }
 
     /// <summary>A machine that has confirmed a record has it, or a later one, on its disk.</summary>
-    public void CheckConfirmed(KeptRelease release) => release.Confirmed.ForEach(machine => Scenarios.Require(
+    public static void CheckConfirmed(KeptRelease release) => release.Confirmed.ForEach(machine => Scenarios.Require(
         SerialOn(machine) < release.Serial && machine.WipeCount == 0 ? $"{machine} confirms {release} too early" : null));
 
     /// <returns>Null if all nodes have the same record, and their handlers and tags are up to date.</returns>

@@ -147,7 +147,7 @@ internal sealed class KeptWorkload : Workload
         {
             if (error is null && agent.IsAvailable)
             {
-                Watch(agent, id, reports => Continue(reports));
+                Watch(agent, id, Continue);
             }
         });
 
@@ -163,7 +163,7 @@ internal sealed class KeptWorkload : Workload
             release.Confirmed.AddRange(Cluster.Machines.Where(
                 machine => reports.GetValueOrDefault(ByteString.FromText(machine.Name)) is { IsSuccess: true }));
             Cluster.See("kept: record confirmed", release.Confirmed.Count > 0);
-            _checker.CheckConfirmed(release);
+            KeptChecker.CheckConfirmed(release);
         }
     }
 

@@ -6,7 +6,6 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Kept;
 

@@ -5,7 +5,6 @@ using Serf.Agent.Files;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
 using Serf.Host;
-using Serf.Linux;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

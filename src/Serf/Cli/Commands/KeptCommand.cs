@@ -10,7 +10,6 @@ using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
 using Serf.Linux.Interop;
-using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
