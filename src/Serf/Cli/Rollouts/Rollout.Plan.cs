@@ -54,21 +54,7 @@ internal sealed partial class Rollout
             throw new CommandException("Error: no live member matches the filters");
         }
 
-        // Each batch of a mistyped name would be kept for a later handler. A query may be answered by a client.
-        if ((IsKeptForDown || Keeps) && !members.Exists(CanRun) && flags.Resume.Length == 0
-            && expectation.NeededOf(1) > 0)
-        {
-            throw new CommandException(VisibleText.Of(
-                $"Error: no live node has a handler for '{sender.Name}'; see 'serf handlers'. Nothing was sent"));
-        }
-
-        // Otherwise nodes without the handler would fill the batches.
-        if (Keeps && _rest.Exists(CanRun))
-        {
-            _done.UnionWith(_rest.FindAll(member => !CanRun(member)).ConvertAll(NameOf));
-            _rest = _rest.FindAll(CanRun);
-        }
-
+        CheckHandlers(members);
         Order();
         selection.WarnOfPartialMatches(_rest);
         List<RpcMember> left = Register(_rest);
@@ -103,6 +89,24 @@ internal sealed partial class Rollout
         {
             string text = $"some batches have fewer than {_size} nodes";
             Hint.Write(context, text + ": their names must fit into one message");
+        }
+    }
+
+    private void CheckHandlers(List<RpcMember> members)
+    {
+        // Each batch of a mistyped name would be kept for a later handler. A query may be answered by a client.
+        if ((IsKeptForDown || Keeps) && !members.Exists(CanRun) && flags.Resume.Length == 0
+            && expectation.NeededOf(1) > 0)
+        {
+            throw new CommandException(VisibleText.Of(
+                $"Error: no live node has a handler for '{sender.Name}'; see 'serf handlers'. Nothing was sent"));
+        }
+
+        // Otherwise nodes without the handler would fill the batches.
+        if (Keeps && _rest.Exists(CanRun))
+        {
+            _done.UnionWith(_rest.FindAll(member => !CanRun(member)).ConvertAll(NameOf));
+            _rest = _rest.FindAll(CanRun);
         }
     }
 
