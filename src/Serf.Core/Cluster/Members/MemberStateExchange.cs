@@ -251,6 +251,16 @@ internal sealed class MemberStateExchange(
         return !absences.Exists(one => one.Name == removed && !one.Gone.HasStopped);
     }
 
+    // The time of a stop would otherwise stay as that of a join, and end the node's retirement on all members.
+    private void KeepLaterStop(ByteString name, ulong time, List<GoneMember.Report> absences)
+    {
+        if (absent.DescriptionOf(name) is { HasStopped: true }
+            && absent.Intents.TryGet(name, IntentKind.Join, out ulong stopTime) && time < stopTime)
+        {
+            absences.RemoveAll(one => one.Name == name && !one.Gone.HasStopped);
+        }
+    }
+
     private void MergeJoins(in SerfPushPullView view, List<GoneMember.Report> absences, Instant now)
     {
         bool refutes = false;
@@ -261,6 +271,10 @@ internal sealed class MemberStateExchange(
             {
                 bool isNew = intents.HandleJoin(new JoinIntent { LamportTime = status.Time, Node = status.Name }, now);
                 refutes |= isNew && node.IsAlive && node.Name.Equals(status.Name);
+                if (!isNew && absences.Count > 0 && members.Find(status.Name) is null)
+                {
+                    KeepLaterStop(ByteString.Copy(status.Name), status.Time, absences);
+                }
             }
         }
 
