@@ -6,6 +6,10 @@ using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Nodes;
+using Serf.Swim;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Members;
@@ -152,6 +156,28 @@ public sealed class AbsentMembersTests
         Reboot(Machines[0]);
 
         Assert.Equal(Presence.Expected, PresenceOn(Machines[0].Agent!));
+    }
+
+    [Fact]
+    public void An_older_report_of_a_failure_does_not_replace_a_stop()
+    {
+        Form(NodeLifetime.Lasting);
+        End(Last, "stop");
+        Reboot(Machines[0]);
+        SimHost host = Machines[0].Agent!.Host;
+        GoneMember stopped = host.Serf.Absent.DescriptionOf(_name)!;
+        Assert.True(stopped.HasStopped);
+
+        (ByteBuffer gone, ByteBuffer age) = (new(), new());
+        (stopped with { HasStopped = false, GoneAt = 0 }).Write(_name, gone);
+        GoneMember.WriteAge(1000, age);
+        SerfPushPull state = new() { Statuses = [new(_name, 1)], Gone = gone.Written, GoneFor = age.Written };
+        byte[] bytes = new byte[WireCodec.SizeOf(state)];
+        _ = WireCodec.Write(state, bytes);
+        ISwimObserver observer = host.Serf;
+        host.Enter(() => observer.MergeRemoteState(bytes, join: false, StreamId.None, _cluster.World.Now));
+
+        Assert.True(host.Serf.Absent.DescriptionOf(_name)!.HasStopped);
     }
 
     private void Form(NodeLifetime lifetime, Action<Machine>? changeFirst = null)
