@@ -244,6 +244,12 @@ internal sealed class PersistedMembers(
             return;
         }
 
+        // The snapshot's clock may be behind. New events would then seem to have been sent before the member went.
+        if (Node.IsPlausible(entry.Gone.GoneAt, eventState.Clock.Time, now))
+        {
+            eventState.Clock.WitnessClock(entry.Gone.GoneAt);
+        }
+
         _ = absent.Intents.Offer(entry.Name.Span, IntentKind.Join, entry.StatusTime, entry.IsLastPeer ? now : since);
         absent.Intents.Describe(entry.Name.Span, entry.Gone, since);
         if (entry.IsLastPeer)
