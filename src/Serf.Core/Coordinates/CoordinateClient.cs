@@ -82,18 +82,21 @@ internal sealed class CoordinateClient
         return CoordinateStatus.Accepted;
     }
 
-    /// <summary>
-    /// Starts at the node's coordinate from before a restart. Refuses an impossible coordinate, and one with
-    /// an error of 0, which would pin the node there forever.
-    /// </summary>
+    /// <summary>False for an impossible coordinate, and for an error of 0, which would pin the node forever.</summary>
+    internal bool CanRestore(Coordinate earlier)
+    {
+        double most = Options.RoundTripMax.TotalSeconds;
+        return Check(earlier) == CoordinateStatus.Accepted
+            && earlier.Error >= ZeroThreshold && earlier.Error <= Options.ErrorMax
+            && earlier.Height >= Options.HeightMin && Math.Abs(earlier.Adjustment) <= most
+            && earlier.RawSecondsTo(_origin) <= most;
+    }
+
+    /// <summary>Starts at the node's coordinate from before a restart.</summary>
     /// <returns>False if nothing has changed.</returns>
     internal bool TryRestore(Coordinate earlier)
     {
-        double most = Options.RoundTripMax.TotalSeconds;
-        if (Check(earlier) != CoordinateStatus.Accepted
-            || earlier.Error < ZeroThreshold || earlier.Error > Options.ErrorMax
-            || earlier.Height < Options.HeightMin || Math.Abs(earlier.Adjustment) > most
-            || earlier.RawSecondsTo(_origin) > most)
+        if (!CanRestore(earlier))
         {
             return false;
         }

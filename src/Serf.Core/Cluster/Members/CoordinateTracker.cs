@@ -34,7 +34,7 @@ internal sealed class CoordinateTracker
         {
             // The node starts at the origin if the snapshot's coordinate is unusable, as the original does.
             _ = snapshot.Coordinate is { } known && _client.TryRestore(known);
-            snapshot.Follow(_client.Own);
+            snapshot.Follow(_client.Own, _client.CanRestore);
         }
     }
 

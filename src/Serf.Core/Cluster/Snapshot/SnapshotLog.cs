@@ -48,6 +48,7 @@ internal sealed class SnapshotLog
     private ulong _memberTimeAtLeave;
     private Coordinate? _own;
     private Coordinate? _ownWritten;
+    private Predicate<Coordinate>? _isUsable;
     private Instant _coordinateFrom = _always;
     private Instant _clockAt = _always;
     private Instant _flushFrom = _always;
@@ -137,9 +138,11 @@ internal sealed class SnapshotLog
 
     /// <summary>From here on the node's coordinate is recorded too.</summary>
     /// <param name="own">The coordinate itself, not a copy, because the log follows its changes.</param>
-    public void Follow(Coordinate own)
+    /// <param name="isUsable">A coordinate that a restart would refuse must not replace the last usable one.</param>
+    public void Follow(Coordinate own, Predicate<Coordinate> isUsable)
     {
         _own = own;
+        _isUsable = isUsable;
         _ownWritten = own.Clone();
     }
 
@@ -448,8 +451,12 @@ internal sealed class SnapshotLog
 
     private void WriteCoordinate(ByteBuffer destination)
     {
-        _ownWritten!.CopyFrom(_own!);
-        SnapshotCoordinate.Write(destination, _own!);
+        if (_isUsable!(_own!))
+        {
+            _ownWritten!.CopyFrom(_own!);
+        }
+
+        SnapshotCoordinate.Write(destination, _ownWritten!);
     }
 
     /// <summary>Lines were written to the batch, which is sent if it is full.</summary>

@@ -106,11 +106,25 @@ public sealed class SnapshotCoordinateTests
     }
 
     [Fact]
+    public void A_coordinate_that_a_restart_would_refuse_does_not_replace_the_last_usable_one()
+    {
+        SnapshotLog log = _file.Open(_told);
+        CoordinateClient client = new(new CoordinateOptions(), 1);
+        log.Follow(client.Own, client.CanRestore);
+        client.Own.Height = 0.25;
+        Run(log, 120);
+        client.Own.Height = 10.5;
+        Run(log, 120);
+
+        Assert.Equal(0.25, Read(_file.Text).Coordinate!.Height);
+    }
+
+    [Fact]
     public void A_node_at_rest_writes_none_and_one_that_moves_writes_one_a_minute()
     {
         SnapshotLog log = _file.Open(_told);
         CoordinateClient client = new(new CoordinateOptions(), 1);
-        log.Follow(client.Own);
+        log.Follow(client.Own, client.CanRestore);
         Run(log, 120);
         Assert.Equal("", _file.Text);
 
@@ -133,7 +147,7 @@ public sealed class SnapshotCoordinateTests
     {
         SnapshotLog log = _file.Open(_told);
         CoordinateClient client = new(new CoordinateOptions(), 1);
-        log.Follow(client.Own);
+        log.Follow(client.Own, client.CanRestore);
         client.Own.Height += 1e-6;
         log.Close(1);
 
@@ -146,7 +160,7 @@ public sealed class SnapshotCoordinateTests
     {
         SnapshotLog log = _file.Open(_told);
         CoordinateClient client = new(new CoordinateOptions(), 1);
-        log.Follow(client.Own);
+        log.Follow(client.Own, client.CanRestore);
         client.Own.Error = 0.75;
         log.Leave(_now);
         client.Own.Error = 0.5;
@@ -163,7 +177,7 @@ public sealed class SnapshotCoordinateTests
     {
         SnapshotLog log = _file.Open(_told, compactionSizeMin: 300);
         CoordinateClient client = new(new CoordinateOptions(), 1);
-        log.Follow(client.Own);
+        log.Follow(client.Own, client.CanRestore);
         client.Own.Error = 0.125;
         for (ulong time = 1; _file.ReplaceCount == 0; time++)
         {
