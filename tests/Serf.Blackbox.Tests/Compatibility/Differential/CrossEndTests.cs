@@ -12,6 +12,7 @@ public sealed class CrossEndTests : CrossTest
     private static readonly string[] _chance =
     [
         "\tLTime: ", "\tEvent: \"member-leave\"", "\tMembers: ", "Serf shutdown detected, quitting",
+        "\tEvent: \"member-join\"", "reply for non-running query",
     ];
 
     private static string[] Flags(Corner corner) =>
@@ -167,7 +168,10 @@ public sealed class CrossEndTests : CrossTest
         });
     }
 
-    /// <summary>The number of events is random, and an agent may end before it reports its own leave.</summary>
+    /// <summary>
+    /// The number of events is random, an agent may end before it reports its own leave, and a member from an earlier
+    /// case may rejoin it and answer an old query.
+    /// </summary>
     private static CliResult Distinct(CliResult result) => result with
     {
         Output = string.Join('\n', result.Output
