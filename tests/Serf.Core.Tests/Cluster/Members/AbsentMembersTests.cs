@@ -180,6 +180,20 @@ public sealed class AbsentMembersTests
         Assert.True(host.Serf.Absent.DescriptionOf(_name)!.HasStopped);
     }
 
+    [Fact]
+    public void A_restart_does_not_put_the_event_clock_before_a_departure()
+    {
+        Form(NodeLifetime.Lasting);
+        End(Last, "crash");
+        Reboot(Machines[0]);
+        AbsentMembers absent = Machines[0].Agent!.Host.Serf.Absent;
+        absent.Intents.Describe(_name.Span, absent.DescriptionOf(_name)! with { GoneAt = 500 }, since: null);
+
+        Reboot(Machines[0]);
+
+        Assert.Equal(500UL, Machines[0].Agent!.Host.Serf.ClockTimes.Event);
+    }
+
     private void Form(NodeLifetime lifetime, Action<Machine>? changeFirst = null)
     {
         while (Machines.Count < Count)
