@@ -100,6 +100,7 @@ public sealed class StoredHandlerTests : StoredHandlerFixture
         Configure([], "user=sh " + worker);
         Send(1);
         AwaitFile(worker + ".taken");
+        Until(() => File.ReadAllLines(worker + ".taken").Length == 1, "the worker has written its line");
         File.WriteAllText(worker + ".go", "");
         Restart([], "user=sh " + worker);
         Until(() => Runner.Ask() is [{ LastStatus: "ok", Waiting: 0 }], "the event is handled");
