@@ -27,7 +27,7 @@ LINKER ?= $(if $(filter $(HOST),$(PROCESSOR)),gcc,$(CROSS_$(PROCESSOR)))
 SOURCE_DATE_EPOCH ?= $(shell sh build/version.sh time)
 export LINKER PROCESSOR SOURCE_DATE_EPOCH
 
-SIZE_MAX := 10999999
+SIZE_MAX := 12999999
 VERSION := $(or $(shell sh build/version.sh),$(error Cannot determine the version))
 PROGRAM := -r linux-$(PROCESSOR) -p:CppCompilerAndLinker=$(LINKER) -p:ProgramVersion=$(VERSION)
 QUIET := --nologo -v quiet

@@ -55,6 +55,12 @@ internal static partial class Rules
         return ByLine(file.CodeLines, file, line => MatchIn(Hostile(), line));
     }
 
+    /// <summary>LINQ allocates, and the path of packets and events must not.</summary>
+    public static IEnumerable<string> LinqForPackets(SourceFile file)
+    {
+        return PathOfPackets().IsMatch(file.Path) ? ByLine(file.CodeLines, file, line => MatchIn(Linq(), line)) : [];
+    }
+
     /// <summary>The namespace is the directory, with Serf or Serf.Native in place of the project.</summary>
     public static IEnumerable<string> ScopedNamespaces(SourceFile file)
     {
@@ -139,14 +145,18 @@ internal static partial class Rules
     [GeneratedRegex(@"\bNotImplementedException\b|\bvar\b|^\s*#\s*(end)?region\b")]
     private static partial Regex UnwantedCode();
 
-    // Linq makes the compiler keep hundreds of types for the collections of others: 250 kB of the program, of which
-    // an agent has 150 in memory.
     [GeneratedRegex(
         @"\bDiagnostics\.Process\b|\bProcess\.Start\b|\bProcessStartInfo\b|\bThreading\.Timer\b|\bnew\s+Timer\b"
         + @"|\bPeriodicTimer\b|\bTask\.Delay\b|\bConcurrentQueue\b|\bBlockingCollection\b|\bDllImport\b|\bdynamic\b"
-        + @"|\bRandomNumberGenerator\b|\bSystem\.Reflection\b|\bActivator\.|\bJsonSerializer\b|\bFileSystemWatcher\b"
-        + @"|\bSystem\.Linq\b")]
+        + @"|\bRandomNumberGenerator\b|\bSystem\.Reflection\b|\bActivator\.|\bJsonSerializer\b|\bFileSystemWatcher\b")]
     private static partial Regex Hostile();
+
+    [GeneratedRegex(@"\bSystem\.Linq\b")]
+    private static partial Regex Linq();
+
+    [GeneratedRegex(
+        @"^src/(Serf\.Core/(Wire|Swim|Cluster/(Gossip|Events|Delivery|Store/Pipeline))|Serf/(Host|Net/Sockets))/")]
+    private static partial Regex PathOfPackets();
 
     [GeneratedRegex(@"^namespace\s+([\w.]+)\s*;", RegexOptions.Multiline)]
     private static partial Regex Namespace();

@@ -60,6 +60,18 @@ public sealed class TidyTests
     }
 
     [Fact]
+    public void Packets_and_events_pass_no_linq() => AssertTidy(_sources.SelectMany(Rules.LinqForPackets));
+
+    [Theory]
+    [InlineData("Wire/A.cs", 1)]
+    [InlineData("Cluster/Store/Pipeline/A.cs", 1)]
+    [InlineData("Cluster/Once/A.cs", 0)]
+    public void Linq_is_found_on_the_path_of_packets_and_events(string path, int complaints)
+    {
+        Assert.Equal(complaints, Rules.LinqForPackets(Core(path, "using System.Linq;")).Count());
+    }
+
+    [Fact]
     public void Every_namespace_is_its_directory() => AssertTidy(_sources.SelectMany(Rules.ScopedNamespaces));
 
     [Fact]
@@ -139,7 +151,6 @@ public sealed class TidyTests
     [InlineData("new BlockingCollection<int>()")]
     [InlineData("[DllImport(\"libc\")]")]
     [InlineData("using System.Reflection;")]
-    [InlineData("using System.Linq;")]
     [InlineData("RandomNumberGenerator.Fill(bytes);")]
     [InlineData("JsonSerializer.Serialize(a);")]
     public void Hostile_api_is_found(string text)
