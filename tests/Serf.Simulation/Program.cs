@@ -21,7 +21,7 @@ internal static class Program
     private const string Usage =
         "usage: serf-sim -seed N [-log]\n"
         + "       serf-sim -seeds A..B [-jobs N] [-trace]\n"
-        + "       serf-sim -all A..B [-log]\n"
+        + "       serf-sim -all A..B [-log | -trace]\n"
         + "       serf-sim -once A..B\n"
         + "       serf-sim -files A..B [-log]\n"
         + "       serf-sim -links A..B [-log]\n"
@@ -39,6 +39,11 @@ internal static class Program
             && RunScenarios(kind, seeds, logs: arguments.Length > 2) is { } code)
         {
             return code;
+        }
+
+        if (arguments is ["-all", string traced, "-trace"] && TryParseRange(traced, out seeds))
+        {
+            return TraceFullWorlds(seeds);
         }
 
         if (Array.IndexOf(arguments, "-failures") >= 0)
@@ -66,6 +71,18 @@ internal static class Program
             "-once" => OnceWorld.RunMany(seeds.First, seeds.Last),
             _ => null,
         };
+    }
+
+    private static int TraceFullWorlds((ulong First, ulong Last) seeds)
+    {
+        ExcuseTally excuses = new();
+        return Scenarios.RunMany(seeds, excuses, (seed, sights) =>
+        {
+            FullWorld world = new(seed, sights, excuses);
+            string? failure = world.Run();
+            Console.WriteLine($"seed {seed} trace {world.Trace:x16}");
+            return failure;
+        });
     }
 
     private static int Misused()

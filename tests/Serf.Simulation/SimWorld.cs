@@ -77,6 +77,18 @@ internal sealed class SimWorld
     /// <summary>Takes the nodes' log lines; null for nobody.</summary>
     public Action<SimHost, LogLevel, string>? Log { get; set; }
 
+    /// <summary>
+    /// After how many of its steps a node verifies its state. That costs more than a step, and more in a larger
+    /// cluster. A replay with a log verifies after each step, and so stops at the one that breaks an invariant.
+    /// </summary>
+    public int VerifyInterval => IsReplay ? 1 : 4 * Options.NodeCount;
+
+    /// <summary>The log goes to the terminal.</summary>
+    public bool IsReplay => Log == Print;
+
+    /// <summary>One number for everything that was delivered so far.</summary>
+    public ulong Trace => _trace.Value;
+
     /// <summary>Called when a node holds another one for dead; null for nobody.</summary>
     public Action<SimHost, ByteString>? FoundDead { get; set; }
 

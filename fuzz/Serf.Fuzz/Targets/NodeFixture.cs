@@ -320,6 +320,7 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
     public void Check()
     {
         WorkOnStore();
+        _node.Verify();
         FuzzException.Check(_node.LostPeers().Count <= Limits.MemberCountMax, "too many lost peers");
         if (_hasLostName)
         {

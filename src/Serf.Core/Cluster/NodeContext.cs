@@ -184,6 +184,11 @@ internal abstract class NodePart(NodeContext node) : TimedPart
 
     public override Instant Deadline => DueAt;
 
+    /// <summary>Recomputes the part's sums, sizes and indexes, and asserts its invariants. Changes nothing.</summary>
+    public virtual void Verify()
+    {
+    }
+
     /// <summary>The earliest of several deadlines.</summary>
     protected static Instant Earliest<T>(List<T> items, Func<T, Instant> dueAt)
     {

@@ -266,6 +266,12 @@ internal sealed partial class SerfNode
         }
     }
 
+    /// <summary>
+    /// Asserts the invariants of all parts, between two calls into the node. It takes time in proportion to the
+    /// node's state, so only the simulator, the fuzzer and tests call it.
+    /// </summary>
+    public void Verify() => Array.ForEach(_parts, static part => part.Verify());
+
     /// <summary>Stops the node. Nothing is announced, and open calls end. May be called twice.</summary>
     /// <param name="now">The time at which the calls end.</param>
     public void Shutdown(Instant now = default)

@@ -29,6 +29,9 @@ internal sealed class FullWorld(
     // Each set of files that was lost with its machine takes three attempts of two minutes.
     private const double RecoverySecondsMax = 3600;
 
+    /// <summary>The <see cref="SimWorld.Trace"/> of a run that has passed.</summary>
+    public ulong Trace { get; private set; }
+
     /// <returns>Null, or what went wrong.</returns>
     public string? Run() => Scenarios.Run("-all", seed, Play);
 
@@ -116,6 +119,7 @@ internal sealed class FullWorld(
         AwaitRest();
         workloads.ForEach(static workload => Scenarios.Require(workload.Examine()));
         excuses.Add(cluster.World.Report.Excuses);
+        Trace = cluster.World.Trace;
 
         void AwaitRest() => cluster.RunUntil(
             () => cluster.Unsettled() ?? clients.Unfinished()

@@ -41,6 +41,7 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     private readonly QueueChecker _queues;
     private readonly SeededEntropy _entropy;
     private Instant _wakeAt = Instant.Never;
+    private long _stepCount;
     private int _backlogPacketCount;
     private int _memberCount;
     private int _joinCount;
@@ -374,6 +375,11 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     private void Run(Action work)
     {
         work();
+        if (++_stepCount % _world.VerifyInterval == 0)
+        {
+            Serf.Verify();
+        }
+
         Check();
         SetAlarm();
     }
