@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Events;
 using Serf.Cluster.Files;
@@ -460,7 +461,7 @@ internal sealed partial class SerfNode
     public IReadOnlyList<KeyValuePair<string, string>> Stats(Instant now = default)
     {
         List<MemberInfo> before = FailedBefore(now);
-        int failedBefore = before.FindAll(static member => member.Status == MemberStatus.Failed).Count;
+        int failedBefore = before.Count(static member => member.Status == MemberStatus.Failed);
         List<KeyValuePair<string, string>> stats =
         [
             .. EncryptionState.Stats(Swim.Options.Encryption),

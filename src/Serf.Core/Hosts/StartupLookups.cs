@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
 
@@ -58,7 +59,7 @@ internal sealed class StartupLookups(
     }
 
     private List<string> Names() =>
-        new List<string>(addresses()).FindAll(static text => !JoinAddress.CanAnswerAtOnce([text], defaultPort: 1));
+        addresses().Where(static text => !JoinAddress.CanAnswerAtOnce([text], defaultPort: 1)).ToList();
 
     private void Join(IReadOnlyList<JoinTarget> targets, Instant now)
     {

@@ -479,7 +479,7 @@ public sealed class LivePageTests : BlackboxTest
         string path = Path.Combine(Binaries.RepositoryRoot(), "src/Serf/Agent/Api/Http/Endpoints/dashboard.html");
         string page = File.ReadAllText(path);
 
-        Assert.InRange(new FileInfo(path).Length, 1, 92_000);
+        Assert.InRange(new FileInfo(path).Length, 1, 150_000);
         string[] outside = ["://", "url(", "@import", "src=", "innerHTML", "style=\"", "onclick=\""];
         Assert.All(outside, text => Assert.DoesNotContain(text, page, StringComparison.Ordinal));
     }

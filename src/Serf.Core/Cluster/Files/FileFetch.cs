@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -177,8 +178,8 @@ internal sealed class FileFetch : TimedPart
     {
         // The lane that has most of its piece goes first.
         BegunPiece? begun = lane.Begun?.Source == source ? lane.Begun : null;
-        if (source is null || source.RequestCountMax <= _lanes.FindAll(other => other.Asked == source.Member
-            && (begun is null || (other.Begun?.Source == source && other.Begun.Size >= begun.Size))).Count)
+        if (source is null || source.RequestCountMax <= _lanes.Count(other => other.Asked == source.Member
+            && (begun is null || (other.Begun?.Source == source && other.Begun.Size >= begun.Size))))
         {
             Pause(lane, now);
             return;

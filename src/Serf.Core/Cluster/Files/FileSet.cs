@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Files;
@@ -74,7 +75,7 @@ internal sealed class FileSet(ByteString id)
     public Instant AwaitedUntil { get; set; } = Instant.LongAgo;
 
     /// <summary>The commands that wait for the files. Each will get a copy.</summary>
-    public int CopyCount => Claims.FindAll(static claim => claim is { IsWaiting: true, IsForCopy: true }).Count;
+    public int CopyCount => Claims.Count(static claim => claim is { IsWaiting: true, IsForCopy: true });
 
     /// <summary>A client has uploaded the files here.</summary>
     public bool IsOrigin { get; set; }

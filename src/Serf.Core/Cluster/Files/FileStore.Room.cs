@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Files;
@@ -95,7 +96,7 @@ internal sealed partial class FileStore
     public override void Advance(Instant now)
     {
         List<FileSet> ofCommands =
-            new List<FileSet>(_sets.Values).FindAll(static set => set.Purpose == FilePurpose.Commands);
+            _sets.Values.Where(static set => set.Purpose == FilePurpose.Commands).ToList();
         if (ofCommands.Exists(set => IsCommandOver(set, now)))
         {
             Unused(now).FindAll(set => IsCommandOver(set, now)).ForEach(Drop);
@@ -238,9 +239,9 @@ internal sealed partial class FileStore
     {
         HashSet<ByteString> ofJobs = jobFiles();
         ulong firstNeeded = host.FirstNeeded;
-        List<FileSet> spare = new List<FileSet>(_sets.Values).FindAll(set => set.Claims.Count == 0
+        List<FileSet> spare = _sets.Values.Where(set => set.Claims.Count == 0
             && set.Checking is null && set.EventEnd <= firstNeeded && !ofJobs.Contains(set.Id)
-            && now >= set.UploadEnd && !IsOnlyCopy(set, now) && (isForRun || !IsLikely(set)));
+            && now >= set.UploadEnd && !IsOnlyCopy(set, now) && (isForRun || !IsLikely(set))).ToList();
         spare.Sort((left, right) => IsLikely(left) != IsLikely(right) ? (IsLikely(left) ? 1 : -1)
             : left.UsedAt != right.UsedAt ? left.UsedAt.CompareTo(right.UsedAt)
             : left.Id.CompareTo(right.Id));

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Files;
@@ -97,18 +98,18 @@ internal sealed class SendingSlots
     {
         int flightCount = Math.Min((int)(roundTrip / _flightTime), FlightCountMax);
         TimeSpan? own = peer.DurationAt(now);
-        int count = _slots.FindAll(
-            slot => own is null || slot.Peer == peer || DurationOf(slot, now) <= own.Value * SlowFactor).Count;
+        int count = _slots.Count(
+            slot => own is null || slot.Peer == peer || DurationOf(slot, now) <= own.Value * SlowFactor);
         count -= flightCount;
 
         // While slow peers hold the slots, new peers may show that they are faster.
         bool isTrial = count >= SlotCount && own is null && _slots.Exists(slot => DurationOf(slot, now) > _slowTime)
             && !_slots.Exists(slot => slot.Peer == peer || (slot.IsTrial && now - slot.TakenAt < _slowTime))
-            && _slots.FindAll(static slot => slot.IsTrial).Count < TrialCountMax;
+            && _slots.Count(static slot => slot.IsTrial) < TrialCountMax;
 
         // Pieces for distant peers must not lock out the near ones.
         bool isFull = _slots.Count == SlotCountMax + FlightCountMax
-            || _slots.FindAll(slot => slot.FlightCount <= flightCount).Count >= SlotCountMax + flightCount;
+            || _slots.Count(slot => slot.FlightCount <= flightCount) >= SlotCountMax + flightCount;
         if (isFull || (count >= SlotCount && !isTrial))
         {
             return null;

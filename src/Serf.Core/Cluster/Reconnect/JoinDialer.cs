@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -43,11 +44,11 @@ internal sealed class JoinDialer(NodeContext node, PeerClient peers, MembershipT
         }
     }
 
-    public int CountOf(DialKind kind) => _open.FindAll(attempt => attempt.Kind == kind).Count;
+    public int CountOf(DialKind kind) => _open.Count(attempt => attempt.Kind == kind);
 
     /// <summary>The attempts whose connection the peer has accepted.</summary>
     public int ConnectedCountOf(DialKind kind) =>
-        _open.FindAll(attempt => attempt.Kind == kind && node.Swim.IsConnected(attempt.Exchange)).Count;
+        _open.Count(attempt => attempt.Kind == kind && node.Swim.IsConnected(attempt.Exchange));
 
     public bool IsDialling(NodeAddress address) => _open.Exists(attempt => attempt.Address == address);
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
@@ -250,8 +251,8 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
     private List<ByteString> Unreached()
     {
         List<ByteString> failed = Jobs.FailedMembers;
-        List<MemberInfo> others = new List<MemberInfo>(agent.MembersOfCluster()).FindAll(member => member.IsExpected
+        IEnumerable<MemberInfo> others = agent.MembersOfCluster().Where(member => member.IsExpected
             && (member.Status != MemberStatus.Failed || member.Versions == default) && !failed.Contains(member.Name));
-        return [.. failed, .. others.ConvertAll(static member => member.Name)];
+        return [.. failed, .. others.Select(static member => member.Name)];
     }
 }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Queries;
@@ -120,7 +121,7 @@ internal sealed partial class RpcSession
     }
 
     private int CountOpen(bool isHistory) =>
-        _recordStreams.FindAll(open => open.IsHistory == isHistory).Count;
+        _recordStreams.Count(open => open.IsHistory == isHistory);
 
     private void Open(RecordStream stream, string? rejection)
     {

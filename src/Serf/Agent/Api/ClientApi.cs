@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Api.Rpc;
 using Serf.Agent.Configuration;
 using Serf.Agent.Keys;
@@ -95,7 +96,7 @@ internal sealed class ClientApi(
 
     void IClientAgent.Join(CallCompleted onCompleted, IReadOnlyList<ByteString> addresses, bool replay)
     {
-        List<string> texts = new List<ByteString>(addresses).ConvertAll(static address => address.ToString());
+        List<string> texts = addresses.Select(static address => address.ToString()).ToList();
         router.Joins.Begin(texts, replay, onCompleted);
     }
 
@@ -299,7 +300,7 @@ internal sealed class ClientApi(
 
     HandlerList IClientAgent.Handlers()
     {
-        List<HandlerState> all = new List<HandlerState>(router.Handlers.List()).ConvertAll(WithFetch);
+        List<HandlerState> all = router.Handlers.List().Select(WithFetch).ToList();
         return new(
             all.ConvertAll(
                 one => one.Queues is null ? one : one with { Waiting = one.Waiting + CountJobs(one, all) }),
@@ -363,9 +364,8 @@ internal sealed class ClientApi(
     // The open jobs of a handler's queues, except those that its entries show as running.
     private long CountJobs(HandlerState handler, List<HandlerState> all)
     {
-        long count = -all.FindAll(other => other.Command == handler.Command && other.Job.Length > 0).Count;
-        new List<ByteString>(new HashSet<ByteString>(handler.Queues!, ByteString.Comparer))
-            .ForEach(name => count += _node.Jobs.CountOpen(name));
+        long count = -all.Count(other => other.Command == handler.Command && other.Job.Length > 0);
+        count += handler.Queues!.Distinct(ByteString.Comparer).Sum(name => (long)_node.Jobs.CountOpen(name));
         return Math.Max(count, 0);
     }
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Runtime.InteropServices;
 using System.Text;
 using Serf.Agent.Discovery;
@@ -67,7 +68,7 @@ internal sealed record AgentOptions
 
     /// <summary>There is a <c>one:</c> handler.</summary>
     public bool TakesJobs =>
-        new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Filter.IsForJobs);
+        EventHandlers.Any(static rule => rule.Filter.IsForJobs);
 
     /// <summary>With a key, the node would still send or accept plaintext.</summary>
     public bool AllowsPlaintext =>
@@ -81,7 +82,7 @@ internal sealed record AgentOptions
 
     public Signers Signers => field ??= new(Get(Settings.Signers))
     {
-        OfCommands = new List<string>(Get(Settings.RunSigners)).ConvertAll(Signer.Of),
+        OfCommands = Get(Settings.RunSigners).Select(Signer.Of).ToList(),
     };
 
     /// <summary>The keys in <see cref="Signers"/>, with the files that list them.</summary>
@@ -301,7 +302,7 @@ internal sealed record AgentOptions
     {
         const string Start = "Invalid event script: a one: handler ";
         if (Get(Settings.EventStore).Length == 0
-            && new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Options.Retries > 0)
+            && EventHandlers.Any(static rule => rule.Options.Retries > 0)
             && !TakesJobs)
         {
             throw new SerfException("Invalid event script: a handler with retries needs an event store");
@@ -432,8 +433,8 @@ internal sealed record AgentOptions
 
     /// <summary>Builds tags, or a section of statistics, which has the same form.</summary>
     public static Tags ToTags(IEnumerable<KeyValuePair<string, string>> tags) =>
-        Tags.From(new List<KeyValuePair<string, string>>(tags).ConvertAll(static tag =>
-            KeyValuePair.Create(ByteString.FromText(tag.Key), ByteString.FromText(tag.Value))));
+        Tags.From(tags.Select(static tag =>
+            KeyValuePair.Create(ByteString.FromText(tag.Key), ByteString.FromText(tag.Value))).ToList());
 }
 
 /// <summary>The command line of an agent.</summary>

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Invites;
 using Serf.Agent.Json;
 using Serf.Primitives;
@@ -172,8 +173,8 @@ internal sealed class ConfigDecoding(ConfigWarnings warnings)
     // The exact spelling wins, then the first other spelling in byte order. The rest are unknown keys.
     private static JsonValue? Take(Dictionary<string, JsonValue> members, string name)
     {
-        List<string> spellings = new List<string>(members.Keys).FindAll(
-            key => key.Equals(name, StringComparison.OrdinalIgnoreCase));
+        List<string> spellings = members.Keys.Where(
+            key => key.Equals(name, StringComparison.OrdinalIgnoreCase)).ToList();
         spellings.Sort(StringComparer.Ordinal);
         string? found = spellings.Contains(name) ? name : spellings.Count > 0 ? spellings[0] : null;
         return found is not null && members.Remove(found, out JsonValue? value) ? value : null;

@@ -2,6 +2,7 @@ using System;
 using System.Buffers;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using Serf.Agent.Logging;
 using Serf.Agent.Signing;
 using Serf.Cluster.Handlers;
@@ -345,8 +346,8 @@ internal sealed class SettingReview(AgentConfig config, bool isForVariables = fa
     // With an event store, a command runs once for each user event, however many of its filters match.
     // HandlerOverlap reports the other repetitions.
     private bool RunsOnce(string specification) =>
-        config.Has(Settings.EventStore) && new List<HandlerRule>(HandlerRule.Parse(specification))
-            .TrueForAll(static rule => rule.Filter.Type == "user" || rule.Filter.IsForJobs);
+        config.Has(Settings.EventStore) && HandlerRule.Parse(specification)
+            .All(static rule => rule.Filter.Type == "user" || rule.Filter.IsForJobs);
 
     private void ReviewSigners()
     {

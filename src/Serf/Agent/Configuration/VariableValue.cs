@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cluster.Signing;
 using Serf.Linux.Interop;
@@ -49,7 +50,7 @@ internal sealed class VariableValue(Setting setting, Action<string> warn)
             case MapSetting or SignersSetting when text[0] == '{':
                 return json ?? throw new SerfException(error);
             case MapSetting or SignersSetting when json?.Kind == JsonKind.List:
-                return MapOf(new List<JsonValue>(json.Items).ConvertAll(static item => item.Text), static part => part);
+                return MapOf(json.Items.Select(static item => item.Text).ToList(), static part => part);
             case MapSetting or SignersSetting:
                 return MapOf(ReadItems(text), ReadItem);
             default:
@@ -150,7 +151,7 @@ internal sealed class VariableValue(Setting setting, Action<string> warn)
         List<string> words = VariableText.Split(item, " \t;");
         if (HasSigners)
         {
-            return words.FindAll(word => IsItem(word) || word.Contains(":ssh-", StringComparison.Ordinal)).Count > 1;
+            return words.Count(word => IsItem(word) || word.Contains(":ssh-", StringComparison.Ordinal)) > 1;
         }
 
         return setting is MapSetting && words.FindLastIndex(IsPair) > 0;

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
@@ -154,7 +155,7 @@ internal sealed class InviteRegistry(
             ? "an invite expires after a second at the earliest, and after a year at the latest"
         : request.Address is { Length: > 0 } address && AddressOf(address) is null
             ? $"invalid address {GoText.Quote(address)}; expected HOST or HOST:PORT"
-        : _invites.FindAll(one => one.Describe(router.WallTime).State == "open").Count >= InviteCountMax
+        : _invites.Count(one => one.Describe(router.WallTime).State == "open") >= InviteCountMax
             ? $"{InviteCountMax} invites are open. Cancel some, or make one with many -uses"
         : null;
 

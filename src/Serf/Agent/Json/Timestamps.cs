@@ -15,16 +15,6 @@ internal static class Timestamps
         return string.Concat(precise.AsSpan(0, MillisecondsEnd), "Z");
     }
 
-    /// <summary>Seconds since 1970. DateTimeOffset.Parse would add a parser for all formats to the program.</summary>
-    /// <param name="text">A result of <see cref="Text"/>.</param>
-    public static long SecondsOf(string text)
-    {
-        int[] parts = Array.ConvertAll(
-            text.Split(['-', 'T', ':', '.'])[..6], static part => int.Parse(part, CultureInfo.InvariantCulture));
-        return new DateTimeOffset(parts[0], parts[1], parts[2], parts[3], parts[4], parts[5], TimeSpan.Zero)
-            .ToUnixTimeSeconds();
-    }
-
     /// <param name="milliseconds">Since 1970. Peers choose them, so a value outside the range of dates is
     /// clamped.</param>
     public static DateTimeOffset TimeOf(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(

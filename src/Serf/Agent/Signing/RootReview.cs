@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
@@ -17,7 +18,7 @@ internal static class RootReview
     public static List<AgentWarning> Of(AgentOptions options, IReadOnlyList<string> paths)
     {
         List<AgentWarning> warnings = [];
-        if (!new List<string>(paths).Exists(static path => Libc.TryStat($"{path}/{FileName}", out _)))
+        if (!paths.Any(static path => Libc.TryStat($"{path}/{FileName}", out _)))
         {
             return warnings;
         }
@@ -26,7 +27,7 @@ internal static class RootReview
         {
             foreach (string specification in options.Get(setting))
             {
-                if (new List<HandlerRule>(HandlerRule.Parse(specification)).Exists(static rule =>
+                if (HandlerRule.Parse(specification).Any(static rule =>
                     rule.Filter.Type == "*" || rule.Filter.Type.StartsWith("member-", StringComparison.Ordinal)))
                 {
                     warnings.Add(new(

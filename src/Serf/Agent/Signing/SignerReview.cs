@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Signing;
@@ -138,7 +139,7 @@ internal sealed class SignerReview(AgentOptions options)
         {
             foreach (string specification in options.Get(setting))
             {
-                if (new List<HandlerRule>(HandlerRule.Parse(specification)).Exists(rule =>
+                if (HandlerRule.Parse(specification).Any(rule =>
                     !rule.Filter.Type.StartsWith("member-", StringComparison.Ordinal)
                     && _signers.Of(rule.Filter.Name) is null))
                 {

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
+using System.Linq;
 using System.Net.Sockets;
 using System.Threading;
 using Serf.Agent.Invites;
@@ -459,7 +460,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     {
         // The reply to any command comes after them.
         Call(RpcCommands.Stats);
-        List<TRecord> records = new List<RpcResponse>(_records).ConvertAll(one => Read<TRecord>(Accepted(one)));
+        List<TRecord> records = _records.Select(one => Read<TRecord>(Accepted(one))).ToList();
         _records.Clear();
         return records;
     }

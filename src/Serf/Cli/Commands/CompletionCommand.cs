@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Completion;
 using Serf.Cli.Parsing;
@@ -56,7 +57,7 @@ internal sealed class CompletionCommand(FlagSet flags, CommandEntry[] table) : C
             return 0;
         }
 
-        List<CommandOptions> commands = new List<CommandEntry>(table).ConvertAll(CommandOptions.Of);
+        List<CommandOptions> commands = table.Select(CommandOptions.Of).ToList();
         context.Output.Write(shell switch
         {
             "bash" => BashCompletion.Script(commands),

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Threading;
 using Serf.Agent.Addressing;
 using Serf.Agent.Invites;
@@ -97,7 +98,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
         string state = invite.State == "open"
             ? $"open for {GoDuration.ToText(TimeSpan.FromSeconds(Math.Max(left, 0)))}"
             : invite.State;
-        List<string> names = new List<ByteString>(invite.Admitted).ConvertAll(static name => name.ToString());
+        List<string> names = invite.Admitted.Select(static name => name.ToString()).ToList();
         string users = names.Count == 0 ? "" : " by " + string.Join(", ", names);
         state += invite.IsEphemeral ? "  ephemeral" : "";
         return VisibleText.Of($"{invite.Id}  {state}  {names.Count} of {invite.Uses} used{users}", hasLines: false);

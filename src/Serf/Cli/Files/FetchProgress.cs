@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Files;
 using Serf.Cluster.Results;
 using Serf.Primitives.Text;
@@ -16,8 +17,8 @@ internal sealed class FetchProgress(long size)
     /// <returns><c>; 3 fetching, 120 MB of 288 MB, 4s left</c>, or nothing if no node is.</returns>
     public string Describe(IEnumerable<EventReport> reports)
     {
-        List<int> parts = new List<EventReport>(reports).FindAll(static report => report.Fetched is not null)
-            .ConvertAll(static report => report.Fetched!.Value);
+        List<int> parts = reports.Where(static report => report.Fetched is not null)
+            .Select(static report => report.Fetched!.Value).ToList();
         if (parts.Count == 0)
         {
             return "";

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
@@ -172,7 +173,7 @@ internal sealed class FileUpload : IDisposable
             FileStore.ManifestName => "the agent uses this name itself. Rename it, or link to it",
             _ when !FileManifest.IsName(name) =>
                 "a name is UTF-8 text without control characters. Rename it, or link to it",
-            _ when _files.FindAll(file => Path.GetFileName(file.Path) == name).Count > 1 =>
+            _ when _files.Count(file => Path.GetFileName(file.Path) == name) > 1 =>
                 "another file has the same name",
             _ when _files.Count > FileManifest.FileCountMax =>
                 $"an event has at most {FileManifest.FileCountMax} files",

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Results;
@@ -60,7 +61,7 @@ internal static class Prefetch
 
     private static string Summary(FileManifest? manifest, SortedDictionary<string, EventReport> reports)
     {
-        List<EventReport> counted = new List<EventReport>(reports.Values).FindAll(static one => one.IsCounted);
-        return $"{manifest?.ToString() ?? "Files"}: on {counted.FindAll(HasFiles).Count} of {counted.Count} nodes";
+        List<EventReport> counted = reports.Values.Where(static one => one.IsCounted).ToList();
+        return $"{manifest?.ToString() ?? "Files"}: on {counted.Count(HasFiles)} of {counted.Count} nodes";
     }
 }

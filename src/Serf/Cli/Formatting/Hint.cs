@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Agent.Invites;
 using Serf.Primitives.Text;
@@ -49,8 +50,8 @@ internal static class Hint
 
     private static string? OnlyOneThatBegins(string given, IReadOnlyCollection<string> known)
     {
-        List<string> found = new List<string>(known).FindAll(
-            name => given.Length > 1 && name.StartsWith(given, StringComparison.OrdinalIgnoreCase));
+        List<string> found = known.Where(
+            name => given.Length > 1 && name.StartsWith(given, StringComparison.OrdinalIgnoreCase)).ToList();
         return found.Count == 1 ? found[0] : null;
     }
 }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Top;
@@ -63,8 +64,8 @@ internal static class MissingHints
         }
 
         List<RpcMember> expected = missing.FindAll(static member => member.IsExpected);
-        if (expected.FindAll(static member => member.Status == "failed").Count > 1
-            && members.FindAll(ClusterSelection.IsAlive).Count == 1)
+        if (expected.Count(static member => member.Status == "failed") > 1
+            && members.Count(ClusterSelection.IsAlive) == 1)
         {
             lines.Add("this node sees no other live member, so it may be the one that is cut off");
         }

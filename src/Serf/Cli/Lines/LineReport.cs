@@ -19,13 +19,12 @@ internal sealed class LineReport
     /// <summary>The agent has accepted neither this line nor a later one.</summary>
     public long UnsentFrom { get; set; }
 
-    // The texts are concatenated, because each interpolation would add half a kilobyte to the program.
-    public static string Name(long line) => "line " + line;
+    public static string Name(long line) => $"line {line}";
 
-    public static string Range(long first, long last) => first == last ? Name(first) : "lines " + first + " to " + last;
+    public static string Range(long first, long last) => first == last ? Name(first) : $"lines {first} to {last}";
 
     public static void WriteError(CliContext context, string text) =>
-        context.Error.Write("Error: " + VisibleText.Of(text) + "\n");
+        context.Error.Write($"Error: {VisibleText.Of(text)}\n");
 
     /// <returns>The exit code.</returns>
     public int Print(CliContext context, string name, bool isJson)
@@ -35,16 +34,15 @@ internal sealed class LineReport
             WriteError(context, Error);
             if (UnknownFrom < UnsentFrom)
             {
-                WriteError(context, "the outcome of " + Range(UnknownFrom, UnsentFrom - 1) + " is unknown");
+                WriteError(context, $"the outcome of {Range(UnknownFrom, UnsentFrom - 1)} is unknown");
             }
 
-            WriteError(context, "nothing was sent from " + Name(UnsentFrom) + " on");
+            WriteError(context, $"nothing was sent from {Name(UnsentFrom)} on");
         }
 
-        string tooLong = TooLongCount > 0 ? ", " + TooLongCount + " too long" : "";
-        string end = Error is null ? "\n" : "; ended early, nothing was sent from " + Name(UnsentFrom) + " on\n";
-        string counts = ConfirmedCount + " confirmed" + tooLong + end;
-        context.Output.Write(isJson ? Json(name) : "Event '" + name + "': " + counts);
+        string tooLong = TooLongCount > 0 ? $", {TooLongCount} too long" : "";
+        string end = Error is null ? "\n" : $"; ended early, nothing was sent from {Name(UnsentFrom)} on\n";
+        context.Output.Write(isJson ? Json(name) : $"Event '{name}': {ConfirmedCount} confirmed{tooLong}{end}");
         return Error is null && TooLongCount == 0 ? 0 : 1;
     }
 

@@ -129,7 +129,7 @@ internal sealed class LineSender(CliContext context, RpcClient client, EventRequ
             {
                 if (payload is null)
                 {
-                    SkipTooLong(_reader.Number, "the limit of any agent is " + LineReader.LineSizeMax + " bytes");
+                    SkipTooLong(_reader.Number, $"the limit of any agent is {LineReader.LineSizeMax} bytes");
                 }
                 else
                 {
@@ -139,7 +139,7 @@ internal sealed class LineSender(CliContext context, RpcClient client, EventRequ
         }
         catch (IOException exception)
         {
-            _report.Error = "cannot read stdin: " + exception.Message;
+            _report.Error = $"cannot read stdin: {exception.Message}";
         }
 
         return _lines.Count > _openCount;
@@ -186,7 +186,7 @@ internal sealed class LineSender(CliContext context, RpcClient client, EventRequ
                 _fullReason ??= reply.Error;
                 break;
             default:
-                _report.Error ??= LineReport.Name(line.Number) + " was refused: " + reply.Error;
+                _report.Error ??= $"{LineReport.Name(line.Number)} was refused: {reply.Error}";
                 break;
         }
     }
@@ -213,7 +213,7 @@ internal sealed class LineSender(CliContext context, RpcClient client, EventRequ
     private void SkipTooLong(long number, string reason)
     {
         _report.TooLongCount++;
-        LineReport.WriteError(context, LineReport.Name(number) + " is too long: " + reason);
+        LineReport.WriteError(context, $"{LineReport.Name(number)} is too long: {reason}");
     }
 
     private void Pause()
@@ -224,7 +224,7 @@ internal sealed class LineSender(CliContext context, RpcClient client, EventRequ
         if (_pause == PauseMillisecondsMax && !_hasToldOfWait)
         {
             _hasToldOfWait = true;
-            Hint.Write(context, LineReport.Name(_lines[0].Number) + " waits: " + VisibleText.Of(_fullReason!));
+            Hint.Write(context, $"{LineReport.Name(_lines[0].Number)} waits: {VisibleText.Of(_fullReason!)}");
         }
 
         Thread.Sleep(_pause);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
@@ -21,7 +22,7 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
     {
         QueueList list = client.Queues();
         List<RpcQueue> found =
-            new List<RpcQueue>(list.Queues).FindAll(queue => name.IsEmpty || queue.Summary.Name == name);
+            list.Queues.Where(queue => name.IsEmpty || queue.Summary.Name == name).ToList();
         if (found.Count == 0 && !name.IsEmpty)
         {
             string meant = Hint.Meant($"{name}", list.Summaries.ConvertAll(static queue => $"{queue.Name}"));

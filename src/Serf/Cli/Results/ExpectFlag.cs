@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
@@ -26,8 +27,8 @@ internal static class ExpectFlag
         string? error = verdict switch
         {
             OutcomeVerdict.TooFew when outcome.SucceededCount >= needed => "the item is not finished",
-            OutcomeVerdict.TooFew when new List<EventReport>(outcome.Reports.Values)
-                .Exists(static report => report.IsOutOfOrder) =>
+            OutcomeVerdict.TooFew when outcome.Reports.Values
+                .Any(static report => report.IsOutOfOrder) =>
                 "another event of this name was sent at the same time, and the nodes may have run the two in "
                 + "different orders; send the one that should win again",
             OutcomeVerdict.TooFew when outcome.Expectation != Expectation.All =>
@@ -59,7 +60,7 @@ internal static class ExpectFlag
 
     private static string NoHandler(EventOutcome outcome, string? name, bool isQuery)
     {
-        List<string> names = new List<EventReport>(outcome.Reports.Values).ConvertAll(one => one.Nearest);
+        List<string> names = outcome.Reports.Values.Select(one => one.Nearest).ToList();
         names.RemoveAll(static nearest => nearest.Length == 0);
         string meant = name is not null && NearestName.Of(name, names) is { } nearest
             ? $"; did you mean '{nearest}'?"

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using System.Text;
 using Serf.Agent.Json;
 using Serf.Cli.Formatting;
@@ -85,8 +86,8 @@ internal sealed class OutputPrinter : ILineSink
     public void EndLate(string node, EventReport report)
     {
         Source source = SourceOf(node);
-        List<HandlerResult> runs = new List<HandlerResult>(report.Results).FindAll(
-            static run => run.Output.Length > 0 || run.IsShortened);
+        List<HandlerResult> runs = report.Results.Where(
+            static run => run.Output.Length > 0 || run.IsShortened).ToList();
         if (source.HasEnded || runs.Count == 0)
         {
             return;
@@ -123,8 +124,10 @@ internal sealed class OutputPrinter : ILineSink
     /// <returns>The exit code: <paramref name="status"/>, or 1 if a file or a pipe lacks some of the output.</returns>
     public int Conclude(int status)
     {
-        List<string> changed = new List<string>(_sources.Keys).FindAll(
-            node => _sources[node].IsSplit || _sources[node].Text.IsChanged || _groups?.Changed.Contains(node) == true);
+        List<string> changed = _sources.Keys
+            .Where(node =>
+                _sources[node].IsSplit || _sources[node].Text.IsChanged || _groups?.Changed.Contains(node) == true)
+            .ToList();
         if (changed.Count > 0 && !_context.IsTerminal)
         {
             changed.Sort(StringComparer.Ordinal);

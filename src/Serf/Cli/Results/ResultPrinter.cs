@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Handlers;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
@@ -125,7 +126,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             context.Output.Write(isJson ? "" : _erase);
         }
 
-        if (new List<EventReport>(Reports.Values).Exists(
+        if (Reports.Values.Any(
             static report => report.LastResults.Exists(static result => FailureText.IsUnsigned(result.Failure))))
         {
             UnsignedHint.Write(context);
@@ -277,7 +278,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         // Live output has shown the last line.
         report = Output is null ? report : report with
         {
-            Results = new List<HandlerResult>(report.Results).ConvertAll(static result => result with { Output = [] }),
+            Results = report.Results.Select(static result => result with { Output = [] }).ToList(),
         };
         bool isPlain = !report.IsCounted || (report is { IsSuccess: true, ReplacedBy: null }
             && report.LastResults.TrueForAll(static result => result.Attempt <= 1));
@@ -328,7 +329,11 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
 
     private void PrintRest(bool hasOpen)
     {
-        new List<string>(Reports.Keys).FindAll(_ => hasOpen).ForEach(node => Print(node, Reports[node]));
+        if (hasOpen)
+        {
+            Reports.Keys.ToList().ForEach(node => Print(node, Reports[node]));
+        }
+
         if (Counted.FindAll(node => Reports[node].IsSuccess && Output?.IsLeftOut(node) == true) is [_, ..] silent)
         {
             _statuses["no output"] = silent;

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Formatting;
@@ -173,7 +174,7 @@ internal sealed class EventBatches(
         }
 
         ResultPrinter printer = PrinterFor(outcome);
-        foreach (string id in new SortedSet<string>(new List<string>(open).ConvertAll(one => _idOfNode[one])))
+        foreach (string id in new SortedSet<string>(open.Select(one => _idOfNode[one])))
         {
             FollowRunsRequest asked = waits ? follow : follow with { Follow = false, Timeout = 0 };
             client.ReadReports(asked with { Id = id }, (node, report) =>

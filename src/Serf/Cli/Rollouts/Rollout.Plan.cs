@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Results;
@@ -33,7 +34,7 @@ internal sealed partial class Rollout
     private void Plan(List<RpcMember> members, bool waits)
     {
         members = Keeps ? members.FindAll(ClusterSelection.IsAlive) : members;
-        _size = flags.BatchSizeOf(members.FindAll(CanRun).Count);
+        _size = flags.BatchSizeOf(members.Count(CanRun));
         CheckPlace(members);
         members = members.FindAll(member => !selection.IsGoneForGood(member) || flags.Also.Contains(NameOf(member)));
         _done.UnionWith(members.FindAll(IsLeftOut).ConvertAll(NameOf));
@@ -59,7 +60,7 @@ internal sealed partial class Rollout
         selection.WarnOfPartialMatches(_rest);
         List<RpcMember> left = Register(_rest);
         List<RpcMember> down = _rest.FindAll(static member => !ClusterSelection.IsAlive(member));
-        CheckDown(down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf), _rest.FindAll(CanRun).Count);
+        CheckDown(down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf), _rest.Count(CanRun));
         if (!IsKeptForDown)
         {
             _rest.RemoveAll(left.Contains);

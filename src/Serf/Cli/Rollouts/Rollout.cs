@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Results;
@@ -245,8 +246,8 @@ internal sealed partial class Rollout(
     private List<string> AwaitRoom(List<RpcMember> current)
     {
         HashSet<string> alive = [.. current.FindAll(ClusterSelection.IsAlive).ConvertAll(NameOf)];
-        List<string> Busy() => new List<string>(_outcome.Reports.Keys).FindAll(node => alive.Contains(node)
-            && _outcome.Reports[node].State is RunState.Waiting or RunState.Taken or RunState.Silent);
+        List<string> Busy() => _outcome.Reports.Keys.Where(node => alive.Contains(node)
+            && _outcome.Reports[node].State is RunState.Waiting or RunState.Taken or RunState.Silent).ToList();
 
         sender.Refresh(Busy(), waits: Busy().Count >= _size, _outcome);
         return Busy();
@@ -264,7 +265,7 @@ internal sealed partial class Rollout(
 
     private void PrintSummary()
     {
-        int count = _rest.FindAll(member => !_outcome.Reports.ContainsKey(NameOf(member))).Count;
+        int count = _rest.Count(member => !_outcome.Reports.ContainsKey(NameOf(member)));
         string rest = count > 0 ? $", {count} not begun" : "";
         context.Error.Write($"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded{rest}\n");
     }

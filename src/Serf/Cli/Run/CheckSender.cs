@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Rollouts;
@@ -76,7 +77,7 @@ internal sealed class CheckSender(RpcClient client, SignFlag sign, HealthFlags f
     {
         string own = flags.AwaitsReboot ? OwnBootId() : "";
         List<string> here =
-            new List<string>(reports.Keys).FindAll(node => own.Length > 0 && IdentityIn(reports[node]) == own);
+            reports.Keys.Where(node => own.Length > 0 && IdentityIn(reports[node]) == own).ToList();
         if (here.Count > 0)
         {
             here.Sort(StringComparer.Ordinal);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Threading;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
@@ -62,7 +63,7 @@ internal sealed class CommandSender : IDisposable
 
         // An agent before 1.19 counts the names of the nodes, so their room is used only if the rest is too small.
         int neededSize = ",x".Length
-            + (members.FindAll(static member => member.Status == "failed").Count * RemoteCommand.KeySize);
+            + (members.Count(static member => member.Status == "failed") * RemoteCommand.KeySize);
         int roomBesideNames = room + target.NodesSize;
         RemoteCommand options = target.Command! with
         {

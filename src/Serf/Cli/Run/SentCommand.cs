@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using Serf.Cli.Formatting;
 using Serf.Cli.Results;
 using Serf.Cluster;
@@ -55,7 +56,7 @@ internal sealed class SentCommand(string id, EventTarget target, DateTime starts
         context.Error.Write($"{total} ({Id})\n");
 
     public override void RecordEnd(IReadOnlyDictionary<string, EventReport> reports) =>
-        IsOver = new List<string>(reports.Keys).TrueForAll(node => reports[node].IsFinal || Excludes(node));
+        IsOver = reports.Keys.All(node => reports[node].IsFinal || Excludes(node));
 
     public override bool TryDescribe(string node, EventReport report, bool hasDuration, out string? status)
     {

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Addressing;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
@@ -40,7 +41,7 @@ internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliCont
     {
         Keyring? keyring = KeyringOf(options);
         bool isKnown = keyring is not null
-            && new List<string>(options.Get(Settings.RetryJoin)).Contains(token.Address);
+            && options.Get(Settings.RetryJoin).Contains(token.Address);
         InviteClient client =
             new(token, isKnown && !timeout.IsSet ? _knownInviterTimeout : timeout.Value, context.Error);
         try

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Json;
@@ -157,7 +158,7 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
                     && ServiceFiles.Read($"/proc/{process}/cmdline").Split('\0') is [_, "agent", .. string[] words, _]
                     && new AgentFlags() is { } flags && flags.Set.Parse(words) is null && flags.Read() is { } given
                     && given.Settings.Has(Settings.RpcAddress) && !IsSocket(given.Settings.Get(Settings.RpcAddress))
-                    && new List<string>(given.ConfigPaths).Exists(
+                    && given.ConfigPaths.Any(
                         path => IsConfiguredBy(Path.Combine($"/proc/{process}/cwd", path)));
             }
             catch (SerfException)

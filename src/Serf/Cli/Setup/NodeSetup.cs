@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Threading;
 using Serf.Agent.Addressing;
 using Serf.Agent.Configuration;
@@ -162,7 +163,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         _needsRestart |= renewal.HasRenewed;
 
         // The members that the node knows may all have gone while it was locked out.
-        if (admission is not null && !new List<string>(options.Get(Settings.RetryJoin)).Contains(token.Address))
+        if (admission is not null && !options.Get(Settings.RetryJoin).Contains(token.Address))
         {
             update.Config.Add(Settings.RetryJoin, [token.Address]);
         }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Invites;
@@ -256,7 +257,7 @@ internal sealed class SetupFiles : IDisposable
 
     /// <summary>Whether the key was in <c>run_signers</c> before this run.</summary>
     public bool Had(ByteString key) =>
-        new List<string>(_existing.Get(Settings.RunSigners)).Exists(entry => Signer.Of(entry).Key == key);
+        _existing.Get(Settings.RunSigners).Any(entry => Signer.Of(entry).Key == key);
 
     /// <summary>Writes a file for each person, so that deleting it takes the right away.</summary>
     /// <param name="entries">For <c>run_signers</c>. A key that is listed already is skipped.</param>

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Cli.Formatting;
 
@@ -20,7 +21,7 @@ internal static class StartWarnings
         List<NodePlace> places = NodePlace.Defaults(context).FindAll(static place => place.IsSetUp);
 
         // A host can have two nodes, the service and one of a user.
-        if (!places.Exists(place => new List<string>(arguments.ConfigPaths).Exists(place.IsConfiguredBy)))
+        if (!places.Exists(place => arguments.ConfigPaths.Any(place.IsConfiguredBy)))
         {
             places.ForEach(place => warnings.Add(new(
                 $"this agent does not use {ShellWord.Of(place.ConfigDirectory)}, which 'serf init' or 'serf join' "

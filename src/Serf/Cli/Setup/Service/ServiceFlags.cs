@@ -1,5 +1,5 @@
 using System;
-using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
@@ -110,8 +110,8 @@ internal sealed class ServiceFlags(FlagSet flags)
     }
 
     private static bool HasSigner(NodePlace place) => ConfigFile.IsDirectory(place.ConfigDirectory)
-        && new List<AgentConfig>(ConfigFile.Load(place.ConfigDirectory, new ConfigWarnings(isCheck: false)))
-            .Exists(static file => file.Has(Settings.RunSigners) || file.Has(Settings.Signers));
+        && ConfigFile.Load(place.ConfigDirectory, new ConfigWarnings(isCheck: false))
+            .Any(static file => file.Has(Settings.RunSigners) || file.Has(Settings.Signers));
 
     // The service would be a second node, or would fight an agent that was started by hand for its port.
     private static void ThrowIfBesideHome(ServiceInstaller installer, CliContext context)

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cluster;
 using Serf.Cluster.Keys;
@@ -30,7 +31,7 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
     public HttpError? ForceLeave(HttpRequest request)
     {
         bool prune = false;
-        MemberInfo? member = new List<MemberInfo>(agent.MembersOfCluster()).Find(one => one.Name == request.Name);
+        MemberInfo? member = agent.MembersOfCluster().FirstOrDefault(one => one.Name == request.Name);
         HttpError? error = request.Parameters.Take("prune", ref prune) ?? request.Parameters.Rest()
             ?? (member is null ? MemberEndpoints.Unknown(404, request.Name)
                 : prune ? gate.CheckControl("prune")

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cluster;
 using Serf.Cluster.Members;
@@ -19,7 +20,7 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
     private const double NanosecondsPerMillisecond = 1e6;
 
     public static MemberInfo? Find(IClientAgent agent, ByteString name) =>
-        new List<MemberInfo>(agent.Members()).Find(member => member.Name == name);
+        agent.Members().FirstOrDefault(member => member.Name == name);
 
     public static HttpError Unknown(int status, ByteString name) =>
         new(status, $"no member is named '{name}'");

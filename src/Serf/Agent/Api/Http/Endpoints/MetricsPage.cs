@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using System.Text;
 using System.Threading;
-using Serf.Agent.Json;
 using Serf.Agent.Telemetry;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
@@ -158,7 +158,9 @@ internal sealed class MetricsPage(
         Begin("serf_last_reload_successful", Gauge, "0 if the last reload failed or was incomplete.");
         Add("serf_last_reload_successful", result is null or ReloadReply.Ok ? 1 : 0);
         Begin("serf_last_reload_timestamp_seconds", Gauge, "Time of the last reload; 0 before the first.");
-        Add("serf_last_reload_timestamp_seconds", time is null ? 0 : Timestamps.SecondsOf(time));
+        Add(
+            "serf_last_reload_timestamp_seconds",
+            time is null ? 0 : DateTimeOffset.Parse(time, CultureInfo.InvariantCulture).ToUnixTimeSeconds());
     }
 
     private void WriteSigners()
@@ -346,7 +348,7 @@ internal sealed class MetricsPage(
             Write(
                 "serf_job_workers",
                 state,
-                queue => queue.Workers.FindAll(one => StateOf(one) == state).Count);
+                queue => queue.Workers.Count(one => StateOf(one) == state));
         }
 
         Begin("serf_jobs_oldest_seconds", Gauge, "Age of the oldest waiting job, or 0.");

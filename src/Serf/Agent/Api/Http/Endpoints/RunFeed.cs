@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Text;
 using Serf.Agent.Json;
 using Serf.Agent.Results;
@@ -138,7 +139,7 @@ internal sealed class RunFeed(
         else if (!_isOver)
         {
             // A node that has not finished gets a last line after its output.
-            new List<string>(_outcome.Reports.Keys).FindAll(node => IsSentLast(node) || _printing.Contains(node))
+            _outcome.Reports.Keys.Where(node => IsSentLast(node) || _printing.Contains(node)).ToList()
                 .ForEach(node => Send(LineOf(node), endedNode: node));
             Send(expectation is null ? "" : Counts());
             _isWhole = true;
@@ -163,7 +164,7 @@ internal sealed class RunFeed(
     // A wrong ID must not use up the whole timeout.
     public void Advance(Instant now)
     {
-        if (!_hasBegun && now >= _pollEnd && new List<MemberInfo>(agent.Members()).TrueForAll(
+        if (!_hasBegun && now >= _pollEnd && agent.Members().All(
             member => member.Status != MemberStatus.Alive || _outcome.Reports.ContainsKey($"{member.Name}")))
         {
             agent.AbandonRecords(this);
