@@ -7,9 +7,9 @@ namespace Serf.Compare.Agents;
 
 /// <summary>The memory of a process in bytes, as the kernel reports it.</summary>
 /// <param name="Resident">Shared pages count in full.</param>
-/// <param name="PrivateDirty">Memory that no other process has.</param>
+/// <param name="Private">Anonymous pages. Those of the program are shared, and the kernel can drop them.</param>
 /// <param name="Proportional">Each shared page counts in equal parts for those that share it.</param>
-internal readonly record struct Memory(long Resident, long PrivateDirty, long Proportional)
+internal readonly record struct Memory(long Resident, long Private, long Proportional)
 {
     public const double Mebibyte = 1 << 20;
 
@@ -20,7 +20,7 @@ internal readonly record struct Memory(long Resident, long PrivateDirty, long Pr
     public static Memory Of(int process)
     {
         long resident = 0;
-        long dirty = 0;
+        long anonymous = 0;
         long proportional = 0;
         foreach (string line in File.ReadLines($"/proc/{process}/smaps_rollup"))
         {
@@ -28,9 +28,9 @@ internal readonly record struct Memory(long Resident, long PrivateDirty, long Pr
             {
                 resident = SizeIn(line);
             }
-            else if (line.StartsWith("Private_Dirty:", StringComparison.Ordinal))
+            else if (line.StartsWith("Anonymous:", StringComparison.Ordinal))
             {
-                dirty = SizeIn(line);
+                anonymous = SizeIn(line);
             }
             else if (line.StartsWith("Pss:", StringComparison.Ordinal))
             {
@@ -38,7 +38,7 @@ internal readonly record struct Memory(long Resident, long PrivateDirty, long Pr
             }
         }
 
-        return new Memory(resident, dirty, proportional);
+        return new Memory(resident, anonymous, proportional);
     }
 
     /// <returns>The most resident memory since the start; 0 if the process has ended.</returns>

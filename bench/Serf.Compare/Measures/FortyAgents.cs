@@ -15,12 +15,12 @@ internal sealed class FortyAgents : Measure
 
     private static readonly TimeSpan _window = TimeSpan.FromSeconds(15);
     private static readonly Figure _resident = Figure.AtMost("resident memory: each of 40 agents", "MiB", 0.5);
-    private static readonly Figure _dirty = Figure.AtMost("private dirty memory: each of 40 agents", "MiB", 0.5);
+    private static readonly Figure _private = Figure.AtMost("private memory: each of 40 agents", "MiB", 0.5);
     private static readonly Figure _processor = Figure.AtMost("idle CPU: each of 40 agents", "ms/s", 0.7);
 
     public override string Name => "forty";
 
-    public override IReadOnlyList<Figure> Figures => [_resident, _dirty, _processor];
+    public override IReadOnlyList<Figure> Figures => [_resident, _private, _processor];
 
     public override void Run(Binary binary, Round round)
     {
@@ -31,7 +31,7 @@ internal sealed class FortyAgents : Measure
         double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
         Samples processor = new();
         Samples resident = new();
-        Samples dirty = new();
+        Samples anonymous = new();
         foreach (Node node in cluster.Nodes)
         {
             TimeSpan used = node.Process.ProcessorTime - before[node.Number];
@@ -43,11 +43,11 @@ internal sealed class FortyAgents : Measure
         {
             Memory memory = Memory.Of(node.Process.Id);
             resident.Add(memory.Resident / Memory.Mebibyte);
-            dirty.Add(memory.PrivateDirty / Memory.Mebibyte);
+            anonymous.Add(memory.Private / Memory.Mebibyte);
         }
 
         round.Add(_resident, resident.Median);
-        round.Add(_dirty, dirty.Median);
+        round.Add(_private, anonymous.Median);
         round.Add(_processor, processor.Median);
     }
 }

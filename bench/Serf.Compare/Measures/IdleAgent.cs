@@ -11,11 +11,11 @@ namespace Serf.Compare.Measures;
 internal sealed class IdleAgent : Measure
 {
     private static readonly Figure _resident = Figure.AtMost("resident memory: idle agent", "MiB", 0.45);
-    private static readonly Figure _dirty = Figure.AtMost("private dirty memory: idle agent", "MiB", 0.6);
+    private static readonly Figure _private = Figure.AtMost("private memory: idle agent", "MiB", 0.3);
 
     public override string Name => "idle";
 
-    public override IReadOnlyList<Figure> Figures => [_resident, _dirty];
+    public override IReadOnlyList<Figure> Figures => [_resident, _private];
 
     public override void Run(Binary binary, Round round)
     {
@@ -24,6 +24,6 @@ internal sealed class IdleAgent : Measure
         Thread.Sleep(TimeSpan.FromSeconds(5));
         Memory memory = Memory.Of(node.Process.Id);
         round.Add(_resident, memory.Resident / Memory.Mebibyte);
-        round.Add(_dirty, memory.PrivateDirty / Memory.Mebibyte);
+        round.Add(_private, memory.Private / Memory.Mebibyte);
     }
 }
