@@ -76,10 +76,10 @@ aot: out/serf ## build the program and check that it is static, within the size 
 
 model: ## check the models of the voters of serf once with spin
 	@sh build/prerequisites.sh model
-	sh tests/models/check.sh
+	sh tests/system/models/check.sh
 
 install-test: prerequisites-aot packages ## install the library's packages into a new project, and run it with the JIT and native AOT
-	@sh build/test-packages.sh out/packages '$(VERSION)'
+	@sh tests/system/packages/run.sh out/packages '$(VERSION)'
 
 build: prerequisites-test ## compile everything, including the tests
 	dotnet build Serf.Native.sln $(QUIET)

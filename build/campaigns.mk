@@ -67,7 +67,7 @@ fuzz: prerequisites-test ## fuzz one target, or all in turn: TARGET= SECONDS=60 
 ##@ Real agents under faults; these take minutes, and most need root
 
 upgrade-test: prerequisites-partition artifacts/releases/1.12.33 artifacts/releases/1.18.0 $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of earlier releases, and roll them back; needs the Git history
-	sh build/isolated.sh sh tests/upgrade/run.sh '$(or $(SERF_BINARY),out/serf)' $(filter artifacts/releases/%,$^)
+	sh build/isolated.sh sh tests/system/upgrade/run.sh '$(or $(SERF_BINARY),out/serf)' $(filter artifacts/releases/%,$^)
 
 COMMIT_1.12.33 := 026319d8
 COMMIT_1.18.0 := bdf2613d
@@ -105,16 +105,16 @@ outcomes: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/se
 	  sh build/endure.sh OutcomeReport "$(CURDIR)/artifacts/outcomes.md"
 
 fleet-test: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## follow the README on Debian systems with systemd and sshd, through reboots and upgrades; needs debootstrap
-	sh build/test-fleet.sh '$(or $(SERF_BINARY),out/serf)' $(ARGS)
+	sh tests/system/fleet/run.sh '$(or $(SERF_BINARY),out/serf)' $(ARGS)
 
 setup-test: deb ## follow docs/setup.md on such systems, and restart them
-	sh build/test-setup.sh out/serf-native_*_$$(dpkg --print-architecture).deb
+	sh tests/system/debian/setup.sh out/serf-native_*_$$(dpkg --print-architecture).deb
 
 service-test: deb ## install, upgrade and interrupt the binary's service on such systems: ARGS='fleet crash user group'
-	sh build/test-service.sh out/serf-native_*_$$(dpkg --print-architecture).deb $(ARGS)
+	sh tests/system/debian/service.sh out/serf-native_*_$$(dpkg --print-architecture).deb $(ARGS)
 
 repeat-test: deb ## repeat, correct and undo the setup on such systems
-	sh build/test-repeat.sh out/serf-native_*_$$(dpkg --print-architecture).deb
+	sh tests/system/debian/repeat.sh out/serf-native_*_$$(dpkg --print-architecture).deb
 
 ssh-test: CLIENTS := Cli Commands Events Files Membership Results WorkQueue
 ssh-test: prerequisites-test $(if $(SERF_BINARY),,out/serf) ## run the end-to-end tests of the client commands through a fake ssh
@@ -122,13 +122,13 @@ ssh-test: prerequisites-test $(if $(SERF_BINARY),,out/serf) ## run the end-to-en
 	  --filter "Route!=Direct&($$(printf 'FullyQualifiedName~Blackbox.%s.\n' $(CLIENTS) | paste -sd '|'))"
 
 balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
-	sh build/isolated.sh python3 tests/balancer/scenario.py out/serf
+	sh build/isolated.sh python3 tests/system/balancer/scenario.py out/serf
 
 eviction: MINUTES := 10
 eviction: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## test the library's cache sample with kills and restarts: MINUTES=10 SEED=1
 	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
 	dotnet build docs/samples/Cache $(QUIET)
-	sh build/isolated.sh python3 tests/cache/scenario.py '$(or $(SERF_BINARY),out/serf)' '$(PEER)' \
+	sh build/isolated.sh python3 tests/system/cache/scenario.py '$(or $(SERF_BINARY),out/serf)' '$(PEER)' \
 	  artifacts/bin/Cache/debug/Cache.dll '$(MINUTES)' '$(SEED)'
 
 rolling: JOB_COUNT := 10000
@@ -136,7 +136,7 @@ rolling: prerequisites-partition packages $(if $(SERF_BINARY),,out/serf) ## rest
 	sh tests/rolling/run.sh '$(or $(SERF_BINARY),out/serf)' out/packages '$(VERSION)' '$(JOB_COUNT)'
 
 containers: out/serf ## test the image, the Compose file and the Kubernetes manifests with podman; needs root
-	sh tests/containers/run.sh out/serf
+	sh tests/system/containers/run.sh out/serf
 
 ### FAULTS=kill,cut selects the faults of endure and network; SERF_BINARY= tests another program than out/serf
 

@@ -11,7 +11,7 @@ namespace Serf.Blackbox.Docs;
 /// <summary>
 /// Follows docs/setup.md and the recipes that change its configuration, one after the other. Server N has the address
 /// 10.0.0.N and the directory webN as its root. Scripts replace sudo, apt, ssh and systemctl, so the sandbox and
-/// the polkit rule are left to build/test-setup.sh.
+/// the polkit rule are left to tests/system/debian/setup.sh.
 /// </summary>
 public sealed partial class SetupPageTests : BlackboxTest
 {

@@ -6,7 +6,7 @@ namespace Serf.Blackbox.Invites;
 
 /// <summary>
 /// A directory that scripts see as /etc, /run, /usr/local and /var/lib, with a script in place of systemctl. The sandbox
-/// and the boot are left to build/test-service.sh.
+/// and the boot are left to tests/system/debian/service.sh.
 /// </summary>
 public sealed class ServiceMachine : IDisposable
 {

@@ -1,5 +1,5 @@
 #!/bin/sh
-# test-repeat.sh PACKAGE: repeats, corrects and undoes the setup on two Debian systems with systemd: one with only the
+# repeat.sh PACKAGE: repeats, corrects and undoes the setup on two Debian systems with systemd: one with only the
 # package's program, and one with the package. systems.sh describes what it needs, and its variables.
 set -eu
 

@@ -60,7 +60,7 @@ def write_program(name: str, text: str) -> None:
 
 def install_recipe() -> str:
     """Writes the scripts of the manual, with this test's directory and port. Returns the command of the watch."""
-    page = (HERE / "../../docs/recipes.md").read_text()
+    page = (HERE / "../../../docs/recipes.md").read_text()
     blocks = {Path(name).name: text for name, text in re.findall(r"```\w+ (/\S+)\n(.*?)```", page, re.DOTALL)}
     writer = blocks["write-haproxy"].replace("/run/serf-haproxy", str(Path.cwd()))
     writer = re.sub(r" *(user|group) haproxy\n", "", writer)  # a user namespace has no such user

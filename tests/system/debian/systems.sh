@@ -1,4 +1,4 @@
-# Sourced by test-deb.sh, test-setup.sh and test-fleet.sh: boots Debian systems with systemd as PID 1. Each has its own
+# Sourced by the tests here and in ../fleet: boots Debian systems with systemd as PID 1. Each has its own
 # namespaces and control group, and reaches only the others. It needs root, debootstrap and a Debian mirror. Variables:
 #
 #   SUITE=bookworm   the Debian release

@@ -1,13 +1,12 @@
 #!/bin/sh
-# test-fleet.sh PROGRAM [PART...]: follows the README on bare Debian systems with systemd and sshd, from a workstation,
-# and then runs the parts in tests/fleet, by default all. systems.sh describes what it needs, and its variables.
+# run.sh PROGRAM [PART...]: follows the README on bare Debian systems with systemd and sshd, from a workstation,
+# and then runs the parts in this directory, by default all. ../debian/systems.sh describes what it needs, and its variables.
 set -eu
 
 program=$(realpath "$1")
 shift
-here=$(dirname "$(realpath "$0")")
-parts=$here/../tests/fleet
-. "$here/systems.sh"
+parts=$(dirname "$(realpath "$0")")
+. "$parts/../debian/systems.sh"
 . "$parts/fleet.sh"
 
 say "The README"

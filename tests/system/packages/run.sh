@@ -1,11 +1,11 @@
 #!/bin/sh
-# test-packages.sh DIRECTORY VERSION: installs the library's packages into a new project outside the repository, and runs
+# run.sh DIRECTORY VERSION: installs the library's packages into a new project outside the repository, and runs
 # the first example of docs/library.md under the JIT and with native AOT. Any warning is a failure.
 set -eu
 
 packages=$(cd "$1" && pwd)
 version=$2
-page=$(cd "$(dirname "$0")/.." && pwd)/docs/library.md
+page=$(cd "$(dirname "$0")/../../.." && pwd)/docs/library.md
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 trap 'exit 1' INT TERM

@@ -1,5 +1,5 @@
 #!/bin/sh
-# test-service.sh PACKAGE [PART...]: copies the package's program to bare Debian systems, and tests the service that it
+# service.sh PACKAGE [PART...]: copies the package's program to bare Debian systems, and tests the service that it
 # installs. The parts are fleet, crash, user and group; by default, all run. It also needs strace. systems.sh describes the
 # rest, and its variables.
 set -eu

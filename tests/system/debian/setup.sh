@@ -1,5 +1,5 @@
 #!/bin/sh
-# test-setup.sh PACKAGE: follows docs/setup.md on five Debian systems with systemd, sudo and polkit. It then reboots one,
+# setup.sh PACKAGE: follows docs/setup.md on five Debian systems with systemd, sudo and polkit. It then reboots one,
 # cuts the power of all, and replaces a machine. systems.sh describes what it needs, and its variables.
 set -eu
 
@@ -9,7 +9,7 @@ here=$(dirname "$(realpath "$0")")
 
 # block NAME: prints a named code block of the page.
 block() {
-    sed -n "/^\`\`\`[a-z]* $1\$/,/^\`\`\`\$/p" "$here/../docs/setup.md" | grep -v '^```'
+    sed -n "/^\`\`\`[a-z]* $1\$/,/^\`\`\`\$/p" "$here/../../../docs/setup.md" | grep -v '^```'
 }
 
 # follow NAME: runs a block on the current system, as an administrator with a strict umask.

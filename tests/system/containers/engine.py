@@ -9,7 +9,7 @@ import time
 from datetime import datetime
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 WORK = Path("/run/test")
 KEY, NEW_KEY, WRONG_KEY = (base64.b64encode(os.urandom(32)).decode() for _ in range(3))
 # The steps of docs/security.md#rotate-the-key.

@@ -1,5 +1,5 @@
 #!/bin/sh
-# test-deb.sh PACKAGE [NEWER]: installs, runs, upgrades, reloads, removes and purges the Debian package, first on its
+# package.sh PACKAGE [NEWER]: installs, runs, upgrades, reloads, removes and purges the Debian package, first on its
 # own and then as a replacement for HashiCorp Serf's package. It then does the same with an archive of the current
 # build. The test runs in a separate Debian system with systemd as PID 1, in its own namespaces and without outside
 # network access. It needs root, debootstrap and a Debian mirror. NEWER is a package from a later build; by default, the
@@ -9,6 +9,7 @@ set -eu
 package=$(realpath "$1")
 newer=${2:+$(realpath "$2")}
 here=$(dirname "$(realpath "$0")")
+repository=$here/../../..
 name=serf-native
 . "$here/systems.sh"
 
@@ -22,7 +23,7 @@ else
     sed -i 's/^Version: .*/&.1/' "$directory/newer/DEBIAN/control"
     dpkg-deb --root-owner-group -b "$directory/newer" "$root/root/newer.deb" >/dev/null
 fi
-SOURCE_DATE_EPOCH=0 sh "$here/archive.sh" "$here/../out" "$directory" 0 any >&2
+SOURCE_DATE_EPOCH=0 sh "$repository/build/archive.sh" "$repository/out" "$directory" 0 any >&2
 tar -C "$root/root" -xf "$directory/serf-native-0-linux-any.tar.gz"
 boot one 10.77.9.1
 
