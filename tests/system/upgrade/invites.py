@@ -2,31 +2,30 @@
 import sys
 from pathlib import Path
 
-from cluster import Cluster, Failure, Node, Program
-
-
-def set_up(node: Node, command: str, *arguments: str, token: str = "") -> None:
-    node.require(command, f"-dir={node.directory}", f"-node={node.name}", f"-bind={node.address}", *arguments,
-                 stdin=token)
-    node.start()
+from cluster import Cluster, Program
+from harness import Failure, kill
 
 
 def run(cluster: Cluster, old: Program) -> None:
     first, earlier, runner, last = cluster.nodes
     earlier.install(old)
-    set_up(first, "init")
-    set_up(earlier, "join", "-", token=first.require("invite", "-ephemeral"))
-    set_up(runner, "join", "-ephemeral", "-", token=earlier.require("invite"))
-    if runner.run("invite", "-ephemeral", f"-rpc-addr=unix://{earlier.directory}/serf.sock").returncode != 1:
+    first.init()
+    first.start()
+    earlier.join(first.run("invite", "-ephemeral"))
+    earlier.start()
+    runner.join(earlier.run("invite"), "-ephemeral")
+    runner.start()
+    if runner.attempt("invite", "-ephemeral", f"-rpc-addr={earlier.rpc_address}").returncode != 1:
         raise Failure("an agent that ignores -ephemeral makes a token")
 
-    token = runner.require("invite")
+    token = runner.run("invite")
     for node in first, runner:
         node.stop()
         node.delete_later_settings()
         node.install(old)
         node.start()
-    set_up(last, "join", "-", token=token)
+    last.join(token)
+    last.start()
     cluster.await_agreement()
 
 
@@ -44,7 +43,7 @@ def main() -> int:
         print("  FAILED:", failure)
         return 1
     finally:
-        cluster.kill()
+        kill(*cluster.nodes)
     print("  invites work in both directions, and new setups roll back")
     return 0
 

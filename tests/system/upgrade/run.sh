@@ -4,7 +4,8 @@ set -eu
 
 # That user may not be able to read the source tree.
 work=$(mktemp -d)
-cp "$(dirname "$0")"/*.py "$work"
+here=$(dirname "$0")
+cp "$here"/*.py "$here/../harness.py" "$work"
 cp "$1" "$work/new"
 shift
 

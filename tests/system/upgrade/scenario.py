@@ -2,12 +2,12 @@
 
 See tests/README.md#upgrades.
 """
-import contextlib
 import sys
 import time
 from pathlib import Path
 
-from cluster import Cluster, Failure, Node, Program, wait_for
+from cluster import Cluster, Node, Program
+from harness import Failure, holds_within, kill, wait_for
 from ledger import Ledger
 from workload import Workload
 
@@ -45,7 +45,7 @@ class Scenario:
             return [str(failure), *self.ledger.findings()]
         finally:
             self.workload.stop()
-            self.cluster.kill()
+            kill(*self.nodes)
 
     def replace_all(self, title: str, nodes: list[Node], program: Program) -> None:
         start = time.monotonic()
@@ -85,15 +85,14 @@ class Scenario:
         """Each mix of releases does all that its oldest release can do."""
         self.cluster.await_agreement()
         for node in self.nodes:
-            node.require("event", "-coalesce=false", "-wait=30s", f"-expect={NODE_COUNT}", "probe", node.name)
+            node.run("event", "-coalesce=false", "-wait=30s", f"-expect={NODE_COUNT}", "probe", node.name)
             if all(one.program.is_at_least_118 for one in self.nodes) and not self.workload.send_file(node):
                 raise Failure(f"{node.name} refuses a file")
         wait_for("a new key of `serf once` runs", self.workload.race, 30)
 
     def await_work(self) -> list[str]:
         """Returns the accepted work that does not run."""
-        with contextlib.suppress(Failure):
-            wait_for("all accepted work has run", lambda: not self.ledger.missing())
+        holds_within(90, lambda: not self.ledger.missing())
         # Gives a second run the time to show.
         time.sleep(3)
         return [f"{kind} {name} was accepted, and has not run on {node or 'any node'}"

@@ -74,8 +74,8 @@ class Workload:
         self._once(node, random.choice(self._keys))
 
     def _once(self, node: Node, key: str) -> int:
-        result = node.run("once", f"-of={len(self._nodes)}", "-timeout=5s", key, "--",
-                          "sh", "-c", f"echo once {key} {node.name} - >>'{self._ledger.path}'")
+        result = node.attempt("once", f"-of={len(self._nodes)}", "-timeout=5s", key, "--",
+                              "sh", "-c", f"echo once {key} {node.name} - >>'{self._ledger.path}'")
         self._ledger.note_call(key, node.name, result.returncode)
         return result.returncode
 
@@ -83,7 +83,7 @@ class Workload:
         return f"{next(self._numbers)}-from-{node.name}-{node.program.release}"
 
     def _send(self, node: Node, kind: str, name: str, owed_by: list[str], *flags: str) -> bool:
-        is_accepted = node.run("event", "-coalesce=false", *flags, kind, name).returncode == 0
+        is_accepted = node.attempt("event", "-coalesce=false", *flags, kind, name).returncode == 0
         if is_accepted:
             self._ledger.accept(kind, name, owed_by)
         return is_accepted
