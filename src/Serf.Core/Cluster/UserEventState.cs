@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Serf.Cluster.Events;
 using Serf.Cluster.Snapshot;
 using Serf.Primitives;
@@ -60,6 +61,30 @@ internal sealed class UserEventState(EventBuffer buffer)
 
     /// <summary>When the last event was accepted.</summary>
     public Instant LastAt { get; set; } = Instant.LongAgo;
+
+    /// <summary>
+    /// The Lamport times of this node's events that wait for the disk. Such an event is not sent yet, so a member that
+    /// joins meanwhile has joined before it: the member runs the event, or a wait for it does not succeed.
+    /// </summary>
+    public SortedSet<ulong> Unwritten { get; } = [];
+
+    /// <summary>The lowest Lamport time of an event that this node may still send.</summary>
+    public ulong NextSentTime => Unwritten.Count > 0 ? Unwritten.Min : Clock.Time;
+
+    /// <summary>The clock without the last times, as far as only <see cref="Unwritten"/> events have them.</summary>
+    public ulong SentClock
+    {
+        get
+        {
+            ulong clock = Clock.Time;
+            while (Unwritten.Contains(clock - 1) && !Buffer.Holds(clock - 1))
+            {
+                clock--;
+            }
+
+            return clock;
+        }
+    }
 
     /// <summary>The earliest Lamport time whose events are accepted.</summary>
     public ulong Floor => Buffer.Floor(Clock.Time);

@@ -62,6 +62,9 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
         _ = Events.Sync();
     }
 
+    /// <inheritdoc cref="Lane.Stall"/>
+    public void Stall(TimeSpan time) => _thread.Stall(time);
+
     public void Run(StoreWork work) => _thread.Post(() =>
     {
         if (work(Events, _agent.WallTime) is { } reply)

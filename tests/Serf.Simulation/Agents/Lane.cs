@@ -29,6 +29,9 @@ internal sealed class Lane(SimWorld world, SimHost host, TimeSpan delayMax, Time
         world.ScheduleAt(_lastAt, () => host.Enter(() => _waiting.Dequeue()()));
     }
 
+    /// <summary>Work that is posted from now on is not done before this time has passed.</summary>
+    public void Stall(TimeSpan time) => _lastAt = Instant.Max(_lastAt, world.Now + time);
+
     /// <summary>The process is about to end in order.</summary>
     public void Drain()
     {

@@ -70,7 +70,7 @@ internal sealed class ClusterMember(ByteString name)
     /// </summary>
     public Instant ReturnsSince { get; set; } = Instant.Never;
 
-    /// <summary>The clock of user events when this node first heard of the member.</summary>
+    /// <summary><see cref="UserEventState.NextSentTime"/> when this node first heard of the member.</summary>
     public ulong KnownAt { get; set; }
 
     /// <summary>The same clock when its tags last changed.</summary>

@@ -211,7 +211,7 @@ internal sealed class MembershipTracker(
         // Peers knew a member that returns from a failure long before this node does.
         bool isBack = absent.LastDescriptionOf(name) is not null
             || early.WasNamedBefore(name, now + -RecentIntents.JoinTime);
-        ClusterMember record = new(name) { KnownAt = isBack ? 0 : events.Clock.Time };
+        ClusterMember record = new(name) { KnownAt = isBack ? 0 : events.NextSentTime };
         record.SetStatus(MemberStatus.Alive);
         if (early.TryGet(name, IntentKind.Join, out ulong joinTime))
         {

@@ -22,9 +22,6 @@ internal sealed class StoredDelivery
     private readonly GapRecovery _gapRecovery;
     private readonly BroadcastQueues _broadcasts;
     private readonly uint _sender;
-
-    // Times of this node's events that wait for the disk.
-    private readonly SortedSet<ulong> _unwritten = [];
     private readonly ulong _lastTime;
     private UserEvent? _lastSent;
 
@@ -53,8 +50,7 @@ internal sealed class StoredDelivery
         _reorderBuffer = new ReorderBuffer(eventState, Writer);
         Fetcher = new EventFetcher(node, eventState, Writer, _reorderBuffer, peers, broadcasts);
         _gapRecovery = new GapRecovery(node, eventState, Writer, _reorderBuffer, Fetcher, members, peers);
-        Unsent = new UnsentEvents(
-            node, store.Store, eventState, Writer, recordOwn, members, broadcasts, _sender, _unwritten);
+        Unsent = new UnsentEvents(node, store.Store, eventState, Writer, recordOwn, members, broadcasts, _sender);
         CatchUp = new CatchUp(node, eventState, Writer, _reorderBuffer, Fetcher, Unsent, members);
         Server = new EventServer(Writer, Unsent, members, peers);
         SegmentRecovery missing = new(node, Writer, CatchUp, members, peers);
@@ -158,7 +154,7 @@ internal sealed class StoredDelivery
     }
 
     /// <summary>An event of this node is neither written nor refused yet.</summary>
-    public bool IsUnwritten(EventId id) => _unwritten.Contains(Unsent.StoredId(id).Time);
+    public bool IsUnwritten(EventId id) => _eventState.Unwritten.Contains(Unsent.StoredId(id).Time);
 
     /// <summary>Resends a written event of this node under a new ID.</summary>
     /// <param name="collision">An equal event, which is sent if the store has dropped this node's.</param>
@@ -194,10 +190,10 @@ internal sealed class StoredDelivery
         }
 
         Unsent.Record(time);
-        _unwritten.Add(time);
+        _eventState.Unwritten.Add(time);
         Writer.Keep(sent, (error, _) =>
         {
-            _unwritten.Remove(time);
+            _eventState.Unwritten.Remove(time);
             if (error is not null)
             {
                 _forgetOwn(sent.Id);
@@ -233,7 +229,8 @@ internal sealed class StoredDelivery
         _gapRecovery.Restart();
     }
 
-    private ulong LastTime() => Math.Max(_unwritten.Count > 0 ? _unwritten.Max : 0, LastWrittenTime());
+    private ulong LastTime() =>
+        Math.Max(_eventState.Unwritten.Count > 0 ? _eventState.Unwritten.Max : 0, LastWrittenTime());
 
     // If its store was damaged or restored, this node may have fetched events of its own from other members.
     private ulong LastWrittenTime() => Math.Max(_lastTime, Math.Max(Unsent.LastTime, _reorderBuffer.LastOf(_sender)));

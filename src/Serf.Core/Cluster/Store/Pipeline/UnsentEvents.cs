@@ -15,7 +15,6 @@ namespace Serf.Cluster.Store.Pipeline;
 /// </summary>
 /// <param name="store">Read here for the last time, before it is handed over.</param>
 /// <param name="sender">This node, as in <see cref="EventOrigin.Sender"/>.</param>
-/// <param name="unwritten">Lamport times of this node's events that wait for the disk.</param>
 internal sealed class UnsentEvents(
     NodeContext node,
     EventStore store,
@@ -24,8 +23,7 @@ internal sealed class UnsentEvents(
     Action<EventId> recordOwn,
     IMemberView members,
     BroadcastQueues broadcasts,
-    uint sender,
-    SortedSet<ulong> unwritten)
+    uint sender)
     : NodePart(node)
 {
     // 5,000 events a second, a rate at which gossip still repeats each event a few times.
@@ -59,7 +57,7 @@ internal sealed class UnsentEvents(
     /// The event clock without the unsent events. A new node that received the clock with them would refuse
     /// them as old.
     /// </summary>
-    public ulong ClockWithout => First is { } next ? _place.SentTime(next) : eventState.Clock.Time;
+    public ulong ClockWithout => First is { } next ? _place.SentTime(next) : eventState.SentClock;
 
     /// <summary>
     /// Peers must not fetch events from this Lamport time on: they may receive the events under another time.
@@ -181,7 +179,7 @@ internal sealed class UnsentEvents(
             return;
         }
 
-        if (events.Count == 0 && (unwritten.Count == 0 || unwritten.Min >= _place.Until))
+        if (events.Count == 0 && (eventState.Unwritten.Count == 0 || eventState.Unwritten.Min >= _place.Until))
         {
             End(now);
             return;
