@@ -9,42 +9,35 @@ import os
 import random
 import re
 import shutil
+import signal
 import socket
-import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
 
+from harness import PlainAgent, kill, run, wait_for
+
 PROGRAM, AGED = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()
 NODES = {"a": "127.0.79.1", "b": "127.0.79.2", "c": "127.0.79.3"}
 KEY = base64.b64encode(bytes(range(32))).decode()
 ROUNDS = 10
+LIMIT_SECONDS = 120
 SETTLE_SECONDS = 45  # An agent returns its garbage to the system within this time.
 
-agents: dict[str, subprocess.Popen] = {}
+agents: dict[str, PlainAgent] = {}
 
 
-def serf(command: str, *arguments: str, node: str = "a", check: bool = True) -> str:
-    words = [PROGRAM, command, f"-rpc-addr={NODES[node]}:7373", *arguments]
-    return subprocess.run(words, check=check, text=True, capture_output=True).stdout
-
-
-def wait_for(what: str, condition) -> None:
-    deadline = time.monotonic() + 120
-    while not condition():
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"waited until {what}")
-        time.sleep(0.1)
+def serf(*arguments: str) -> str:
+    return agents["a"].run(*arguments)
 
 
 def start(name: str, address: str, **settings) -> None:
     Path(f"{name}.json").write_text(json.dumps({
-        "node_name": name, "bind": address, "rpc_addr": f"{address}:7373", "encrypt_key": KEY, "log_level": "warn",
-        "reconnect_timeout": "1s", "retry_join": [one for one in NODES.values() if one != address],
-        "retry_interval": "1s", **settings}))
-    with open(f"{name}.log", "a") as log:
-        agents[name] = subprocess.Popen([PROGRAM, "agent", f"-config-file={name}.json"], stdout=log, stderr=log)
+        "encrypt_key": KEY, "log_level": "warn", "reconnect_timeout": "1s",
+        "retry_join": [one for one in NODES.values() if one != address], "retry_interval": "1s", **settings}))
+    agents[name] = PlainAgent(PROGRAM, name, address, Path.cwd(), f"-config-file={name}.json")
+    agents[name].launch()
 
 
 def start_nodes(*names: str) -> None:
@@ -53,13 +46,13 @@ def start_nodes(*names: str) -> None:
         start(name, NODES[name], event_store=name, run_signers=[signer], event_handlers=["user:deploy=true"],
               event_workers=["one:job=sed -u s/.*/ok/"])
     for name in names:
-        wait_for(f"{name} has joined", lambda: serf("members", node=name, check=False).count("alive") == len(NODES))
+        wait_for(f"{name} has joined", lambda: agents[name].attempt("members").stdout.count("alive") == len(NODES),
+                 LIMIT_SECONDS)
 
 
 def stop(*names: str) -> None:
     for name in names:
-        agents[name].terminate()
-        agents.pop(name).wait()
+        agents.pop(name).end(signal.SIGTERM)
 
 
 def pack(value) -> bytes:
@@ -86,17 +79,17 @@ def send(names: list[str]) -> None:
 def crash_machines(names: list[str]) -> None:
     for number, name in enumerate(names, 1):
         start(name, f"127.0.80.{number}")
-    wait_for("the machines have joined", lambda: serf("members").count("alive") == len(NODES) + len(names))
+    wait_for("the machines have joined", lambda: serf("members").count("alive") == len(NODES) + len(names),
+             LIMIT_SECONDS)
     for name in names:
-        agents[name].kill()
-        agents.pop(name).wait()
+        kill(agents.pop(name))
         os.remove(f"{name}.json")
         os.remove(f"{name}.log")
-    wait_for("the machines have failed", lambda: serf("members").count("alive") == len(NODES))
+    wait_for("the machines have failed", lambda: serf("members").count("alive") == len(NODES), LIMIT_SECONDS)
 
 
 def age() -> None:
-    Path("key.pub").write_text(subprocess.check_output([PROGRAM, "keygen", "-sign=key"], text=True))
+    Path("key.pub").write_text(run(PROGRAM, "keygen", "-sign=key"))
     start_nodes(*NODES)
     for year in range(ROUNDS):
         for number in range(300):
@@ -106,15 +99,17 @@ def age() -> None:
             Path("file").write_bytes(random.randbytes(20_000))
             serf("event", "-file=file", "-coalesce=false", "deploy")
         send([f"name-{year}-{number}" for number in range(500)] + ["note", "job"] * 10_000)
-        wait_for("the jobs are done", lambda: not re.search(r"\d-", serf("queue", "-list", "-limit=1", "job")))
+        wait_for("the jobs are done", lambda: not re.search(r"\d-", serf("queue", "-list", "-limit=1", "job")),
+                 LIMIT_SECONDS)
         crash_machines([f"old-{year}-{number}" for number in range(30)])
         print(f"round {year + 1} of {ROUNDS}", flush=True)
-    wait_for("the machines are reaped", lambda: "old-" not in serf("members"))
+    wait_for("the machines are reaped", lambda: "old-" not in serf("members"), LIMIT_SECONDS)
     stop(*NODES)
 
 
 def mebibytes(name: str, field: str) -> float:
-    return int(re.search(rf"{field}:\s*(\d+)", Path(f"/proc/{agents[name].pid}/status").read_text())[1]) / 1024
+    status = Path(f"/proc/{agents[name].process.pid}/status").read_text()
+    return int(re.search(rf"{field}:\s*(\d+)", status)[1]) / 1024
 
 
 def measure(what: str, *names: str) -> bool:
@@ -147,6 +142,4 @@ with tempfile.TemporaryDirectory() as work:
             shutil.copytree(work, AGED)
         sys.exit(0 if restart() else 1)
     finally:
-        for agent in agents.values():
-            agent.kill()
-            agent.wait()
+        kill(*agents.values())

@@ -18,6 +18,9 @@ FILTER ?= *
 PEER ?= /usr/bin/serf
 PEERS ?= 100
 
+# Runs a Python scenario in its own namespaces, where it finds harness.py.
+SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
+
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
   fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh restart links
 
@@ -122,13 +125,13 @@ ssh-test: prerequisites-test $(if $(SERF_BINARY),,out/serf) ## run the end-to-en
 	  --filter "Route!=Direct&($$(printf 'FullyQualifiedName~Blackbox.%s.\n' $(CLIENTS) | paste -sd '|'))"
 
 balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
-	sh build/isolated.sh python3 tests/system/balancer/scenario.py out/serf
+	$(SCENARIO) tests/system/balancer/scenario.py out/serf
 
 eviction: MINUTES := 10
 eviction: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## test the library's cache sample with kills and restarts: MINUTES=10 SEED=1
 	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
 	dotnet build docs/samples/Cache $(QUIET)
-	sh build/isolated.sh python3 tests/system/cache/scenario.py '$(or $(SERF_BINARY),out/serf)' '$(PEER)' \
+	$(SCENARIO) tests/system/cache/scenario.py '$(or $(SERF_BINARY),out/serf)' '$(PEER)' \
 	  artifacts/bin/Cache/debug/Cache.dll '$(MINUTES)' '$(SEED)'
 
 rolling: JOB_COUNT := 10000
@@ -159,10 +162,10 @@ crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cl
 	  -binary=out/serf -peer='$(PEER)' -rounds=1 -nodes=$(NODES) -peers=$(PEERS) -report=artifacts/crowd.md
 
 restart: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## measure the memory for a restart in an old cluster, which is kept in artifacts/aged
-	sh build/isolated.sh python3 bench/restart.py '$(or $(SERF_BINARY),out/serf)' artifacts/aged
+	$(SCENARIO) bench/restart.py '$(or $(SERF_BINARY),out/serf)' artifacts/aged
 
 links: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## measure slow links and overload: FILTER=burst ARGS=-h
-	sh build/isolated.sh python3 -B bench/links '$(or $(SERF_BINARY),out/serf)' \
+	$(SCENARIO) bench/links '$(or $(SERF_BINARY),out/serf)' \
 	  --filter='$(FILTER)' --report=artifacts/links.md $(ARGS)
 
 ssh: NODES := 8,1000

@@ -12,8 +12,8 @@ from pathlib import Path
 
 from catalog import Measurement, measurements
 from cluster import Cluster
+from harness import Failure, interrupted
 from report import Result, row, table
-from waiting import Failure, interrupted
 
 PACKAGES = {"ip": "iproute2", "tc": "iproute2", "unshare": "util-linux", "nsenter": "util-linux", "nft": "nftables",
             "curl": "curl", "vde_switch": "vde-switch", "wirefilter": "vde-wirefilter"}
@@ -53,7 +53,7 @@ def perform(measurement: Measurement, program: str, logs: Path | None) -> list[R
         try:
             results = measurement.measure(Cluster(program, Path(directory), cleanup))
         except (Failure, OSError) as error:
-            results = [Result("", "not measured", "", False, str(error))]
+            results = [Result("", "not measured", "", False, " ".join(str(error).split()))]
         if logs:
             kept = logs / measurement.name.replace("/", "-")
             kept.mkdir(parents=True, exist_ok=True)

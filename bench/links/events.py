@@ -7,15 +7,15 @@ import socket
 import time
 from pathlib import Path
 
-from cluster import Agent
-from waiting import Failure
+from cluster import Node
+from harness import Failure
 
 PAYLOAD_BYTES = 440
 BATCH = 100
 EVENTS_PER_SECOND = 17_000  # Beyond the default gossip_peer_rate, the agent soon refuses events.
 
 
-def send(agent: Agent, name: str, count: int) -> None:
+def send(agent: Node, name: str, count: int) -> None:
     """Uses RPC, which is much faster than the command line."""
     with socket.socket(socket.AF_UNIX) as rpc, rpc.makefile("rb") as replies:
         rpc.settimeout(60)

@@ -5,25 +5,25 @@ import subprocess
 from contextlib import ExitStack
 from pathlib import Path
 
-from waiting import run, wait_until
+from harness import run, wait_for
 
 
 class Namespace:
     def __init__(self, cleanup: ExitStack) -> None:
         self._cleanup = cleanup
         self.pid = self._spawn(["unshare", "--net", "sleep", "infinity"], Path(os.devnull)).pid
-        self._enter = ["nsenter", f"--target={self.pid}", "--net"]
-        wait_until("a namespace exists", lambda: not os.path.samefile(f"/proc/{self.pid}/ns/net", "/proc/self/ns/net"),
-                   interval=0.005)
+        self.enter = ["nsenter", f"--target={self.pid}", "--net"]
+        wait_for("a namespace exists", lambda: not os.path.samefile(f"/proc/{self.pid}/ns/net", "/proc/self/ns/net"),
+                 interval=0.005)
 
     def run(self, *words: str, stdin: str = "", seconds: float = 60) -> str:
-        return run(*self._enter, *words, stdin=stdin, seconds=seconds)
+        return run(*self.enter, *words, stdin=stdin, seconds=seconds)
 
     def ip(self, *commands: str) -> None:
         self.run("ip", "-batch", "-", stdin="\n".join(commands) + "\n")
 
     def spawn(self, *words: str, log: Path) -> subprocess.Popen[bytes]:
-        return self._spawn([*self._enter, *words], log)
+        return self._spawn([*self.enter, *words], log)
 
     def _spawn(self, words: list[str], log: Path) -> subprocess.Popen[bytes]:
         with log.open("ab") as output:

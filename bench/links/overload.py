@@ -2,9 +2,9 @@
 import time
 
 from cluster import Cluster
+from harness import holds_within, pause
 from quota import cpu_quota, cpu_seconds
 from report import Result
-from waiting import holds_within, pause
 
 AGENTS = 60
 HEADROOM = 1.5
@@ -46,7 +46,7 @@ class Progress:
 
 
 def overload(cluster: Cluster, percent: float | None) -> list[Result]:
-    pids = [cluster.add().start().process.pid for _ in range(AGENTS)]
+    pids = [cluster.start().process.pid for _ in range(AGENTS)]
     cluster.wait_until_whole()
     pause(SETTLE_SECONDS)
     progress = Progress(cluster, pids)

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from waiting import Failure
+from harness import Failure
 
 PERIOD_MICROSECONDS = 100_000  # The kernel's default.
 

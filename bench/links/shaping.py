@@ -3,15 +3,16 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
+from harness import attempt, wait_for
 from network import Host, Namespace
-from waiting import run, succeeds, wait_until
 
 IN_FLIGHT_PACKETS = 30_000  # Only the rate limit may drop packets, not the delay.
 
 
 @cache
 def has_netem() -> bool:
-    return succeeds(lambda: run("unshare", "--net", "tc", "qdisc", "add", "dev", "lo", "root", "netem", "delay", "1ms"))
+    result = attempt("unshare", "--net", "tc", "qdisc", "add", "dev", "lo", "root", "netem", "delay", "1ms")
+    return result.returncode == 0
 
 
 @dataclass(frozen=True)
@@ -63,10 +64,10 @@ def _wirefilter_segment(switch: Namespace, bridge: str, name: str, delay_ms: int
     _attach(switch, bridge, name)
     wire, log = directory / "wire", directory / "wire.log"
     switch.spawn("vde_switch", "--hub", "--tap", f"{name}1", "--sock", str(wire), log=log)
-    wait_until("vde_switch listens", (wire / "ctl").exists, 10)
+    wait_for("vde_switch listens", (wire / "ctl").exists, 10)
     switch.spawn("wirefilter", "-v", f"{wire}:tap://{name}0", "-d", str(delay_ms), log=log)
-    wait_until("wirefilter forwards", lambda: "state forwarding" in switch.run("ip", "-d", "link", "show", f"{name}0"),
-               10)
+    wait_for("wirefilter forwards", lambda: "state forwarding" in switch.run("ip", "-d", "link", "show", f"{name}0"),
+             10)
     return name
 
 

@@ -4,12 +4,12 @@ import time
 from collections.abc import Callable
 from itertools import pairwise
 
-from cluster import Agent, Cluster
+from cluster import Cluster, Node
 from download import curl_seconds, random_file
 from events import PAYLOAD_BYTES, Ledger, send
+from harness import Failure, holds_within, pause, wait_for
 from report import Result
 from shaping import Link, shape
-from waiting import Failure, holds_within, pause, wait_until
 
 LINK_SECONDS = 4
 MAX_BYTES = 9_000_000
@@ -27,21 +27,22 @@ class Transfer:
     def __init__(self, cluster: Cluster, link: Link, **settings: object) -> None:
         self.count = min(MAX_BYTES, LINK_SECONDS * link.bytes_per_second) // PAYLOAD_BYTES
         self._link, self._size = link, self.count * PAYLOAD_BYTES
-        self.sender, self.peer = cluster.add().start(), cluster.add().start()
+        self.sender, self.peer = cluster.start(), cluster.start()
         cluster.wait_until_whole()
         self.receiver = cluster.add(**settings)
-        shape(cluster.network.switch, self.receiver.host, link, cluster.directory)
-        self._curl = curl_seconds(self.sender.host, self.receiver.host, random_file(cluster.directory, self._size))
+        shape(cluster.network.switch, self.receiver.machine, link, cluster.directory)
+        file = random_file(cluster.directory, self._size)
+        self._curl = curl_seconds(self.sender.machine, self.receiver.machine, file)
 
     def measure(self, step: str, begin: Callable[[], object], arrived: Callable[[], int]) -> list[Result]:
-        before, start = self.receiver.host.received_bytes(), time.monotonic()
+        before, start = self.receiver.machine.received_bytes(), time.monotonic()
         begin()
         step_seconds = time.monotonic() - start
         is_complete = holds_within(LIMIT_SECONDS, lambda: arrived() >= self.count)
         seconds = time.monotonic() - start
         # Copies that arrive after the last event cost as much as the others.
         is_over = is_complete and self.becomes_quiet()
-        received = self.receiver.host.received_bytes() - before
+        received = self.receiver.machine.received_bytes() - before
 
         needed, round_trip = self._size / self._link.bytes_per_second, self._link.round_trip_ms / 1000
         excess = max(0, seconds - GOAL_TIME_RATIO * needed)
@@ -63,9 +64,9 @@ class Transfer:
 
     def becomes_quiet(self) -> bool:
         def is_quiet() -> bool:
-            seconds, before = 2, self.receiver.host.received_bytes()
+            seconds, before = 2, self.receiver.machine.received_bytes()
             pause(seconds)
-            return self.receiver.host.received_bytes() - before < seconds * QUIET_BYTES_PER_SECOND
+            return self.receiver.machine.received_bytes() - before < seconds * QUIET_BYTES_PER_SECOND
 
         return holds_within(QUIET_LIMIT_SECONDS, is_quiet, interval=0)
 
@@ -86,9 +87,9 @@ def catch_up(cluster: Cluster, link: Link) -> list[Result]:
 
 def backlog(cluster: Cluster, link: Link) -> list[Result]:
     transfer = Transfer(cluster, link)
-    transfer.sender.serf("queue", "-create", "job")
+    transfer.sender.run("queue", "-create", "job")
     send(transfer.sender, "job", transfer.count)
-    wait_until("the second node has the jobs", lambda: _waiting_jobs(transfer.peer) == transfer.count)
+    wait_for("the second node has the jobs", lambda: _waiting_jobs(transfer.peer) == transfer.count)
     return transfer.measure("starting", transfer.receiver.start, lambda: _waiting_jobs(transfer.receiver))
 
 
@@ -101,16 +102,16 @@ def _with_live_receiver(cluster: Cluster, link: Link) -> tuple[Transfer, Ledger]
     return transfer, ledger
 
 
-def _waiting_jobs(agent: Agent) -> int:
+def _waiting_jobs(agent: Node) -> int:
     # The command exits with 1 while the agent is not ready, but still prints what it has.
-    output = agent.serf("queue", "-format=json", check=False)
+    output = agent.attempt("queue", "-format=json").stdout
     if not output:
         raise Failure(f"{agent.name} does not list its queues")
     return sum(queue["waiting"] for queue in json.loads(output)["queues"])
 
 
 def _delivery(transfer: Transfer, ledger: Ledger) -> Result:
-    sections = json.loads(transfer.receiver.serf("info", "-format=json")).values()
+    sections = json.loads(transfer.receiver.run("info", "-format=json")).values()
     missed = sum(int(section.get("missed_events", 0)) for section in sections)
     numbers = ledger.numbers()
     backwards = sum(later < earlier for earlier, later in pairwise(numbers))

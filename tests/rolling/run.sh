@@ -40,4 +40,5 @@ cat >"$folder/web/web.csproj" <<END
 </Project>
 END
 (cd "$folder/web" && dotnet build -o ../bin --nologo -v quiet -warnaserror -p:NuGetAudit=false)
-sh "$here/../../build/isolated.sh" python3 "$here/scenario.py" "$serf" "$folder/bin/web.dll" "$4"
+export PYTHONPATH="$here/../system"
+sh "$here/../../build/isolated.sh" python3 -B "$here/scenario.py" "$serf" "$folder/bin/web.dll" "$4"

@@ -6,20 +6,20 @@ about to restart. The instances still call each other through service discovery,
 
 import collections
 import contextlib
-import http.client
 import itertools
 import os
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 import threading
-import time
+from pathlib import Path
+
+from harness import Agent, Daemon, Failure, elapsed, kill, request, say, wait_for
 
 SERF, WEB = (os.path.abspath(path) for path in sys.argv[1:3])
 JOBS = int(sys.argv[3])
-FOLDER = tempfile.mkdtemp(prefix="serf-rolling-")  # short, for the paths of sockets
+FOLDER = Path(tempfile.mkdtemp(prefix="serf-rolling-"))  # short, for the paths of sockets
 BATCH = 50
 LIMIT = 180
 
@@ -27,85 +27,49 @@ answers = collections.Counter()
 errors = []
 problems = []
 ids = []
-began = time.monotonic()
 
 
-class Failure(Exception):
-    pass
+class Instance(Daemon):
+    def __init__(self, agent):
+        super().__init__(f"{agent.name}.instance", FOLDER)
+        self.agent = agent
+        self.ledger = FOLDER / f"{agent.name}.ledger"
 
-
-def say(text):
-    print(f"{time.monotonic() - began:6.1f} s  {text}", flush=True)
-
-
-def wait_for(condition, what, limit=LIMIT):
-    start = time.monotonic()
-    while not condition():
-        if time.monotonic() - start > limit:
-            raise Failure(f"waited {limit} s for {what}")
-        time.sleep(0.2)
-
-
-def serf(*words, check=True):
-    ended = subprocess.run([SERF, *words], capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=LIMIT)
-    if check and ended.returncode != 0:
-        raise Failure(f"serf {words[0]}: {ended.stdout}{ended.stderr}")
-    return ended.stdout.strip() if ended.returncode == 0 else None
+    def start(self):
+        self.spawn("dotnet", WEB, f"--urls=http://{self.agent.host}:8080", f"--Serf:Agent={self.agent.rpc_address}",
+                   f"--Ledger={self.ledger}", "--Logging:LogLevel:Microsoft.AspNetCore=Warning",
+                   "--Logging:LogLevel:System.Net.Http=Warning")
 
 
 class Server:
     def __init__(self, number):
-        self.name, self.host = f"web{number}", f"127.0.61.{number}"
-        self.folder = f"{FOLDER}/{self.name}"
-        self.address = f"unix://{self.folder}/serf.sock"
-        self.place = [f"-dir={self.folder}", f"-node={self.name}", f"-bind={self.host}"]
-        self.processes = {}
+        self.name = f"web{number}"
+        self.agent = Agent(SERF, self.name, f"127.0.61.{number}", FOLDER)
+        self.instance = Instance(self.agent)
+        self.parts = {"agent": self.agent, "instance": self.instance}
         self.is_serving, self.callers = False, 0
 
-    def call(self, command, *words, check=True):
-        return serf(command, f"-rpc-addr={self.address}", *words, check=check)
-
     def request(self, method, path):
-        """Returns the status, or 0 without a response, and the body or the error."""
-        with contextlib.closing(http.client.HTTPConnection(self.host, 8080, timeout=LIMIT)) as connection:
-            try:
-                connection.request(method, path)
-                response = connection.getresponse()
-                return response.status, response.read().decode()
-            except (OSError, http.client.HTTPException) as error:
-                return 0, repr(error)
-
-    def start(self, part):
-        command = [SERF, "agent", f"-config-dir={self.folder}"] if part == "agent" else [
-            "dotnet", WEB, f"--urls=http://{self.host}:8080", f"--Serf:Agent={self.address}",
-            f"--Ledger={self.folder}.ledger", "--Logging:LogLevel:Microsoft.AspNetCore=Warning",
-            "--Logging:LogLevel:System.Net.Http=Warning"]
-        with open(f"{self.folder}.{part}.log", "a") as log:
-            self.processes[part] = subprocess.Popen(command, stdout=log, stderr=log, cwd=FOLDER)
-        if part == "agent":
-            wait_for(lambda: self.call("members", check=False), f"the agent of {self.name}")
-
-    def stop(self, part, how):
-        process = self.processes.pop(part)
-        process.send_signal(how)
-        if process.wait(LIMIT) != 0 and how != signal.SIGKILL:
-            raise Failure(f"the {part} of {self.name} has exited with {process.returncode}")
+        return request(self.agent.host, 8080, method, path, seconds=LIMIT)
 
     def serve(self):
-        wait_for(lambda: self.request("GET", "/ready") == (200, "Healthy"), f"the instance of {self.name}")
+        wait_for(f"{self.instance} is ready", lambda: self.request("GET", "/ready") == (200, "Healthy"), LIMIT)
         for server in SERVERS:
-            wait_for(lambda: server.call("members", f"-name={self.name}", "-status=alive", "-tag=service.web=.+"),
-                     f"the service of {self.name}")
+            wait_for(f"{server.name} knows the service of {self.name}", lambda: server.knows_service_of(self), LIMIT)
         self.is_serving = True
 
-    def restart(self, parts, how):
+    def knows_service_of(self, other):
+        result = self.agent.attempt("members", f"-name={other.name}", "-status=alive", "-tag=service.web=.+")
+        return result.returncode == 0 and other.name in result.stdout
+
+    def restart(self, parts, end):
         with balancer:
             self.is_serving = False
-        wait_for(lambda: self.callers == 0, f"the requests to {self.name}")
+        wait_for(f"the requests to {self.name} have ended", lambda: self.callers == 0, LIMIT)
         for part in parts:
-            self.stop(part, how)
+            end(self.parts[part])
         for part in reversed(parts):
-            self.start(part)
+            self.parts[part].start()
         self.serve()
 
 
@@ -124,7 +88,7 @@ def balanced(method, path):
         with balancer:
             server.callers -= 1
     if status != 200:
-        errors.append(f"at {time.monotonic() - began:.1f} s, {method} {path} on {server.name}: {status} {body}")
+        errors.append(f"at {elapsed():.1f} s, {method} {path} on {server.name}: {status} {body}")
     return body if status == 200 else None
 
 
@@ -142,7 +106,7 @@ def send(first, end):
 def ledger(word):
     runs = collections.Counter()
     for server in SERVERS:
-        with contextlib.suppress(FileNotFoundError), open(f"{server.folder}.ledger") as file:
+        with contextlib.suppress(FileNotFoundError), open(server.instance.ledger) as file:
             runs.update(int(line.split()[1]) for line in file if line.startswith(word) and line.endswith("\n"))
     return runs
 
@@ -153,42 +117,44 @@ def with_jobs(first, count, steps):
         start, end = (first + count * part // len(steps) for part in (index, index + 1))
         sender = threading.Thread(target=send, args=(start, end), daemon=True)
         sender.start()
-        wait_for(lambda: max(ledger("begun"), default=-1) >= start, "the first job of a step")
+        wait_for("the first job of a step begins", lambda: max(ledger("begun"), default=-1) >= start, LIMIT)
         say(name)
         step()
         sender.join()
 
     numbers = range(first, first + count)
-    wait_for(lambda: ledger("done").keys() >= set(numbers), "all jobs", limit=LIMIT + count / 20)
+    wait_for("all jobs are done", lambda: ledger("done").keys() >= set(numbers), LIMIT + count / 20, interval=0.2)
     for job in ids[::max(len(ids) // 100, 1)]:
         if (status := balanced("GET", f"/result?id={job}")) != "Succeeded":
             problems.append(f"the result of job {job} is {status}")
     for server in SERVERS:
-        wait_for(lambda: '"id"' not in server.call("queue", "-list", "-format=json", "orders"), "an empty queue")
+        wait_for("the queue is empty", lambda: '"id"' not in server.agent.run("queue", "-list", "-format=json", "orders"),
+                 LIMIT)
     begun = ledger("begun")
     return sum(begun[number] > 1 for number in numbers)
 
 
-def restarts(verb, how, *groups):
+def restarts(verb, end, *groups):
     return [(f"{verb} the {' and the '.join(parts)} of {server.name}",
-             lambda server=server, parts=parts: server.restart(parts, how)) for parts in groups for server in SERVERS]
+             lambda server=server, parts=parts: server.restart(parts, end)) for parts in groups for server in SERVERS]
 
 
 def set_up():
-    key = serf("keygen", f"-sign={FOLDER}/ops.key")
-    serf("init", *SERVERS[0].place, f"-signer=ops:{key}")
-    SERVERS[0].start("agent")
+    first = SERVERS[0].agent
+    key = first.run("keygen", f"-sign={FOLDER}/ops.key").strip()
+    first.init(f"-signer=ops:{key}")
+    first.start()
     for server in SERVERS[1:]:
-        serf("join", *server.place, SERVERS[0].call("invite"))
-        server.start("agent")
+        server.agent.join(first.run("invite"))
+        server.agent.start()
     for server in SERVERS:
-        server.start("instance")
+        server.instance.start()
     for server in SERVERS:
         server.serve()
 
 
 def run_everywhere():
-    SERVERS[0].call("run", f"-sign={FOLDER}/ops.key", "--", f"echo ran >>{FOLDER}/ran")
+    SERVERS[0].agent.run("run", f"-sign={FOLDER}/ops.key", "--", f"echo ran >>{FOLDER}/ran")
     with open(f"{FOLDER}/ran") as file:
         if (count := len(file.readlines())) != len(SERVERS):
             raise Failure(f"the command has run {count} times")
@@ -201,8 +167,8 @@ def run():
     for caller in callers:
         caller.start()
     repeated = with_jobs(0, JOBS, [
-        *restarts("restart", signal.SIGTERM, ["instance", "agent"], ["agent"]),
-        ("rotate the key", lambda: SERVERS[1].call("keys", "-rotate")),
+        *restarts("restart", Daemon.stop, ["instance", "agent"], ["agent"]),
+        ("rotate the key", lambda: SERVERS[1].agent.run("keys", "-rotate")),
         ("run a command on all servers", run_everywhere)])
     ending.set()
     for caller in callers:
@@ -211,7 +177,7 @@ def run():
     problems.extend([*errors[:10], *(["jobs were repeated"] if repeated else []),
                      *(["not all instances have answered"] if len(answers) < len(SERVERS) else [])])
 
-    repeated = with_jobs(JOBS, JOBS // 2, restarts("kill", signal.SIGKILL, ["instance"], ["agent"]))
+    repeated = with_jobs(JOBS, JOBS // 2, restarts("kill", kill, ["instance"], ["agent"]))
     say(f"{JOBS // 2} jobs with kills: none lost, {repeated} repeated")
     if problems:
         raise Failure("\n".join(problems))
@@ -226,8 +192,7 @@ def main():
         return 1
     finally:
         for server in SERVERS:
-            for part in list(server.processes):
-                server.stop(part, signal.SIGKILL)
+            kill(*server.parts.values())
     shutil.rmtree(FOLDER)
     say("Passed.")
     return 0

@@ -22,8 +22,12 @@ class Failure(Exception):
     """The scenario cannot go on."""
 
 
+def elapsed() -> float:
+    return time.monotonic() - _began
+
+
 def say(text: str) -> None:
-    print(f"{time.monotonic() - _began:6.1f} s  {text}", flush=True)
+    print(f"{elapsed():6.1f} s  {text}", flush=True)
 
 
 def new_key() -> str:

@@ -1,7 +1,5 @@
 """scenario.py PROGRAM: runs the HAProxy recipes of docs/recipes.md under load; see tests/README.md#load-balancer."""
-import base64
 import contextlib
-import http.client
 import os
 import re
 import shutil
@@ -12,18 +10,21 @@ import sys
 import tempfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+from harness import Daemon, Failure, PlainAgent, attempt, kill, new_key, request, run, wait_for
 
 HERE = Path(__file__).resolve().parent
 WEBS = [f"web{n:02}" for n in range(1, 13)]
 OTHERS = [f"db{n:02}" for n in range(1, 18)]
 NODES = ["lb", *WEBS, *OTHERS]
 ADDRESS = {name: f"127.0.39.{n}" for n, name in enumerate(NODES, 1)}
-KEY, WRONG_KEY = (base64.b64encode(os.urandom(32)).decode() for _ in range(2))
+KEY, WRONG_KEY = new_key(), new_key()
 RATE = 50
 DEPLOY = "serf event -keep -tag=role=web -file=app.tar.gz"
 
-agents: dict[str, subprocess.Popen] = {}
+agents: dict[str, PlainAgent] = {}
 answers: list[tuple[float, str]] = []  # When a request was sent, and "200 web01 v1" or the failure.
 sizes: list[int] = []  # The number of servers in HAProxy's configuration, at each request.
 findings: list[str] = []
@@ -35,22 +36,8 @@ def check(holds: bool, finding: str) -> None:
         print("  FAILED:", finding)
 
 
-def wait_for(what: str, condition, seconds: float = 90) -> float:
-    start = time.monotonic()
-    while not condition():
-        if time.monotonic() - start > seconds:
-            raise TimeoutError(f"waited {seconds} s until {what}")
-        time.sleep(0.05)
-    return time.monotonic() - start
-
-
-def environment(name: str) -> dict[str, str]:
-    return {**os.environ, "SERF_RPC_ADDR": ADDRESS[name] + ":7373"}
-
-
-def run(command: str, name: str = "lb") -> subprocess.CompletedProcess:
-    return subprocess.run(
-        command, shell=True, env=environment(name), text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+def shell(command: str) -> subprocess.CompletedProcess:
+    return attempt("sh", "-c", f"exec 2>&1; {command}", seconds=600, environment=agents["lb"].environment())
 
 
 def write_program(name: str, text: str) -> None:
@@ -66,7 +53,7 @@ def install_recipe() -> str:
     writer = re.sub(r" *(user|group) haproxy\n", "", writer)  # a user namespace has no such user
     write_program("write-haproxy", writer.replace("bind :80", f"bind {ADDRESS['lb']}:8000"))
     write_program("deploy", blocks["deploy"].replace("/srv/myapp", str(Path.cwd())))
-    subprocess.run(["tar", "-czf", "app.tar.gz", "deploy"], check=True)
+    run("tar", "-czf", "app.tar.gz", "deploy")
     write_program("install-app", f"""#!/bin/sh
 name=$SERF_SELF_NAME
 version=$(basename "${{1%.*}}")
@@ -81,27 +68,28 @@ exec '{sys.executable}' -S '{HERE}/server.py' "${{SERF_RPC_ADDR%:*}}" "$name $ve
     return watch.replace("%%", "%").replace("/usr/local/bin/", "./")
 
 
-def start_agent(name: str, key: str = KEY) -> None:
-    address = ADDRESS[name]
-    words = ["serf", "agent", f"-node={name}", f"-bind={address}", f"-rpc-addr={address}:7373", f"-encrypt={key}"]
-    words += [f"-retry-join={ADDRESS[seed]}" for seed in ("lb", "db01", "db02")] + ["-retry-interval=1s"]
-    words += [f"-event-store={name}.events"]
+def new_agent(name: str, folder: Path) -> PlainAgent:
+    flags = [f"-retry-join={ADDRESS[seed]}" for seed in ("lb", "db01", "db02")]
+    flags += ["-retry-interval=1s", f"-event-store={name}.events"]
     if name in WEBS:
-        words += ["-tag=role=web", f"-event-handler=user:deploy=SERF_RPC_ADDR={address}:7373 ./deploy"]
-    with open(name + ".log", "a") as log:
-        agents[name] = subprocess.Popen(words, stdout=log, stderr=log)
+        flags += ["-tag=role=web", f"-event-handler=user:deploy=SERF_RPC_ADDR={ADDRESS[name]}:7373 ./deploy"]
+    return PlainAgent("serf", name, ADDRESS[name], folder, *flags)
+
+
+def start_agent(name: str, key: str = KEY) -> None:
+    agents[name].launch(f"-encrypt={key}")
 
 
 def start_machines(names: list[str]) -> None:
     for name in names:
         if name in WEBS:
-            subprocess.run([sys.executable, "-S", HERE / "server.py", ADDRESS[name], name + " v1", name + ".pid"], check=True)
+            run(sys.executable, "-S", HERE / "server.py", ADDRESS[name], name + " v1", name + ".pid")
         start_agent(name)
     wait_for_all()
 
 
 def wait_for_all() -> None:
-    check(run(f"serf wait -alive={len(NODES)}").returncode == 0, "not all agents are alive")
+    check(shell(f"serf wait -alive={len(NODES)}").returncode == 0, "not all agents are alive")
     wait_for("HAProxy has all servers", lambda: servers() == WEBS and Path("haproxy.cfg").exists())
 
 
@@ -110,13 +98,6 @@ def kill_daemon(name: str) -> None:
         pid = int(Path(name + ".pid").read_text())
         Path(name + ".pid").unlink()
         os.kill(pid, signal.SIGKILL)
-
-
-def kill_agents(names: list[str]) -> None:
-    for name in names:
-        agents[name].kill()
-    for name in names:
-        agents[name].wait()
 
 
 def servers() -> list[str] | None:
@@ -128,22 +109,17 @@ def servers() -> list[str] | None:
     return None
 
 
-def request() -> None:
+def visit() -> None:
     start = time.monotonic()
-    try:
-        with contextlib.closing(http.client.HTTPConnection(ADDRESS["lb"], 8000, timeout=10)) as connection:
-            connection.request("GET", "/")
-            response = connection.getresponse()
-            answers.append((start, f"{response.status} {response.read().decode()[:20]}"))
-    except (OSError, http.client.HTTPException) as fault:
-        answers.append((start, repr(fault)))
+    status, text = request(ADDRESS["lb"], 8000, "GET", "/", seconds=10)
+    answers.append((start, f"{status} {text[:80]}"))
 
 
 def load(stop: threading.Event) -> None:
     due = time.monotonic()
     while not stop.wait(max(0, due - time.monotonic())):
         due += 1 / RATE
-        threading.Thread(target=request).start()
+        threading.Thread(target=visit).start()
         sizes.append(Path("haproxy.cfg").read_text().count("    server "))
 
 
@@ -165,7 +141,7 @@ def step(title: str, servers_min: int):
 
 
 def show(command: str) -> subprocess.CompletedProcess:
-    result = run(command)
+    result = shell(command)
     print(f"  $ {command}\n" + "".join(f"    {line}\n" for line in result.stdout.splitlines()), end="")
     return result
 
@@ -200,8 +176,7 @@ def deploys() -> None:
 
 def restart(name: str, how: signal.Signals, delay: float, pause: float) -> None:
     time.sleep(delay)
-    agents[name].send_signal(how)
-    agents[name].wait()
+    agents[name].end(how)
     time.sleep(pause)
     start_agent(name)
 
@@ -210,30 +185,27 @@ def restarts() -> None:
     for title, names in ("all web agents", WEBS), ("all agents", NODES):
         for how, pause in (signal.SIGINT, 0), (signal.SIGKILL, 0), (signal.SIGKILL, 4):
             with step(f"A restart of {title} within a second: {how.name}, {pause} s down", 6):
-                threads = [
-                    threading.Thread(target=restart, args=(name, how, n / len(names), pause))
-                    for n, name in enumerate(names)]
-                for thread in threads:
-                    thread.start()
-                for thread in threads:
-                    thread.join()
+                with ThreadPoolExecutor(len(names)) as pool:
+                    tasks = [pool.submit(restart, name, how, n / len(names), pause) for n, name in enumerate(names)]
+                for task in tasks:
+                    task.result()
                 wait_for_all()
 
 
 def wrong_key() -> None:
     with step("The balancer's agent has a wrong key for longer than -keep-time", 12):
-        kill_agents(["lb"])
+        kill(agents["lb"])
         start_agent("lb", WRONG_KEY)
         time.sleep(70)
-        kill_agents(["lb"])
+        kill(agents["lb"])
         start_agent("lb")
         wait_for_all()
 
 
 def deaths() -> None:
     with step("One agent is killed", 11):
-        kill_agents(["web07"])
-        seconds = wait_for("its server is dropped", lambda: servers() == WEBS[:6] + WEBS[7:])
+        kill(agents["web07"])
+        seconds = wait_for("its server is dropped", lambda: servers() == WEBS[:6] + WEBS[7:], interval=0.05)
         print(f"  dropped after {seconds:.1f} s")
         check(seconds <= 3, "that is more than 3 s")
         start_agent("web07")
@@ -244,7 +216,7 @@ def deaths() -> None:
             kills.append(time.monotonic())
             for name in victims:
                 kill_daemon(name)
-            kill_agents(victims)
+            kill(*(agents[name] for name in victims))
             wait_for("their servers are dropped", lambda: servers() == WEBS[count:] and (
                 count == 6 or "8 of 12 members are gone, switching" in Path("watch.log").read_text()))
             print(f"  dropped after {time.monotonic() - kills[0]:.1f} s")
@@ -257,13 +229,14 @@ def main(program: Path) -> int:
         print("Skipped: haproxy is not installed.")
         return 0
 
-    folder = tempfile.mkdtemp(prefix="serf-balancer-")
+    folder = Path(tempfile.mkdtemp(prefix="serf-balancer-"))
     os.chdir(folder)
     os.symlink(program, "serf")
     os.environ["PATH"] = f"{folder}:{os.environ['PATH']}"
     stop = threading.Event()
-    with open("watch.log", "w") as log:
-        watch = subprocess.Popen("exec " + install_recipe(), shell=True, env=environment("lb"), stdout=log, stderr=log)
+    agents.update((name, new_agent(name, folder)) for name in NODES)
+    watch = Daemon("watch", folder)
+    watch.spawn("env", f"SERF_RPC_ADDR={agents['lb'].rpc_address}", "sh", "-c", "exec " + install_recipe())
     try:
         for name in NODES:
             start_agent(name)
@@ -272,12 +245,11 @@ def main(program: Path) -> int:
         threading.Thread(target=load, args=(stop,)).start()
         for part in deploys, restarts, wrong_key, deaths:
             part()
-    except TimeoutError as fault:
+    except Failure as fault:
         check(False, str(fault))
     finally:
         stop.set()
-        watch.kill()
-        kill_agents(list(agents))
+        kill(watch, *agents.values())
         for name in ["haproxy", *WEBS]:
             kill_daemon(name)
 

@@ -4,104 +4,92 @@ Five instances, two agents and one HashiCorp Serf form an encrypted cluster. Ent
 eviction removes one.
 """
 
-import base64
 import collections
 import contextlib
-import http.client
 import itertools
 import os
 import random
 import re
 import shutil
 import signal
-import subprocess
 import sys
 import threading
 import time
+from pathlib import Path
+
+from harness import Daemon, Failure, PlainAgent, holds_within, kill, new_key, request, say
 
 SERF, PEER, CACHE = (os.path.abspath(path) for path in sys.argv[1:4])
 MINUTES, SEED = float(sys.argv[4]), int(sys.argv[5])
-FOLDER = os.path.abspath("artifacts/cache")
+FOLDER = Path("artifacts/cache").absolute()
 KEYS = [f"key{number}" for number in range(8)]
-SECRET = base64.b64encode(os.urandom(32)).decode()
+SECRET = new_key()
 QUIET_LIMIT = 10  # seconds for an eviction in a whole cluster; less than the time between two state exchanges
 FAULT_LIMIT = 90
 
 chance = random.Random(SEED)
 values = itertools.count()
 counts = collections.Counter()
-began = time.monotonic()
 
 
-class Failure(Exception):
-    pass
-
-
-def say(text):
-    print(f"{time.monotonic() - began:6.1f} s  {text}", flush=True)
-
-
-def wait_for(complaint, limit):
+def wait_out(complaint, limit):
     """Waits until complaint() returns nothing, and returns the time that it took."""
-    start = time.monotonic()
-    while problem := complaint():
-        if time.monotonic() - start > limit:
-            raise Failure(f"after {limit} s: {problem}")
-        time.sleep(0.25)
+    start, problem = time.monotonic(), None
+
+    def is_over():
+        nonlocal problem
+        problem = complaint()
+        return not problem
+
+    if not holds_within(limit, is_over, interval=0.25):
+        raise Failure(f"after {limit} s: {problem}")
     return time.monotonic() - start
 
 
-class Node:
-    def __init__(self, name, number):
-        self.name, self.host, self.process, self.is_up = name, f"127.0.60.{number}", None, False
+class Node(Daemon):
+    is_up = False
 
-    def start(self):
-        seeds = [node.host for node in NODES if node is not self]
-        with open(f"{FOLDER}/{self.name}.log", "a") as log:
-            self.process = subprocess.Popen(self.command(seeds), stdout=log, stderr=log, cwd=FOLDER)
+    def bring_up(self):
+        self.launch_with([node.host for node in NODES if node is not self])
         self.is_up = True
 
-    def stop(self, how):
+    def take_down(self, how):
         self.is_up = False
-        self.process.send_signal(how)
-        self.process.wait(60)
+        return self.end(how, 60)
 
 
-class Agent(Node):
-    def command(self, seeds):
-        return [PEER if self is HASHICORP else SERF, "agent", f"-node={self.name}", f"-bind={self.host}",
-                f"-rpc-addr={self.host}:7373", f"-encrypt={SECRET}", "-event-handler=user:evict=true",
-                "-retry-interval=1s", *(f"-retry-join={seed}" for seed in seeds)]
+class Agent(Node, PlainAgent):
+    def __init__(self, program, name, number):
+        super().__init__(program, name, f"127.0.60.{number}", FOLDER,
+                         f"-encrypt={SECRET}", "-event-handler=user:evict=true", "-retry-interval=1s")
 
-    def call(self, command, *arguments):
-        return subprocess.run([SERF, command, f"-rpc-addr={self.host}:7373", *arguments],
-                              capture_output=True, text=True, timeout=120)
+    def launch_with(self, seeds):
+        self.launch(*(f"-retry-join={seed}" for seed in seeds))
 
 
 class Instance(Node):
-    def command(self, seeds):
-        return ["dotnet", CACHE, f"--urls=http://{self.host}:8080", f"--Database={FOLDER}/items",
-                "--Lifetime=1.00:00:00", f"--Serf:Name={self.name}", f"--Serf:Bind={self.host}",
-                f"--Serf:EncryptionKey={SECRET}", "--Logging:LogLevel:Microsoft.AspNetCore=Warning",
-                *(f"--Serf:Join:{index}={seed}" for index, seed in enumerate(seeds))]
+    def __init__(self, name, number):
+        super().__init__(name, FOLDER)
+        self.host = f"127.0.60.{number}"
+
+    def launch_with(self, seeds):
+        self.spawn("dotnet", CACHE, f"--urls=http://{self.host}:8080", f"--Database={FOLDER}/items",
+                   "--Lifetime=1.00:00:00", f"--Serf:Name={self.name}", f"--Serf:Bind={self.host}",
+                   f"--Serf:EncryptionKey={SECRET}", "--Logging:LogLevel:Microsoft.AspNetCore=Warning",
+                   *(f"--Serf:Join:{index}={seed}" for index, seed in enumerate(seeds)))
 
     def request(self, method, path, body=None):
         """Returns the body of a successful response, or None."""
-        with contextlib.closing(http.client.HTTPConnection(self.host, 8080, timeout=2)) as connection:
-            try:
-                connection.request(method, path, body)
-                response = connection.getresponse()
-                return response.read().decode() if response.status < 300 else None
-            except (OSError, http.client.HTTPException):
-                return None
+        status, text = request(self.host, 8080, method, path, body, seconds=2)
+        return text if 200 <= status < 300 else None
 
     def get(self, key):
         return self.request("GET", f"/items/{key}")
 
 
 INSTANCES = [Instance(f"cache{number}", number) for number in range(1, 6)]
-AGENTS = [Agent("agent1", 6), Agent("agent2", 7)]
-HASHICORP = Agent("hashicorp", 8)
+AGENTS = [Agent(SERF, "agent1", 6), Agent(SERF, "agent2", 7)]
+HASHICORP = Agent(PEER, "hashicorp", 8)
 NODES = [*INSTANCES, *AGENTS, HASHICORP]
 
 
@@ -127,10 +115,9 @@ def stale(keys=KEYS):
 def disagreement():
     expected = sorted(node.name for node in up(NODES))
     for node in up(NODES):
-        if node.process.poll() is not None:
-            raise Failure(f"{node.name} has exited with {node.process.returncode}")
+        node.check_running()
     for agent in up(AGENTS):
-        alive = sorted(line.split()[0] for line in agent.call("members", "-status=alive").stdout.splitlines())
+        alive = sorted(line.split()[0] for line in agent.attempt("members", "-status=alive").stdout.splitlines())
         if alive != expected:
             return f"{agent.name} lists {alive} as alive, instead of {expected}"
     for instance in up(INSTANCES):
@@ -164,13 +151,13 @@ def load():
 
 def check_entries(limit):
     counts["longest wait for fresh entries, ms"] = max(
-        counts["longest wait for fresh entries, ms"], round(1000 * wait_for(stale, limit)))
+        counts["longest wait for fresh entries, ms"], round(1000 * wait_out(stale, limit)))
     counts["checks of all entries"] += 1
 
 
 def check_results(name, payload, result):
     """Every live instance must report the result. Agents succeed with `evict`, and HashiCorp Serf is a failure."""
-    output = chance.choice(up(AGENTS)).call("event", "-wait=30s", "-coalesce=false", name, payload).stdout
+    output = chance.choice(up(AGENTS)).attempt("event", "-wait=30s", "-coalesce=false", name, payload).stdout
     for instance in INSTANCES:
         line = re.search(rf"^{instance.name}: (.*)", output, re.MULTILINE)
         if not line or not line[1].startswith(result if instance.is_up else "down"):
@@ -191,7 +178,7 @@ def check_operator():
         if None in before or before != [instance.get("manual") for instance in up(INSTANCES)]:
             return "not every instance caches"
 
-    wait_for(uncached, FAULT_LIMIT)
+    wait_out(uncached, FAULT_LIMIT)
     check_results("evict", f"manual {next(values)}", "ok")
     if problem := stale(["manual"]):
         raise Failure(f"after serf event -wait: {problem}")
@@ -199,33 +186,32 @@ def check_operator():
     check_results("other", str(next(values)), "no handler")
 
 
-def kill(nodes, is_noticed):
+def crash(nodes, is_noticed):
     with load():
         time.sleep(chance.uniform(0.2, 1))
         for node in nodes:
-            node.stop(signal.SIGKILL)
+            node.take_down(signal.SIGKILL)
         if any(node in INSTANCES for node in nodes):
             # The worst moment: the instance has written, and has not published.
             write_without_eviction("last")
         time.sleep(chance.uniform(0, 1))
     if is_noticed:
-        wait_for(disagreement, FAULT_LIMIT)
-        wait_for(lambda: stale(["last"]), FAULT_LIMIT)
+        wait_out(disagreement, FAULT_LIMIT)
+        wait_out(lambda: stale(["last"]), FAULT_LIMIT)
         check_entries(FAULT_LIMIT)
         check_operator()
     with load():
         for node in nodes:
-            node.start()
-        wait_for(disagreement, FAULT_LIMIT)
+            node.bring_up()
+        wait_out(disagreement, FAULT_LIMIT)
 
 
 def restart(instance):
     with load():
-        instance.stop(signal.SIGTERM)
-        if instance.process.returncode != 0:
+        if instance.take_down(signal.SIGTERM) != 0:
             raise Failure(f"{instance.name} has exited with {instance.process.returncode}")
-        instance.start()
-        wait_for(disagreement, FAULT_LIMIT)
+        instance.bring_up()
+        wait_out(disagreement, FAULT_LIMIT)
 
 
 def freeze(instance):
@@ -238,10 +224,10 @@ def freeze(instance):
 
 
 FAULTS = {
-    "kill an instance": lambda: kill(chance.sample(INSTANCES, 1), True),
-    "kill an instance and restart it at once": lambda: kill(chance.sample(INSTANCES, 1), False),
-    "kill two instances and an agent": lambda: kill([*chance.sample(INSTANCES, 2), chance.choice(AGENTS)], True),
-    "kill HashiCorp Serf": lambda: kill([HASHICORP], chance.random() < 0.5),
+    "kill an instance": lambda: crash(chance.sample(INSTANCES, 1), True),
+    "kill an instance and restart it at once": lambda: crash(chance.sample(INSTANCES, 1), False),
+    "kill two instances and an agent": lambda: crash([*chance.sample(INSTANCES, 2), chance.choice(AGENTS)], True),
+    "kill HashiCorp Serf": lambda: crash([HASHICORP], chance.random() < 0.5),
     "restart an instance": lambda: restart(chance.choice(INSTANCES)),
     "freeze an instance": lambda: freeze(chance.choice(INSTANCES)),
 }
@@ -251,8 +237,8 @@ def run():
     for key in [*KEYS, "manual", "last"]:
         write_without_eviction(key)
     for node in NODES:
-        node.start()
-    wait_for(disagreement, FAULT_LIMIT)
+        node.bring_up()
+    wait_out(disagreement, FAULT_LIMIT)
     end = time.monotonic() + 60 * MINUTES
     faults = []
     while True:
@@ -266,11 +252,11 @@ def run():
             return
         faults = faults or chance.sample(list(FAULTS), len(FAULTS))
         say(fault := faults.pop())
-        wait_for(lambda: stale(["last"]), QUIET_LIMIT)
+        wait_out(lambda: stale(["last"]), QUIET_LIMIT)
         FAULTS[fault]()
         counts["faults"] += 1
-        wait_for(disagreement, FAULT_LIMIT)
-        wait_for(lambda: stale(["last"]), FAULT_LIMIT)
+        wait_out(disagreement, FAULT_LIMIT)
+        wait_out(lambda: stale(["last"]), FAULT_LIMIT)
         check_entries(FAULT_LIMIT)
 
 
@@ -284,9 +270,7 @@ def main():
         say(f"FAILED: {failure}\nThe logs are in {FOLDER}.")
         return 1
     finally:
-        for node in NODES:
-            if node.process:
-                node.stop(signal.SIGKILL)
+        kill(*NODES)
         print("".join(f"{name}: {count}\n" for name, count in sorted(counts.items())), end="")
     say("Passed: no stale entry survived, and serf event -wait counted correctly.")
     return 0

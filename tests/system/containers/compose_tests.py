@@ -3,7 +3,8 @@ import contextlib
 import os
 
 from engine import (KEY, ROOT, ROTATION, WORK, attempt, check, check_rotated, check_undivided, deploy, is_healthy,
-                    members, podman, run, server, wait_for)
+                    members, podman, run, server)
+from harness import wait_for
 
 COMPOSE = ["docker-compose", "-f", ROOT / "dist/compose.yaml"]
 

@@ -1,24 +1,21 @@
-"""Commands, waits and checks that the container tests share."""
-import base64
+"""Commands and checks that the container tests share."""
 import contextlib
 import json
-import os
 import re
 import subprocess
-import time
 from datetime import datetime
 from pathlib import Path
 
+import harness
+from harness import Daemon, Failure, kill, new_key, wait_for
+
 ROOT = Path(__file__).resolve().parents[3]
 WORK = Path("/run/test")
-KEY, NEW_KEY, WRONG_KEY = (base64.b64encode(os.urandom(32)).decode() for _ in range(3))
+KEY, NEW_KEY, WRONG_KEY = new_key(), new_key(), new_key()
 # The steps of docs/security.md#rotate-the-key.
 ROTATION = [f"{KEY},{NEW_KEY}", f"{NEW_KEY},{KEY}", NEW_KEY]
 UNDECRYPTED = "keys could decrypt"
-
-
-class Failure(Exception):
-    pass
+COMMAND_SECONDS = 300  # Enough to build an image.
 
 
 def check(holds, finding: str) -> None:
@@ -27,39 +24,27 @@ def check(holds, finding: str) -> None:
 
 
 def attempt(*words, text: str = "") -> subprocess.CompletedProcess:
-    return subprocess.run([str(word) for word in words], input=text, text=True, capture_output=True, timeout=300)
+    return harness.attempt(*words, stdin=text, seconds=COMMAND_SECONDS)
 
 
 def run(*words, text: str = "") -> str:
-    result = attempt(*words, text=text)
-    check(result.returncode == 0, f"{result.args}: exit code {result.returncode}\n{result.stdout}{result.stderr}")
-    return result.stdout.strip()
+    return harness.run(*words, stdin=text, seconds=COMMAND_SECONDS).strip()
 
 
 def podman(*words) -> str:
     return run("podman", *words)
 
 
-def wait_for(what: str, condition, seconds: float = 90) -> float:
-    start = time.monotonic()
-    while not condition():
-        check(time.monotonic() - start < seconds, f"waited {seconds} s until {what}")
-        time.sleep(0.2)
-    return time.monotonic() - start
-
-
 @contextlib.contextmanager
 def server(*words):
-    log = WORK / f"{words[0]}.log"
-    with log.open("w") as output:
-        process = subprocess.Popen(words, stdout=output, stderr=output)
+    daemon = Daemon(words[0], WORK)
+    daemon.spawn(*words)
     try:
         yield
     finally:
-        if process.poll() is not None:
-            print(log.read_text()[-2000:])
-        process.kill()
-        process.wait()
+        if daemon.process.poll() is not None:
+            print(daemon.log.read_text()[-2000:])
+        kill(daemon)
 
 
 def inspect(container: str, field: str) -> str:

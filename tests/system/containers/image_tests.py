@@ -5,7 +5,8 @@ import time
 from pathlib import Path
 
 from engine import (KEY, ROOT, WORK, WRONG_KEY, attempt, check, deploy, inspect, is_healthy, join_times, members,
-                    podman, run, wait_for)
+                    podman, run)
+from harness import wait_for
 
 
 def create(name: str, *flags: str, options=(), key: str = KEY, image: str = "serf") -> None:

@@ -7,7 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import yaml
 
-from engine import attempt, check, inspect, podman, run, wait_for
+from engine import attempt, check, inspect, podman, run
+from harness import wait_for
 
 
 def set_secret(keys: str) -> None:

@@ -8,7 +8,8 @@ import time
 import yaml
 
 from engine import (KEY, ROOT, ROTATION, UNDECRYPTED, WORK, attempt, check, check_rotated, check_undivided, deploy,
-                    join_times, members, podman, run, server, wait_for)
+                    join_times, members, podman, run, server)
+from harness import wait_for
 from kubelet import Pod, set_secret
 
 MANIFESTS = ROOT / "dist/kubernetes"

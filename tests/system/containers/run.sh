@@ -65,4 +65,5 @@ driver = "vfs"
 graphroot = "/run/test/storage"
 runroot = "/run/test/run"
 END
+export PYTHONPATH="$here/.."
 exec python3 -B -u "$here/scenario.py" "$@"

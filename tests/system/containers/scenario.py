@@ -7,7 +7,8 @@ import time
 import compose_tests
 import image_tests
 import kubernetes_tests
-from engine import ROOT, Failure, attempt, podman, run
+from engine import ROOT, attempt, podman, run
+from harness import Failure
 
 TESTS = {test.__name__: test for module in (image_tests, compose_tests, kubernetes_tests) for test in module.TESTS}
 
