@@ -32,7 +32,11 @@ internal sealed class AgeRetention(TimeSpan ageMax, ulong end)
         bool isNoteDue = false;
         foreach (StoreSegment segment in segments)
         {
-            segment.GotAt = segment.End > _end ? now : segment.GotAt;
+            if (segment.End > _end)
+            {
+                segment.GotAt = now;
+            }
+
             if (segment.GotAt is { } got)
             {
                 long newestAt = wallTime - (long)(now - got).TotalMilliseconds;
@@ -48,7 +52,14 @@ internal sealed class AgeRetention(TimeSpan ageMax, ulong end)
         return isNoteDue && segments[^1].GotAt is not null;
     }
 
-    public bool IsTooOld(StoreSegment segment, Instant now) =>
-        segment.OldSince != Instant.Never
-        && (segment.GotAt is not null || now - segment.OldSince >= _timeout);
+    public bool IsTooOld(StoreSegment segment, Instant now)
+    {
+        if (segment.OldSince == Instant.Never)
+        {
+            return false;
+        }
+
+        // Only the age of a file from an earlier run depends on the wall clock.
+        return segment.GotAt is not null || now - segment.OldSince >= _timeout;
+    }
 }

@@ -62,9 +62,15 @@ internal sealed partial class EventStore
     private bool HasHadOriginal(UserEvent userEvent)
     {
         EventOrigin origin = userEvent.Origin;
-        if (origin.FirstTime == 0 || userEvent.IsOwn)
+        if (origin.FirstTime == 0)
         {
-            return origin.FirstTime > 0;
+            // The event is not a copy.
+            return false;
+        }
+
+        if (userEvent.IsOwn)
+        {
+            return true;
         }
 
         if (origin.FirstTime < Floor)
@@ -73,10 +79,14 @@ internal sealed partial class EventStore
             return IsFromProvisional(origin);
         }
 
-        // Both clusters have used the same Lamport times, perhaps for equal events.
         EventId original = OriginalOf(userEvent);
-        return _known.Has(original)
-            && (Find(original, [])?.Origin is not { IsKnown: true } found || found.Sender == origin.Sender);
+        if (!_known.Has(original))
+        {
+            return false;
+        }
+
+        // Both clusters have used the same Lamport times, perhaps for equal events.
+        return Find(original, [])?.Origin is not { IsKnown: true } found || found.Sender == origin.Sender;
     }
 
     // A method of its own, so that the other events allocate no closure.
@@ -85,7 +95,12 @@ internal sealed partial class EventStore
 
     private void ExcludeOriginal(UserEvent userEvent)
     {
-        if (userEvent.Origin.FirstTime >= Math.Max(Floor, 1) && _known.TryAdd(OriginalOf(userEvent)))
+        if (userEvent.Origin.FirstTime < Math.Max(Floor, 1))
+        {
+            return;
+        }
+
+        if (_known.TryAdd(OriginalOf(userEvent)))
         {
             RecordContent.Write(StoreRecord.ExcludedKind, OriginalOf(userEvent), _output);
         }

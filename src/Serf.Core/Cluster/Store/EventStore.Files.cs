@@ -46,7 +46,16 @@ internal sealed partial class EventStore
     {
         foreach (UserEvent userEvent in events)
         {
-            _ = (AsStored(userEvent) is { } stored && OfferForRepair(stored)) || OfferForRepair(userEvent);
+            // A file has this node's early events under their stored times.
+            if (AsStored(userEvent) is { } stored)
+            {
+                if (OfferForRepair(stored))
+                {
+                    continue;
+                }
+            }
+
+            _ = OfferForRepair(userEvent);
         }
 
         EndRepair();
@@ -77,8 +86,15 @@ internal sealed partial class EventStore
 
     /// <summary>Calls back when the file with the event at a position has been repaired.</summary>
     /// <returns>False if the file is intact, or if its missing events are lost.</returns>
-    public bool WaitFor(ulong position, Action whole) =>
-        position < End && _repair.WaitFor(SegmentOf(position), whole);
+    public bool WaitFor(ulong position, Action whole)
+    {
+        if (position >= End)
+        {
+            return false;
+        }
+
+        return _repair.WaitFor(SegmentOf(position), whole);
+    }
 
     /// <summary>Makes everything written so far survive a power failure.</summary>
     public string? Sync()
@@ -117,7 +133,12 @@ internal sealed partial class EventStore
         }
 
         _unsynced.Add(records);
-        string? error = syncs ? SyncFile(last.Size + records.Length) : null;
+        if (!syncs)
+        {
+            return null;
+        }
+
+        string? error = SyncFile(last.Size + records.Length);
         if (error is not null)
         {
             // If this fails too, the next sync replaces the file.
@@ -132,25 +153,26 @@ internal sealed partial class EventStore
     private string? SyncFile(long size)
     {
         string file = _segments[^1].File;
-        string? error = _mayLackRecords ? _syncError : _directory.Sync(file);
-        if (error is not null)
+
+        // After a failure, the success of another sync would prove nothing.
+        if (!_mayLackRecords)
         {
-            _syncError = error;
+            _syncError = _directory.Sync(file);
+        }
+
+        if (_syncError is not null)
+        {
             _mayLackRecords = (WriteAgain(size) ?? _directory.Sync(file)) is not null;
+            if (_mayLackRecords)
+            {
+                return _syncError;
+            }
+
+            _log.Write(LogLevel.Warn, $"serf: Event store: {_syncError}. Rewrote the last events");
         }
 
-        if (error is not null && !_mayLackRecords)
-        {
-            _log.Write(LogLevel.Warn, $"serf: Event store: {error}. Rewrote the last events");
-            error = null;
-        }
-
-        if (error is null)
-        {
-            _unsynced.Clear();
-        }
-
-        return error;
+        _unsynced.Clear();
+        return null;
     }
 
     // Replaces the last file with a new one, made of its synced part and the later records from memory.
@@ -245,15 +267,21 @@ internal sealed partial class EventStore
     // Files of earlier versions have no accompanying file of identities.
     private void IndexNext()
     {
-        if (_segments.Find(segment => segment is { IsPacked: true, HasIndex: false }) is { } next)
+        if (_segments.Find(segment => segment is { IsPacked: true, HasIndex: false }) is not { } next)
         {
-            List<EventId> ids = ReadIds(next);
-            next.HasIndex = true;
-            if (ids.Count == next.Count
-                && StoreIndex.Replace(_directory, next.First, ids, next) is { } error)
-            {
-                _log.Write(LogLevel.Warn, $"serf: Event store: {error}");
-            }
+            return;
+        }
+
+        List<EventId> ids = ReadIds(next);
+        next.HasIndex = true;
+        if (ids.Count != next.Count)
+        {
+            return;
+        }
+
+        if (StoreIndex.Replace(_directory, next.First, ids, next) is { } error)
+        {
+            _log.Write(LogLevel.Warn, $"serf: Event store: {error}");
         }
     }
 

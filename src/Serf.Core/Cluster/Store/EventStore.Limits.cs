@@ -24,7 +24,8 @@ internal sealed partial class EventStore
     /// </param>
     public void Tidy(long wallTime, Instant now = default)
     {
-        if (_ages.Update(_segments, wallTime, now) && _segments[^1].Size < _options.FileSize)
+        bool isNoteDue = _ages.Update(_segments, wallTime, now);
+        if (isNoteDue && _segments[^1].Size < _options.FileSize)
         {
             _output.Clear();
             RecordContent.WriteTime(_segments[^1].NewestAt, _output);
@@ -37,10 +38,18 @@ internal sealed partial class EventStore
             IndexNext();
         }
 
-        while (HasFiles && (IsOverfull || _ages.IsTooOld(_segments[0], now)))
+        while (ExceedsLimit(now))
         {
             // Packed files are much smaller, so there may be no need to drop any.
-            if (!(IsOverfull && PackNext()) && !TryDropOldest())
+            if (IsOverfull)
+            {
+                if (PackNext())
+                {
+                    continue;
+                }
+            }
+
+            if (!TryDropOldest())
             {
                 break;
             }
@@ -57,7 +66,13 @@ internal sealed partial class EventStore
     /// <returns>False if the disk has room, the store uses hardly any space, or it needs its files.</returns>
     public bool MakeRoom(bool dropsNeeded)
     {
-        if (!_directory.IsFull || !HasFiles || (_segments.Count == 1 && Size < _options.FileSize / 4))
+        if (!_directory.IsFull || !HasFiles)
+        {
+            return false;
+        }
+
+        // Dropping a single small file would free too little.
+        if (_segments.Count == 1 && Size < _options.FileSize / 4)
         {
             return false;
         }
@@ -69,7 +84,12 @@ internal sealed partial class EventStore
         }
 
         bool isNeeded = FirstNeeded?.Invoke() < _segments[0].End;
-        if ((isNeeded && !dropsNeeded) || !TryDropOldest())
+        if (isNeeded && !dropsNeeded)
+        {
+            return false;
+        }
+
+        if (!TryDropOldest())
         {
             return false;
         }
@@ -84,6 +104,8 @@ internal sealed partial class EventStore
     private bool IsOverfull => Size > _options.SizeMax;
 
     private bool HasFiles => _segments.Count > 1 || _segments[0].Count > 0;
+
+    private bool ExceedsLimit(Instant now) => HasFiles && (IsOverfull || _ages.IsTooOld(_segments[0], now));
 
     private bool PackNext()
     {
@@ -103,7 +125,8 @@ internal sealed partial class EventStore
     private bool TryDropOldest()
     {
         StoreSegment oldest = _segments[0];
-        (ulong floor, ulong start) = (_head.Floor, _head.Start);
+        ulong floor = _head.Floor;
+        ulong start = _head.Start;
         _head.Floor = Math.Max(floor, oldest.TimeMax + 1);
         _head.Start = oldest.End;
 
@@ -117,7 +140,8 @@ internal sealed partial class EventStore
         }
         else if (error is not null)
         {
-            (_head.Floor, _head.Start) = (floor, start);
+            _head.Floor = floor;
+            _head.Start = start;
             _log.Write(LogLevel.Warn, $"serf: Event store: {error}");
             return false;
         }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Replication;
@@ -20,9 +21,10 @@ internal sealed partial class EventStore
         {
             if (EventRecord.TryRead(record, out EventRecord eventRecord))
             {
-                found = eventRecord.Time == id.Time && eventRecord.Id == id
-                    ? eventRecord.ToEvent(position)
-                    : found;
+                if (eventRecord.Time == id.Time && eventRecord.Id == id)
+                {
+                    found = eventRecord.ToEvent(position);
+                }
             }
             else if (AuxiliaryRecords.TryRead(record, out EventId other, out VarintReader parts) && other == id
                 && HandlerResult.Read(ref parts) is { } result && !parts.IsDamaged)
@@ -47,14 +49,25 @@ internal sealed partial class EventStore
                 if (eventRecord.Name.StartsWith(userEvent.Name.Span) && eventRecord.ToEvent(position) is { } other)
                 {
                     visit(other);
-                    _ = userEvent.IsOutdatedBy(other) && newer.Add(other.Id);
+                    if (userEvent.IsOutdatedBy(other))
+                    {
+                        newer.Add(other.Id);
+                    }
                 }
             }
-            else if (AuxiliaryRecords.TryRead(record, out EventId id, out VarintReader parts) && newer.Remove(id)
-                && HandlerResult.Read(ref parts) is { IsFetchOnly: false } result)
+            else if (AuxiliaryRecords.TryRead(record, out EventId id, out VarintReader parts) && newer.Contains(id))
             {
-                // A refusal may be followed by a run.
-                found = result.Kind.IsRefusal && newer.Add(id) ? found : id;
+                HandlerResult result = HandlerResult.Read(ref parts);
+                if (result.IsFetchOnly)
+                {
+                    newer.Remove(id);
+                }
+                else if (!result.Kind.IsRefusal)
+                {
+                    // A refusal does not count, and may be followed by a run.
+                    newer.Remove(id);
+                    found = id;
+                }
             }
         });
         return found;
@@ -98,7 +111,7 @@ internal sealed partial class EventStore
     /// <summary>Visits all completions in the files from the one that has a position on.</summary>
     internal void VisitCompletionsFrom(ulong position, Action<JobCompletion> visit)
     {
-        foreach (StoreSegment segment in _segments.FindAll(segment => segment.End >= position))
+        foreach (StoreSegment segment in _segments.Where(segment => segment.End >= position))
         {
             segment.Damage?.VisitNotes(Take);
             for (int chunk = 0; chunk < segment.Chunks.Length; chunk++)
@@ -128,11 +141,16 @@ internal sealed partial class EventStore
         ulong block = BlockChecksums.BlockOf(origin.PreviousTime);
         _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
         {
+            if (!TryReadStoredOrSent(record, out EventRecord eventRecord) || eventRecord.Time != origin.PreviousTime)
+            {
+                return;
+            }
+
             // An event that came through an original does not name its sender.
-            isFound |= (EventRecord.TryRead(record, out EventRecord eventRecord)
-                    || EventRecord.TryRead(record, out eventRecord, StoreRecord.SentKind))
-                && eventRecord.Time == origin.PreviousTime
-                && (eventRecord.Origin.Sender == origin.Sender || !eventRecord.Origin.IsKnown);
+            if (eventRecord.Origin.Sender == origin.Sender || !eventRecord.Origin.IsKnown)
+            {
+                isFound = true;
+            }
         });
         return isFound;
     }

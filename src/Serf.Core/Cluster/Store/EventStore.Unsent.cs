@@ -42,7 +42,11 @@ internal sealed partial class EventStore
         UnsentRange? before = _head.Unsent;
         _head.Unsent = unsent;
         string? error = WriteHead();
-        _head.Unsent = error is null ? unsent : before;
+        if (error is not null)
+        {
+            _head.Unsent = before;
+        }
+
         return error;
     }
 
@@ -72,9 +76,12 @@ internal sealed partial class EventStore
     /// <returns>Null, or the reason why that was not written.</returns>
     internal string? Rename(List<(UserEvent Stored, UserEvent Sent)> renamed)
     {
-        if (renamed.Count > 0 && KeepRange(renamed[0].Sent) is { } error)
+        if (renamed.Count > 0)
         {
-            return error;
+            if (KeepRange(renamed[0].Sent) is { } error)
+            {
+                return error;
+            }
         }
 
         _output.Clear();
@@ -103,7 +110,12 @@ internal sealed partial class EventStore
         {
             // The store may have the events under this node's former name.
             RetimedRange range = new(sent.Origin.Sender, sent.LamportTime, place.End, place.Shift);
-            _head.Retimed.AddRange(place.Former > 0 ? [range with { Sender = place.Former }, range] : [range]);
+            if (place.Former > 0)
+            {
+                _head.Retimed.Add(range with { Sender = place.Former });
+            }
+
+            _head.Retimed.Add(range);
             _head.Retimed.RemoveRange(0, Math.Max(_head.Retimed.Count - RetimedCountMax, 0));
             return WriteHead();
         }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Repair;
 using Serf.Cluster.Store.Replication;
@@ -140,36 +141,15 @@ internal sealed partial class EventStore
         foreach (UserEvent userEvent in events)
         {
             syncs |= userEvent.IsOwn;
-            int start = _output.Length;
-            if (!(areNew || IsInRange(userEvent)) || !_known.TryAdd(userEvent.Id))
+            if (!areNew && !IsInRange(userEvent))
             {
                 continue;
             }
 
-            if (!userEvent.IsOwn && AsStored(userEvent) is { } stored
-                && (OfferForRepair(stored) || _known.Has(stored.Id)))
+            if (WriteEvent(userEvent, now))
             {
-                // The records that exclude this copy were lost with a file.
-                WriteRenamed(stored, userEvent);
-                continue;
+                userEvent.Position = position++;
             }
-
-            long acceptedAt = userEvent.AcceptedAt == 0 ? now : userEvent.AcceptedAt;
-            if (HasHadOriginal(userEvent))
-            {
-                WriteForPeers(userEvent, acceptedAt);
-                continue;
-            }
-
-            EventRecord.Write(userEvent, acceptedAt, _output);
-            if (_repair.TryTake(userEvent.Id, _output.Written[start..]))
-            {
-                _output.Truncate(start);
-                continue;
-            }
-
-            ExcludeOriginal(userEvent);
-            userEvent.Position = position++;
         }
 
         string? error = WriteOutput(syncs);
@@ -191,10 +171,17 @@ internal sealed partial class EventStore
     /// </summary>
     public UserEvent[] SelectNew(UserEvent[] events)
     {
-        UserEvent[] found = Array.FindAll(
-            events, userEvent => IsInRange(userEvent) && _known.TryAdd(userEvent.Id));
+        List<UserEvent> found = [];
+        foreach (UserEvent userEvent in events.Where(IsInRange))
+        {
+            if (_known.TryAdd(userEvent.Id))
+            {
+                found.Add(userEvent);
+            }
+        }
+
         _known.Forget();
-        return found;
+        return [.. found];
     }
 
     /// <summary>
@@ -261,7 +248,13 @@ internal sealed partial class EventStore
         ulong end = index + 1 < segment.Chunks.Length
             ? segment.First + (ulong)segment.Chunks[index + 1].FirstIndex
             : segment.End;
-        if (next < end && _repair.TryBegin(_segments.IndexOf(segment)))
+        if (next >= end)
+        {
+            position = end;
+            return;
+        }
+
+        if (_repair.TryBegin(_segments.IndexOf(segment)))
         {
             // A caller that needs these events can wait for them.
             events.Clear();
@@ -270,7 +263,7 @@ internal sealed partial class EventStore
             return;
         }
 
-        if (next < end && segment is { Damage: null, IsLossLogged: false })
+        if (segment is { Damage: null, IsLossLogged: false })
         {
             segment.IsLossLogged = true;
             _log.Write(
@@ -316,9 +309,10 @@ internal sealed partial class EventStore
             {
                 (ulong time, int offset, int size) = found[next];
                 bool isNewTime = next == 0 || found[next - 1].Time != time;
+                count++;
 
                 // The receiver must have room for the events of several pieces while they wait for its disk.
-                bool isFull = ++count > Limits.StoreWaitingCountMax / 4 || output.Length - start + size > sizeMax;
+                bool isFull = count > Limits.StoreWaitingCountMax / 4 || output.Length - start + size > sizeMax;
                 if (isNewTime && isFull && output.Length > start)
                 {
                     return time;
@@ -354,6 +348,46 @@ internal sealed partial class EventStore
     private StoreSegment SegmentOf(ulong position) =>
         _segments.Find(segment => segment.End > position) ?? _segments[^1];
 
+    /// <summary>Adds the records of an event to the output buffer, unless the store has it.</summary>
+    /// <returns>Whether the event gets a new position.</returns>
+    private bool WriteEvent(UserEvent userEvent, long now)
+    {
+        if (!_known.TryAdd(userEvent.Id))
+        {
+            return false;
+        }
+
+        if (!userEvent.IsOwn && AsStored(userEvent) is { } stored)
+        {
+            bool isOfDamagedFile = OfferForRepair(stored);
+            if (isOfDamagedFile || _known.Has(stored.Id))
+            {
+                // The records that exclude this copy were lost with a file.
+                WriteRenamed(stored, userEvent);
+                return false;
+            }
+        }
+
+        long acceptedAt = userEvent.AcceptedAt == 0 ? now : userEvent.AcceptedAt;
+        if (HasHadOriginal(userEvent))
+        {
+            WriteForPeers(userEvent, acceptedAt);
+            return false;
+        }
+
+        int start = _output.Length;
+        EventRecord.Write(userEvent, acceptedAt, _output);
+        if (_repair.TryTake(userEvent.Id, _output.Written[start..]))
+        {
+            // The event returns to its old position.
+            _output.Truncate(start);
+            return false;
+        }
+
+        ExcludeOriginal(userEvent);
+        return true;
+    }
+
     private void Collect(
         ulong block,
         (ulong From, ulong To, ulong HiddenFrom) times,
@@ -363,13 +397,14 @@ internal sealed partial class EventStore
         HashSet<EventId> withdrawn = [];
         _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
         {
-            bool isSent = EventRecord.TryRead(record, out EventRecord eventRecord, StoreRecord.SentKind);
-            if ((isSent || EventRecord.TryRead(record, out eventRecord))
-                && BlockChecksums.BlockOf(eventRecord.Time) == block && eventRecord.Time >= times.From
-                && eventRecord.Time < (isSent ? times.To : Math.Min(times.To, times.HiddenFrom)))
+            bool isSent = record.Kind == StoreRecord.SentKind;
+            ulong end = isSent ? times.To : Math.Min(times.To, times.HiddenFrom);
+            if (TryReadStoredOrSent(record, out EventRecord eventRecord)
+                && BlockChecksums.BlockOf(eventRecord.Time) == block
+                && eventRecord.Time >= times.From && eventRecord.Time < end)
             {
                 int start = output.Length;
-                record.CopyAs(isSent ? StoreRecord.EventKind : record.Kind, output);
+                record.CopyAs(StoreRecord.EventKind, output);
                 EventRecord.WriteDetails(eventRecord.Time, eventRecord.Sender, eventRecord.Origin.FirstTime, output);
                 found.Add((eventRecord.Time, start, output.Length - start));
             }
@@ -384,6 +419,10 @@ internal sealed partial class EventStore
         }
     }
 
+    private static bool TryReadStoredOrSent(in StoreRecord record, out EventRecord eventRecord) =>
+        EventRecord.TryRead(record, out eventRecord)
+        || EventRecord.TryRead(record, out eventRecord, StoreRecord.SentKind);
+
     private static EventId IdAt(ReadOnlySpan<byte> records) =>
         StoreRecord.TryRead(ref records, out StoreRecord record)
         && EventRecord.TryRead(record, out EventRecord eventRecord) ? eventRecord.Id : default;
@@ -397,9 +436,7 @@ internal sealed partial class EventStore
             return null;
         }
 
-        // A file is named after the position of its first event. After a file without events, the next file
-        // would have the same name.
-        if (_segments[^1].IsPacked || (_segments[^1].Size >= _options.FileSize && _segments[^1].Count > 0))
+        if (IsFinished(_segments[^1]))
         {
             if (Sync() is { } reason)
             {
@@ -443,6 +480,18 @@ internal sealed partial class EventStore
         _known.EndBatch();
         _index.Write(last.First);
         return null;
+    }
+
+    private bool IsFinished(StoreSegment segment)
+    {
+        if (segment.IsPacked)
+        {
+            return true;
+        }
+
+        // A file is named after the position of its first event. After a file without events, the next file
+        // would have the same name.
+        return segment.Size >= _options.FileSize && segment.Count > 0;
     }
 
     private string? WriteHead() => _head.Write(_directory);

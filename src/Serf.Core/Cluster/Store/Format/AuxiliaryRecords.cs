@@ -80,24 +80,31 @@ internal static class AuxiliaryRecords
             return HistoryEntry.Of(eventRecord.ToEvent(0), eventRecord.AcceptedAt);
         }
 
-        HistoryEntry? entry = null;
         if (TryRead(record, out EventId id, out VarintReader parts))
         {
-            entry = HistoryEntry.Of(id, HandlerResult.Read(ref parts));
+            HandlerResult result = HandlerResult.Read(ref parts);
+            return parts.IsDamaged ? null : HistoryEntry.Of(id, result);
         }
-        else if (ReadCompletion(record, out bool isAgain) is { Outcome: not JobOutcome.Retimed } completion)
+
+        if (ReadCompletion(record, out bool isAgain) is { Outcome: not JobOutcome.Retimed } completion)
         {
             return HistoryEntry.Of(completion, isAgain);
         }
-        else if (record.Kind is StoreRecord.MemberKind or StoreRecord.QueryKind)
+
+        if (record.Kind is not (StoreRecord.MemberKind or StoreRecord.QueryKind))
         {
-            parts = new VarintReader(record.Body);
-            entry = new HistoryEntry(
-                (long)parts.Number(long.MaxValue),
-                ByteText.FromBytes(parts.Text()),
-                ByteText.FromBytes(parts.Text()),
-                Detail: ByteText.FromBytes(parts.Text()));
-            entry = record.Kind == StoreRecord.MemberKind ? entry : entry with
+            return null;
+        }
+
+        parts = new VarintReader(record.Body);
+        HistoryEntry entry = new(
+            (long)parts.Number(long.MaxValue),
+            ByteText.FromBytes(parts.Text()),
+            ByteText.FromBytes(parts.Text()),
+            Detail: ByteText.FromBytes(parts.Text()));
+        if (record.Kind == StoreRecord.QueryKind)
+        {
+            entry = entry with
             {
                 QueryTime = parts.Number(),
                 SenderName = ByteText.FromBytes(parts.Text()),

@@ -35,10 +35,12 @@ internal sealed class ChunkReader(IStoreDirectory directory, List<StoreSegment> 
 
         ByteBuffer target = segment.IsPacked ? _packed : _records;
         string? error = directory.Read(segment.File, chunk.Offset, chunk.Size, target);
-        if (error is null && segment.IsPacked
-            && !Lz4Block.TryUnpack(_packed.Written, chunk.RawSize, _records))
+        if (error is null && segment.IsPacked)
         {
-            error = $"{segment.File} is damaged at byte {chunk.Offset}";
+            if (!Lz4Block.TryUnpack(_packed.Written, chunk.RawSize, _records))
+            {
+                error = $"{segment.File} is damaged at byte {chunk.Offset}";
+            }
         }
 
         if (error is not null)
@@ -47,7 +49,8 @@ internal sealed class ChunkReader(IStoreDirectory directory, List<StoreSegment> 
             return default;
         }
 
-        (_segment, _index) = (segment, index);
+        _segment = segment;
+        _index = index;
         return _records.Written;
     }
 
@@ -84,7 +87,10 @@ internal sealed class ChunkReader(IStoreDirectory directory, List<StoreSegment> 
                 while (StoreRecord.TryRead(ref records, out StoreRecord record))
                 {
                     visit(record, position);
-                    position += countsPositions && EventRecord.TryRead(record, out _) ? 1UL : 0;
+                    if (countsPositions && EventRecord.TryRead(record, out _))
+                    {
+                        position++;
+                    }
                 }
             }
         }

@@ -152,10 +152,27 @@ internal readonly ref struct EventRecord
     // An earlier release that serves the event to a peer keeps its flag, and omits the record.
     private static ulong FirstTimeIn(ReadOnlySpan<byte> rest, ulong time)
     {
-        bool isRead = StoreRecord.TryRead(ref rest, out StoreRecord next)
-            && (next.Kind != StoreRecord.SenderKind || StoreRecord.TryRead(ref rest, out next));
-        VarintReader parts = new(isRead && next.Kind == StoreRecord.CopyKind ? next.Body : default);
-        (ulong named, ulong first) = (parts.Number(), parts.Number(time));
+        if (!StoreRecord.TryRead(ref rest, out StoreRecord next))
+        {
+            return 0;
+        }
+
+        if (next.Kind == StoreRecord.SenderKind)
+        {
+            if (!StoreRecord.TryRead(ref rest, out next))
+            {
+                return 0;
+            }
+        }
+
+        if (next.Kind != StoreRecord.CopyKind)
+        {
+            return 0;
+        }
+
+        VarintReader parts = new(next.Body);
+        ulong named = parts.Number();
+        ulong first = parts.Number(time);
         return !parts.IsDamaged && named == time ? first : 0;
     }
 }

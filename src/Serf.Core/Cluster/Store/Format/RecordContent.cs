@@ -20,7 +20,18 @@ internal readonly record struct RecordContent(
     bool IsTime = false)
 {
     /// <summary>The record's contribution to the sum of its block.</summary>
-    public ulong Sum => IsWithdrawn ? unchecked(0 - Id.Mixed) : IsKnown ? Id.Mixed : 0;
+    public ulong Sum
+    {
+        get
+        {
+            if (IsWithdrawn)
+            {
+                return unchecked(0 - Id.Mixed);
+            }
+
+            return IsKnown ? Id.Mixed : 0;
+        }
+    }
 
     /// <returns>Null for a record that is not about an event.</returns>
     public static RecordContent? Of(in StoreRecord record)
@@ -54,12 +65,19 @@ internal readonly record struct RecordContent(
                 : new RecordContent(default, time, IsEvent: false, IsKnown: false, IsTime: true);
         }
 
-        bool isWithdrawn = record.Kind == StoreRecord.WithdrawnKind;
+        if (record.Kind is not (StoreRecord.WithdrawnKind or StoreRecord.ExcludedKind))
+        {
+            return null;
+        }
+
         EventId id = new(parts.Fixed(sizeof(ulong)), parts.Fixed(sizeof(ulong)));
-        return (isWithdrawn || record.Kind == StoreRecord.ExcludedKind) && !parts.IsDamaged
-            && parts.Rest.IsEmpty && id.Time < Limits.LamportTimeMax
-            ? new RecordContent(id, AcceptedAt: 0, IsEvent: false, IsKnown: !isWithdrawn, isWithdrawn)
-            : null;
+        if (parts.IsDamaged || !parts.Rest.IsEmpty || id.Time >= Limits.LamportTimeMax)
+        {
+            return null;
+        }
+
+        bool isWithdrawn = record.Kind == StoreRecord.WithdrawnKind;
+        return new RecordContent(id, AcceptedAt: 0, IsEvent: false, IsKnown: !isWithdrawn, isWithdrawn);
     }
 
     /// <summary>Writes when the newest event came, in milliseconds since 1970.</summary>

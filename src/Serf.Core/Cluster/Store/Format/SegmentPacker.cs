@@ -141,7 +141,9 @@ internal static class SegmentPacker
         ulong partCount = parts.Number();
         for (ulong index = 0; index < partCount; index++)
         {
-            (ulong chunk, ulong block, ulong sum) = (parts.Number(), parts.Number(), parts.Number());
+            ulong chunk = parts.Number();
+            ulong block = parts.Number();
+            ulong sum = parts.Number();
             if (parts.IsDamaged || chunk >= chunkCount)
             {
                 return false;

@@ -72,21 +72,29 @@ internal sealed class StoreHeader
         bool isWhole = true;
         foreach (string name in (string[])[File, CopyFile])
         {
-            StoreFile? file = StoreSalvage.Find(directory, name);
-            using ByteBuffer content = new();
-            bool isRead = file is { } found && directory.Read(
-                name, 0, (int)Math.Min(found.Size, SizeMax), content) is null;
-            StoreHeader? read = isRead ? Parse(content.Written) : null;
-            if (read is null && file is not null)
+            if (StoreSalvage.Find(directory, name) is not { } file)
             {
-                log.Write(LogLevel.Err, $"serf: Event store: {name} is damaged, rewriting it");
+                isWhole = false;
+                continue;
             }
 
-            isWhole &= read is not null;
+            using ByteBuffer content = new();
+            string? error = directory.Read(name, 0, (int)Math.Min(file.Size, SizeMax), content);
+            StoreHeader? read = error is null ? Parse(content.Written) : null;
+            if (read is null)
+            {
+                log.Write(LogLevel.Err, $"serf: Event store: {name} is damaged, rewriting it");
+                isWhole = false;
+            }
+
             head ??= read;
         }
 
-        _ = isWhole ? null : head?.Write(directory);
+        if (!isWhole && head is not null)
+        {
+            _ = head.Write(directory);
+        }
+
         return head;
     }
 
@@ -95,7 +103,11 @@ internal sealed class StoreHeader
     {
         byte[] content = ToBytes();
         string? error = directory.Replace(File, content);
-        _ = error is null ? directory.Replace(CopyFile, content) : null;
+        if (error is null)
+        {
+            _ = directory.Replace(CopyFile, content);
+        }
+
         IsUnwritten = error is not null;
         return error;
     }
@@ -106,7 +118,12 @@ internal sealed class StoreHeader
     {
         string[] lines = Encoding.UTF8.GetString(content).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         int end = content.LastIndexOf(CheckWord);
-        if (lines.Length == 0 || (end >= 0 && lines[^1] != CheckOf(content[..end])))
+        if (lines.Length == 0)
+        {
+            return null;
+        }
+
+        if (end >= 0 && lines[^1] != CheckOf(content[..end]))
         {
             return null;
         }
@@ -116,9 +133,12 @@ internal sealed class StoreHeader
             // A damaged version is not a number.
             bool isLater = lines[0].StartsWith(AnyFirstLine, StringComparison.Ordinal)
                 && uint.TryParse(lines[0].AsSpan(AnyFirstLine.Length), out _);
-            return isLater
-                ? throw new SerfException($"{File}: written by a later version of serf: {lines[0]}")
-                : null;
+            if (isLater)
+            {
+                throw new SerfException($"{File}: written by a later version of serf: {lines[0]}");
+            }
+
+            return null;
         }
 
         // The file of an earlier version has no checksum. If it was truncated, it lacks its last lines.

@@ -50,9 +50,15 @@ internal sealed class StoreIndex(IStoreDirectory directory)
     /// <param name="first">The position of the last segment.</param>
     public void Write(ulong first)
     {
-        if (_unwritten.Length > 0
-            && (_isAnew ? directory.Replace(FileOf(first), _unwritten.Written)
-                : directory.Append(FileOf(first), _unwritten.Written)) is null)
+        if (_unwritten.Length == 0)
+        {
+            return;
+        }
+
+        string? error = _isAnew
+            ? directory.Replace(FileOf(first), _unwritten.Written)
+            : directory.Append(FileOf(first), _unwritten.Written);
+        if (error is null)
         {
             _unwritten.Clear();
             _isAnew = false;
@@ -77,9 +83,12 @@ internal sealed class StoreIndex(IStoreDirectory directory)
         }
 
         int size = output.Length;
-        if (packed is not null && !SegmentPacker.TryWriteTable(packed, output))
+        if (packed is not null)
         {
-            output.Truncate(size);
+            if (!SegmentPacker.TryWriteTable(packed, output))
+            {
+                output.Truncate(size);
+            }
         }
 
         return directory.Replace(FileOf(first), output.Written);

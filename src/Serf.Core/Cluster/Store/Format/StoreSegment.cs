@@ -89,9 +89,7 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     /// <param name="kind">The kind of the record.</param>
     public void Add(int size, RecordContent? content, byte kind = 0)
     {
-        // An event and its sender are read together.
-        if (_chunks.Count == 0 || _isChunkClosed
-            || _chunks[^1].RawSize >= (kind is StoreRecord.SenderKind or StoreRecord.CopyKind ? 2 : 1) * ChunkSize)
+        if (BeginsChunk(kind))
         {
             _chunks.Add(new Chunk { Offset = Size, FirstIndex = Count });
             _isChunkClosed = false;
@@ -159,6 +157,18 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     /// <summary>The chunk that contains the event at a position of this segment.</summary>
     public int ChunkOf(ulong position) =>
         Math.Max(_chunks.FindLastIndex(chunk => First + (ulong)chunk.FirstIndex <= position), 0);
+
+    private bool BeginsChunk(byte kind)
+    {
+        if (_chunks.Count == 0 || _isChunkClosed)
+        {
+            return true;
+        }
+
+        // An event and its sender are read together.
+        int sizeMax = kind is StoreRecord.SenderKind or StoreRecord.CopyKind ? 2 * ChunkSize : ChunkSize;
+        return _chunks[^1].RawSize >= sizeMax;
+    }
 
     /// <summary>A run of records.</summary>
     public struct Chunk

@@ -28,9 +28,13 @@ internal interface IStoreRunner
         ulong lostCount = position < store.Start ? store.Start - position : 0;
         ulong next = position;
         store.Read(ref next, events);
-        if (events.Count == 0 && store.WaitFor(position, () => ReadFrom(position, read)))
+        if (events.Count == 0)
         {
-            return null;
+            // The events may be in a file that is being repaired.
+            if (store.WaitFor(position, () => ReadFrom(position, read)))
+            {
+                return null;
+            }
         }
 
         return _ => read(events, next, lostCount);

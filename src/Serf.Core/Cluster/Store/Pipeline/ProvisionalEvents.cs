@@ -89,7 +89,8 @@ internal sealed class ProvisionalEvents(
 
             found.ForEach(original => sendCopy(original, Retry));
             List<Action<Instant>> calls = _waitingCalls!;
-            (_found, _waitingCalls) = (null, null);
+            _found = null;
+            _waitingCalls = null;
             calls.ForEach(call => call(now));
         }
 
@@ -115,8 +116,13 @@ internal sealed class ProvisionalEvents(
         }
 
         bool isMixed = found.Count > 0 && others.Exists(static member => !member.Release.IsAtLeast119);
-        (_found, DueAt) = (found, isMixed ? now + _queueDelay : now);
+        _found = found;
+        DueAt = isMixed ? now + _queueDelay : now;
     }
 
-    private void Retry(Instant now) => (_settled, DueAt) = (null, Instant.Min(DueAt, now + _retryInterval));
+    private void Retry(Instant now)
+    {
+        _settled = null;
+        DueAt = Instant.Min(DueAt, now + _retryInterval);
+    }
 }

@@ -73,7 +73,13 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
         foreach (UserEvent userEvent in events)
         {
             uint sender = userEvent.Origin.Sender;
-            if (_hasForgotten && senders.Add(sender) && !_last.ContainsKey(sender) && !IsReady(userEvent))
+            if (!_hasForgotten || _last.ContainsKey(sender))
+            {
+                continue;
+            }
+
+            bool isFirstOfSender = senders.Add(sender);
+            if (isFirstOfSender && !IsReady(userEvent))
             {
                 forgotten.Add(userEvent.Origin);
             }
@@ -116,7 +122,11 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
             _waiting.Add(sender, events);
         }
 
-        Count += events.Add((userEvent, now)) ? 1 : 0;
+        if (events.Add((userEvent, now)))
+        {
+            Count++;
+        }
+
         if (events.First == userEvent)
         {
             Recall([userEvent], now, static _ => { });
@@ -191,12 +201,29 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
     private bool IsReady(UserEvent userEvent)
     {
         EventOrigin origin = userEvent.Origin;
-        ulong expectedFrom = Math.Max(eventState.TimeMin, Math.Max(writer.Floor, writer.Since));
-        return !origin.IsKnown
-            || origin.PreviousTime < Math.Max(expectedFrom, userEvent.IsFetched ? FetchedFrom : 0)
-            || origin.PreviousTime == 0 || origin.PreviousTime >= userEvent.LamportTime
-            || LastOf(origin.Sender) >= origin.PreviousTime
-            || _nameless.Contains(origin.PreviousTime);
+        if (!origin.IsKnown || origin.PreviousTime == 0)
+        {
+            return true;
+        }
+
+        // No honest sender names a later event as the previous one.
+        if (origin.PreviousTime >= userEvent.LamportTime)
+        {
+            return true;
+        }
+
+        // This node would refuse the previous event as too old.
+        if (origin.PreviousTime < Math.Max(eventState.TimeMin, Math.Max(writer.Floor, writer.Since)))
+        {
+            return true;
+        }
+
+        if (userEvent.IsFetched && origin.PreviousTime < FetchedFrom)
+        {
+            return true;
+        }
+
+        return LastOf(origin.Sender) >= origin.PreviousTime || _nameless.Contains(origin.PreviousTime);
     }
 
     private void Release(uint sender)
@@ -221,17 +248,24 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
     private void Remove(UserEvent userEvent)
     {
         uint sender = userEvent.Origin.Sender;
-        if (_waiting.TryGetValue(sender, out WaitingEvents? events) && events.Remove((userEvent, default)))
+        if (!_waiting.TryGetValue(sender, out WaitingEvents? events))
         {
-            Count--;
-            if (events.Count == 0)
-            {
-                _waiting.Remove(sender);
-            }
-            else
-            {
-                events.Since = events.Min.Since;
-            }
+            return;
+        }
+
+        if (!events.Remove((userEvent, default)))
+        {
+            return;
+        }
+
+        Count--;
+        if (events.Count == 0)
+        {
+            _waiting.Remove(sender);
+        }
+        else
+        {
+            events.Since = events.Min.Since;
         }
     }
 }
@@ -271,7 +305,11 @@ internal sealed class WaitingEvents() : SortedSet<(UserEvent Event, Instant Sinc
     /// <summary>When the search for this event began. Only answers to later requests count.</summary>
     public Instant WantedSince(Instant now)
     {
-        _wanted = _wanted.Time == MissingTime ? _wanted : (MissingTime, now);
+        if (_wanted.Time != MissingTime)
+        {
+            _wanted = (MissingTime, now);
+        }
+
         return _wanted.Since;
     }
 }

@@ -152,7 +152,13 @@ internal sealed class StoreWriter : NodePart
 
         _waiting.Add(new Kept(userEvent, written));
         _keptCount++;
-        if (!_isWriting && (_retryAt == Instant.Never || written is not null))
+        if (_isWriting)
+        {
+            return;
+        }
+
+        // An event of this node does not wait for the retry.
+        if (_retryAt == Instant.Never || written is not null)
         {
             WriteWaiting();
         }
@@ -256,7 +262,10 @@ internal sealed class StoreWriter : NodePart
 
                 // The next call writes the unsynced events again.
                 _isSyncFailing = error is not null;
-                _tidyAt = _isSyncFailing ? Instant.Min(_tidyAt, now + _tidyInterval) : _tidyAt;
+                if (_isSyncFailing)
+                {
+                    _tidyAt = Instant.Min(_tidyAt, now + _tidyInterval);
+                }
             };
         });
     }
@@ -266,21 +275,32 @@ internal sealed class StoreWriter : NodePart
         List<Kept> batch = TakeBatch();
         _isWriting = true;
         UserEvent[] events = [.. batch.ConvertAll(static kept => kept.Event)];
-        (bool makesRoom, bool dropsNeeded) = (_makesRoom, _dropsNeeded);
+        bool makesRoom = _makesRoom;
+        bool dropsNeeded = _dropsNeeded;
         Run((store, wallTime) =>
         {
             UserEvent[] found = makesRoom ? store.SelectNew(events) : events;
-            string? error;
-            do
+            string? error = store.Append(found, wallTime, areNew: makesRoom);
+            while (error is not null && makesRoom)
             {
-                error = store.Append(found, wallTime, areNew: makesRoom);
+                if (!store.MakeRoom(dropsNeeded))
+                {
+                    break;
+                }
+
+                error = store.Append(found, wallTime, areNew: true);
             }
-            while (error is not null && makesRoom && store.MakeRoom(dropsNeeded));
+
             bool isTidyDue = store.IsTidyDue;
             bool hasNoRoom = error is not null && makesRoom && store.Directory.IsFull;
 
             // The batch may hold a second copy of a stored command, which runs and must not be reported as refused.
-            UserEvent[] missing = error is null ? [] : makesRoom ? found : store.SelectNew(events);
+            UserEvent[] missing = [];
+            if (error is not null)
+            {
+                missing = makesRoom ? found : store.SelectNew(events);
+            }
+
             return now =>
             {
                 EndWrite(batch, error, missing, isTidyDue, now);
@@ -424,11 +444,20 @@ internal sealed class StoreWriter : NodePart
 
     // Events from before the node joined its cluster are not delivered after a restart either. Stores of the
     // first release do not record that time: it is before their lineages, or before their first event.
-    private ulong ArrivalOf(EventStore store, ulong firstEvent) =>
-        store.Since > 0 ? store.Since
-        : Lineages.Count > 0 ? Since
-        : HasPast && firstEvent != ulong.MaxValue ? firstEvent
-        : 0;
+    private ulong ArrivalOf(EventStore store, ulong firstEvent)
+    {
+        if (store.Since > 0)
+        {
+            return store.Since;
+        }
+
+        if (Lineages.Count > 0)
+        {
+            return Since;
+        }
+
+        return HasPast && firstEvent != ulong.MaxValue ? firstEvent : 0;
+    }
 
     private readonly record struct Kept(UserEvent Event, Action<string?, Instant>? Written);
 }

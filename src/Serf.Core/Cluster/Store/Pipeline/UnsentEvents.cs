@@ -162,7 +162,11 @@ internal sealed class UnsentEvents(
                 // Other nodes will receive these events in a moment. After a power failure, this node must
                 // not mistake them for new events.
                 bool hasRenamed = renamed.Count > 0;
-                error = store.Rename(renamed) ?? (hasRenamed ? store.Sync() : null);
+                error = store.Rename(renamed);
+                if (error is null && hasRenamed)
+                {
+                    error = store.Sync();
+                }
             }
 
             return now => HandleWriteResult(error, events, position, now);
@@ -179,7 +183,8 @@ internal sealed class UnsentEvents(
             return;
         }
 
-        if (events.Count == 0 && (eventState.Unwritten.Count == 0 || eventState.Unwritten.Min >= _place.Until))
+        bool isEarlyEventUnwritten = eventState.Unwritten.Count > 0 && eventState.Unwritten.Min < _place.Until;
+        if (events.Count == 0 && !isEarlyEventUnwritten)
         {
             End(now);
             return;

@@ -154,10 +154,17 @@ internal sealed class DamagedSegment
 
     private void Take(int index, ReadOnlySpan<byte> record)
     {
-        MissingCount -= _events[index].IsThere ? 0 : 1;
-        _events[index] = record.IsEmpty
-            ? _events[index] with { IsThere = true }
-            : (true, _records.Length, record.Length);
-        _records.Write(record);
+        if (!_events[index].IsThere)
+        {
+            _events[index].IsThere = true;
+            MissingCount--;
+        }
+
+        if (!record.IsEmpty)
+        {
+            _events[index].Start = _records.Length;
+            _events[index].Size = record.Length;
+            _records.Write(record);
+        }
     }
 }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Runtime.InteropServices;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
@@ -84,8 +85,13 @@ internal static class StoreLoader
                 LogLevel.Warn,
                 $"serf: The event store belonged to node {head.Node}. Node {options.Node} takes it over");
             uint former = EventOrigin.HashOf(head.Node.Span);
-            head.Unsent = head.Unsent is { } unsent ? unsent with { Former = former } : null;
-            (head.FormerNode, head.Node) = (head.Node, options.Node);
+            if (head.Unsent is { } unsent)
+            {
+                head.Unsent = unsent with { Former = former };
+            }
+
+            head.FormerNode = head.Node;
+            head.Node = options.Node;
             _ = head.Write(directory);
             return head;
         }
@@ -119,44 +125,64 @@ internal static class StoreLoader
                 continue;
             }
 
-            // A crash may have left an open file next to its packed form, or a file that was already dropped.
-            SegmentFiles files = found.GetValueOrDefault(first, new SegmentFiles(first, null, false, null));
-            StoreFile? replaced = isPacked ? files.Content : files.IsPacked ? file : null;
-            if (first < head.Start || (!isIndex && replaced is not null))
+            // A crash may have left a file that was already dropped, or an open file next to its packed form.
+            if (first < head.Start)
             {
-                directory.Remove(first < head.Start ? file.Name : replaced!.Value.Name);
+                directory.Remove(file.Name);
+                continue;
             }
 
-            if (first >= head.Start)
+            SegmentFiles files = found.GetValueOrDefault(first, new SegmentFiles(first, null, false, null));
+            if (isIndex)
             {
-                found[first] = isIndex ? files with { Index = file }
-                    : files.IsPacked ? files
-                    : files with { Content = file, IsPacked = isPacked };
+                found[first] = files with { Index = file };
+                continue;
             }
+
+            if (files.IsPacked)
+            {
+                directory.Remove(file.Name);
+                continue;
+            }
+
+            if (files.Content is { } open)
+            {
+                directory.Remove(open.Name);
+            }
+
+            found[first] = files with { Content = file, IsPacked = isPacked };
         }
 
-        List<SegmentFiles> all = [.. found.Values];
-        all.RemoveAll(files => files.Content is null && files.Index?.Size == 0);
-        return all;
+        return [.. found.Values.Where(files => files.Content is not null || files.Index?.Size != 0)];
     }
 
     /// <returns>Null for a damaged file whose events are unknown.</returns>
     private static StoreSegment? OpenSegment(IStoreDirectory directory, SegmentFiles files, ulong end, ILog log)
     {
         StoreSegment segment = new(files.First, files.IsPacked) { Size = files.Content?.Size ?? 0 };
-        if (files.Content is { } packed && files.IsPacked && TryReadTable(directory, packed, segment))
+        if (files is { Content: { } packed, IsPacked: true })
         {
-            segment.HasIndex = files.Index is { } known && known.Size >= StoreIndex.SizeOf(segment.Count);
-            return segment;
+            if (TryReadTable(directory, packed, segment))
+            {
+                segment.HasIndex = files.Index is { } known && known.Size >= StoreIndex.SizeOf(segment.Count);
+                return segment;
+            }
         }
 
         StoreSegment table = new(files.First, isPacked: true);
         List<EventId> ids = files.Index is { } index ? StoreIndex.Read(directory, index, table) : [];
-        ids = ids.Count > 0 && (ulong)ids.Count > end - files.First ? ids[..(int)(end - files.First)] : ids;
-        if (files.Content is { } open && !files.IsPacked
-            && TryScan(directory, open, segment, ids, files.Index?.Size ?? 0, log))
+        if ((ulong)ids.Count > end - files.First)
         {
-            return segment;
+            // The later positions belong to the next file.
+            ids = ids[..(int)(end - files.First)];
+        }
+
+        if (files is { Content: { } open, IsPacked: false })
+        {
+            if (TryScan(directory, open, segment, ids, files.Index?.Size ?? 0, log))
+            {
+                return segment;
+            }
         }
 
         if (ids.Count > 0)
@@ -165,9 +191,15 @@ internal static class StoreLoader
 
             // These events are not recorded anywhere else. They must survive a power failure until the file
             // is repaired.
-            _ = files.IsPacked || files.Content is null
-                ? directory.Sync(StoreIndex.FileOf(files.First))
-                : StoreIndex.Replace(directory, files.First, ids, packed: null);
+            if (files.IsPacked || files.Content is null)
+            {
+                _ = directory.Sync(StoreIndex.FileOf(files.First));
+            }
+            else
+            {
+                _ = StoreIndex.Replace(directory, files.First, ids, packed: null);
+            }
+
             return StoreRepair.Place(files.First, damage, log);
         }
 
@@ -188,7 +220,10 @@ internal static class StoreLoader
         foreach (ref readonly StoreSegment.BlockPart part in next.Parts)
         {
             // Notes about earlier events add nothing to the sum.
-            block = part.Sum == 0 ? block : Math.Min(block, part.Block);
+            if (part.Sum != 0)
+            {
+                block = Math.Min(block, part.Block);
+            }
         }
 
         return Math.Min((block + 1) * BlockChecksums.BlockSize, next.TimeMax + 1);
@@ -198,15 +233,23 @@ internal static class StoreLoader
     {
         using ByteBuffer bytes = new();
         long start = file.Size - SegmentPacker.TrailerSize;
-        if (start < 0 || directory.Read(file.Name, start, SegmentPacker.TrailerSize, bytes) is not null
-            || !SegmentPacker.TryReadTrailer(bytes.Written, out int size, out uint check) || size > start)
+        if (start < 0 || directory.Read(file.Name, start, SegmentPacker.TrailerSize, bytes) is not null)
+        {
+            return false;
+        }
+
+        if (!SegmentPacker.TryReadTrailer(bytes.Written, out int size, out uint check) || size > start)
         {
             return false;
         }
 
         bytes.Clear();
-        if (directory.Read(file.Name, start - size, size, bytes) is not null
-            || !SegmentPacker.TryReadTable(bytes.Written, check, segment) || segment.Count == 0)
+        if (directory.Read(file.Name, start - size, size, bytes) is not null)
+        {
+            return false;
+        }
+
+        if (!SegmentPacker.TryReadTable(bytes.Written, check, segment) || segment.Count == 0)
         {
             return false;
         }
@@ -251,7 +294,8 @@ internal static class StoreLoader
             CollectionsMarshal.AsSpan(ids)[..common]);
         ReadOnlySpan<byte> rest = records;
         bool isFollowed = StoreSalvage.TryFind(ref rest, out _);
-        if (isFollowed || (isSame && ids.Count > found.Count))
+        bool isCutShort = isSame && ids.Count > found.Count;
+        if (isFollowed || isCutShort)
         {
             while (StoreSalvage.TryFind(ref records, out StoreRecord record))
             {
@@ -276,8 +320,12 @@ internal static class StoreLoader
             Check(directory.Truncate(file.Name, segment.Size));
         }
 
-        segment.HasIndex = (isSame && indexSize == StoreIndex.SizeOf(found.Count))
-            || StoreIndex.Replace(directory, segment.First, found, packed: null) is null;
+        segment.HasIndex = isSame && indexSize == StoreIndex.SizeOf(found.Count);
+        if (!segment.HasIndex)
+        {
+            segment.HasIndex = StoreIndex.Replace(directory, segment.First, found, packed: null) is null;
+        }
+
         return true;
     }
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
@@ -29,15 +30,7 @@ internal sealed class StoreRepair(
 
     public bool HasDamage => _mayHaveDamage && segments.Exists(segment => segment.Damage is not null);
 
-    public int MissingCount
-    {
-        get
-        {
-            int count = 0;
-            segments.ForEach(segment => count += segment.Damage?.MissingCount ?? 0);
-            return count;
-        }
-    }
+    public int MissingCount => segments.Sum(static segment => segment.Damage?.MissingCount ?? 0);
 
     /// <summary>Finishes a repair that a crash interrupted after the repaired file was written.</summary>
     public static void Resume(IStoreDirectory directory)
@@ -143,8 +136,20 @@ internal sealed class StoreRepair(
         bool isAny = false;
         for (int index = 0; index < segments.Count; index++)
         {
-            isAny |= segments[index].Damage is { } damage && (damage.MissingCount == 0 || givesUp)
-                && TryWrite(index, damage);
+            if (segments[index].Damage is not { } damage)
+            {
+                continue;
+            }
+
+            if (damage.MissingCount > 0 && !givesUp)
+            {
+                continue;
+            }
+
+            if (TryWrite(index, damage))
+            {
+                isAny = true;
+            }
         }
 
         _mayHaveDamage = HasDamage;
@@ -184,11 +189,18 @@ internal sealed class StoreRepair(
 
         _ = StoreIndex.Replace(directory, packed.First, damage.Ids, packed);
         Exchange(index, packed);
-        (LogLevel level, string text) = damage.MissingCount == 0
-            ? (LogLevel.Info, $"{packed.File} has been repaired")
-            : (LogLevel.Err,
-                $"{damage.MissingCount} events of {packed.File} are lost: no reachable member has them");
-        log.Write(level, $"serf: Event store: {text}");
+        if (damage.MissingCount == 0)
+        {
+            log.Write(LogLevel.Info, $"serf: Event store: {packed.File} has been repaired");
+        }
+        else
+        {
+            log.Write(
+                LogLevel.Err,
+                $"serf: Event store: {damage.MissingCount} events of {packed.File} are lost: "
+                + "no reachable member has them");
+        }
+
         return true;
 
         ReadOnlySpan<byte> ReadChunk(int chunk) =>
@@ -202,10 +214,12 @@ internal sealed class StoreRepair(
         List<string> copies = [];
         foreach (StoreFile file in directory.List())
         {
-            if (StoreSegment.TryParseName(file.Name, out ulong other, out _) && other == first
-                && directory.Move(file.Name, DamagedPrefix + file.Name) is { } error)
+            if (StoreSegment.TryParseName(file.Name, out ulong other, out _) && other == first)
             {
-                return error;
+                if (directory.Move(file.Name, DamagedPrefix + file.Name) is { } error)
+                {
+                    return error;
+                }
             }
 
             if (file.Name.StartsWith(DamagedPrefix, StringComparison.Ordinal))

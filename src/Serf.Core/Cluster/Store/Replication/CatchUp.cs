@@ -97,16 +97,15 @@ internal sealed class CatchUp(
         if (!IsBehind)
         {
             call(now);
+            return true;
         }
-        else if (_waitingCalls.Count < Limits.StoreWaitingCountMax)
-        {
-            _waitingCalls.Add(call);
-        }
-        else
+
+        if (_waitingCalls.Count >= Limits.StoreWaitingCountMax)
         {
             return false;
         }
 
+        _waitingCalls.Add(call);
         return true;
     }
 
@@ -174,9 +173,7 @@ internal sealed class CatchUp(
             member.SharedSince = joinedSince;
         }
 
-        // If events wait for an earlier one of their sender, this peer takes the place of a silent one.
-        if (_transfer is { } current
-            && (IsBehind || reorderBuffer.Count == 0 || now < current.StalledAt || fetcher.IsFlowing(now)))
+        if (_transfer is { } current && !MayReplace(current, now))
         {
             return;
         }
@@ -193,12 +190,16 @@ internal sealed class CatchUp(
         // A peer that joined the cluster later lacks events that other members have.
         ulong wantedFrom = StoreLineages.OwnSince(writer.Lineages, peer.Lineages) ?? since;
         ulong missingFrom = Math.Max(eventState.MissedFrom ?? (writer.TimeMax + 1), wantedFrom);
-        if (IsBehind && writer.HasPast && from > missingFrom && AskAnother(now))
+        bool leavesGap = IsBehind && from > missingFrom;
+        if (leavesGap && writer.HasPast)
         {
-            return;
+            if (AskAnother(now))
+            {
+                return;
+            }
         }
 
-        if (IsBehind && common is not null && from > missingFrom)
+        if (leavesGap && common is not null)
         {
             RecordLoss(missingFrom, from);
         }
@@ -222,7 +223,19 @@ internal sealed class CatchUp(
     /// <returns>False if these events must wait, because another peer may have older ones.</returns>
     public bool BeginReplay(bool isWhole, Instant now)
     {
-        IsReplaying = isWhole ? !IsBehind || _transfer is null : _transfer is null && !AskAnother(now);
+        if (_transfer is not null)
+        {
+            IsReplaying = isWhole && !IsBehind;
+        }
+        else if (isWhole)
+        {
+            IsReplaying = true;
+        }
+        else
+        {
+            IsReplaying = !AskAnother(now);
+        }
+
         return IsReplaying;
     }
 
@@ -272,6 +285,10 @@ internal sealed class CatchUp(
         Finish(now);
     }
 
+    // If events wait for an earlier one of their sender, another peer takes the place of a silent one.
+    private bool MayReplace(StoreTransfer current, Instant now) =>
+        !IsBehind && reorderBuffer.Count > 0 && now >= current.StalledAt && !fetcher.IsFlowing(now);
+
     /// <param name="present">The event clock after the exchange.</param>
     /// <param name="joinedSince">The Lamport time from which both stores have a common past now.</param>
     /// <returns>The Lamport time from which this node wants the peer's events.</returns>
@@ -314,16 +331,22 @@ internal sealed class CatchUp(
     private void FindDifferences(StoreTransfer transfer, ulong from, Instant now)
     {
         List<(ulong Block, ulong Sum)> sums = transfer.Peer.Sums;
-        bool isQuiet = IsBehind || writer.HasDamage || reorderBuffer.Count >= StretchCountMin
-            || now - eventState.LastAt > _gossipTime
-            || _comparedAt == Instant.Never || now - _comparedAt > _busyInterval;
-        _comparedAt = isQuiet ? now : _comparedAt;
+        bool comparesRecent = ComparesRecentBlocks(now);
+        if (comparesRecent)
+        {
+            _comparedAt = now;
+        }
+
         for (int index = 0; index < sums.Count; index++)
         {
             (ulong block, ulong sum) = sums[index];
             bool isRecent = index >= sums.Count - 2;
-            if (block < BlockChecksums.BlockOf(from) || sum == 0 || sum == writer.Sums.SumOf(block)
-                || (_settled.Contains((block, sum)) && !writer.HasDamage) || (isRecent && !isQuiet))
+            if (isRecent && !comparesRecent)
+            {
+                continue;
+            }
+
+            if (block < BlockChecksums.BlockOf(from) || !MayLackEvents(block, sum))
             {
                 continue;
             }
@@ -333,6 +356,34 @@ internal sealed class CatchUp(
             transfer.Add(start, end);
             transfer.Blocks.Add((block, sum));
         }
+    }
+
+    private bool ComparesRecentBlocks(Instant now)
+    {
+        // This node knows that it lacks events.
+        if (IsBehind || writer.HasDamage || reorderBuffer.Count >= StretchCountMin)
+        {
+            return true;
+        }
+
+        if (now - eventState.LastAt > _gossipTime)
+        {
+            return true;
+        }
+
+        return _comparedAt == Instant.Never || now - _comparedAt > _busyInterval;
+    }
+
+    /// <param name="sum">The peer's sum of the block.</param>
+    private bool MayLackEvents(ulong block, ulong sum)
+    {
+        if (sum == 0 || sum == writer.Sums.SumOf(block))
+        {
+            return false;
+        }
+
+        // Fetching the block has not removed this difference before, but a damaged file needs its events again.
+        return !_settled.Contains((block, sum)) || writer.HasDamage;
     }
 
     private void AskForNext(Instant now)
@@ -355,7 +406,13 @@ internal sealed class CatchUp(
             // The peer's disk may be slow, and only a few other members are tried.
             WorkTime = Node.Swim.Options.TcpTimeout / 2,
             OnTaken = (taken, at) => EndPiece(transfer, taken.Next, at),
-            OnFailed = at => _giveUpAt = _transfer == transfer ? at : _giveUpAt,
+            OnFailed = at =>
+            {
+                if (_transfer == transfer)
+                {
+                    _giveUpAt = at;
+                }
+            },
         };
         fetcher.Ask(request, now);
     }
@@ -396,7 +453,8 @@ internal sealed class CatchUp(
         {
             // The disk may be full. The next state exchange starts over.
             Node.ThrottledLog.Write(now, LogLevel.Err, $"serf: Event store: missed events not written: {error}");
-            (_transfer, _giveUpAt) = (null, Instant.Never);
+            _transfer = null;
+            _giveUpAt = Instant.Never;
             Finish(now);
             return;
         }
@@ -442,7 +500,11 @@ internal sealed class CatchUp(
     {
         _tryCount = 0;
         reorderBuffer.FetchedFrom = 0;
-        eventState.MissedFrom = eventState.IsContacted ? null : eventState.MissedFrom;
+        if (eventState.IsContacted)
+        {
+            eventState.MissedFrom = null;
+        }
+
         if (!IsBehind)
         {
             return;

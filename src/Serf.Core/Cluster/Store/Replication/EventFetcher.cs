@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Format;
@@ -61,8 +62,9 @@ internal sealed class EventFetcher(
 
     public override void Advance(Instant now)
     {
-        if (!IsBusy(now) && _queued.TryDequeue(out RangeRequest? request))
+        if (!IsBusy(now) && _queued.Count > 0)
         {
+            RangeRequest request = _queued.Dequeue();
             _open.Add(request);
             Prepare(request, now);
         }
@@ -106,7 +108,9 @@ internal sealed class EventFetcher(
         peers.Transfers.Complete(fetch);
         _lastSource = _open.Count > 1 ? request.Member : null;
         events.RemoveAll(userEvent => userEvent.LamportTime < request.TakenFrom);
-        (request.Next, request.HasEvents, request.OverdueAt) = (piece.Next, events.Count > 0, Instant.Never);
+        request.Next = piece.Next;
+        request.HasEvents = events.Count > 0;
+        request.OverdueAt = Instant.Never;
         reorderBuffer.Recall(events, now, at =>
         {
             Add(events, request.Member, at);
@@ -151,7 +155,7 @@ internal sealed class EventFetcher(
         ulong to = known.Count > countMax ? Math.Max(known[countMax].Time, request.From + 1) : request.To;
 
         // The store may have an awaited event without its sender. The member's copy releases the events after it.
-        HashSet<ulong> awaited = [.. reorderBuffer.Waiting.ConvertAll(static one => one.MissingTime)];
+        HashSet<ulong> awaited = [.. reorderBuffer.Waiting.Select(static one => one.MissingTime)];
         known.RemoveAll(id => id.Time >= to || awaited.Contains(id.Time));
         request.Token = Node.Random.NextUInt64();
         request.OverdueAt = now + PatienceWith(request.Member) + TimeSpan.FromSeconds(known.Count / KnownRate);
@@ -192,7 +196,8 @@ internal sealed class EventFetcher(
             reorderBuffer.Add(userEvent, now);
         }
 
-        if (update.Count > SpreadCountMax || (update.Count > 1 && size > SpreadSizeMax))
+        bool isLarge = update.Count > 1 && size > SpreadSizeMax;
+        if (update.Count > SpreadCountMax || isLarge)
         {
             _flowsUntil = now + PatienceWith(member);
         }

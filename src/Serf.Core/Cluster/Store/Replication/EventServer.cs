@@ -27,7 +27,9 @@ internal sealed class EventServer(StoreWriter writer, UnsentEvents unsent, IMemb
         int size = int.Min(header.PieceSize, int.Max((OpenSizeMax - _openSize) / 4, Limits.StorePieceSize));
         int countedSize = int.Max(size, Limits.StorePieceSize);
         _openSize += countedSize;
-        (ulong token, ulong from, ulong to) = (request.Token, request.From, request.To);
+        ulong token = request.Token;
+        ulong from = request.From;
+        ulong to = request.To;
         ulong hiddenFrom = unsent.HiddenFrom;
         NodeAddress address = member.Address;
         writer.Run((store, _) =>

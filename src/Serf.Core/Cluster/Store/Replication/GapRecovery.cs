@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Pipeline;
@@ -128,10 +129,13 @@ internal sealed class GapRecovery(
     // The members that can be asked, and the senders of the missing events.
     private void FindMembers(List<WaitingEvents> waiting)
     {
-        HashSet<uint> senders = [.. waiting.ConvertAll(static one => one.Sender)];
+        HashSet<uint> senders = [.. waiting.Select(static one => one.Sender)];
         _reachable = members.FindOthers(static member => member.Status == MemberStatus.Alive);
-        new List<ClusterMember>(_requests.Keys).FindAll(static member => member.IsErased)
-            .ForEach(member => _requests.Remove(member));
+        foreach (ClusterMember erased in _requests.Keys.Where(static member => member.IsErased).ToList())
+        {
+            _requests.Remove(erased);
+        }
+
         _senders.Clear();
         foreach (ClusterMember sender in members.FindOthers(one => senders.Contains(HashOf(one))))
         {
@@ -158,13 +162,8 @@ internal sealed class GapRecovery(
         Instant since = WantedSince(waiting, now);
         TimeSpan time = now - Instant.Max(waiting.CountedFrom, _searchingSince);
         bool isLate = time >= _longTimeout;
-
-        // While packets arrive in one direction only, a node that has restarted gets events of members that
-        // it cannot meet. The sender may therefore be unknown here.
-        ClusterMember? sender = _senders.GetValueOrDefault(waiting.Sender);
-        bool mayComeFromSender =
-            sender?.Status != MemberStatus.Left && !(RequestsTo(sender)?.AnsweredAt >= since);
-        if (!isLate && (time < _shortTimeout || answered < since || mayComeFromSender))
+        bool isUnavailable = time >= _shortTimeout && answered >= since && !MayComeFromSender(waiting, since);
+        if (!isLate && !isUnavailable)
         {
             return false;
         }
@@ -179,6 +178,24 @@ internal sealed class GapRecovery(
                 + $"Handlers continue with later events from its sender");
         reorderBuffer.GiveUp(waiting.Sender);
         return true;
+    }
+
+    /// <param name="since">When the event was first missing.</param>
+    private bool MayComeFromSender(WaitingEvents waiting, Instant since)
+    {
+        // While packets arrive in one direction only, a node that has restarted gets events of members that
+        // it cannot meet. The sender may therefore be unknown here.
+        if (!_senders.TryGetValue(waiting.Sender, out ClusterMember? sender))
+        {
+            return true;
+        }
+
+        if (sender.Status == MemberStatus.Left)
+        {
+            return false;
+        }
+
+        return RequestsTo(sender) is not { } asked || asked.AnsweredAt < since;
     }
 
     private void Ask(List<WaitingEvents> waiting, Instant answered, Instant now)
@@ -211,8 +228,18 @@ internal sealed class GapRecovery(
         for (int step = 0; step < _reachable.Count && answered < latest; step++)
         {
             ClusterMember member = _reachable[(start + step) % _reachable.Count];
-            next = next is not { MayKeepEvents: true } && MayAsk(member, latest, now)
-                && (next is null || member.MayKeepEvents) ? member : next;
+            if (!MayAsk(member, latest, now))
+            {
+                continue;
+            }
+
+            if (member.MayKeepEvents)
+            {
+                next = member;
+                break;
+            }
+
+            next ??= member;
         }
 
         if (next is not null)
@@ -221,12 +248,18 @@ internal sealed class GapRecovery(
         }
     }
 
-    private GapRequests? RequestsTo(ClusterMember? member) =>
-        member is null ? null : _requests.GetValueOrDefault(member);
+    private GapRequests? RequestsTo(ClusterMember member) => _requests.GetValueOrDefault(member);
 
     /// <param name="since">When the event was first missing.</param>
-    private bool MayAsk(ClusterMember member, Instant since, Instant now) =>
-        RequestsTo(member) is not { } asked || (asked.AnsweredAt < since && asked.RepeatAt <= now);
+    private bool MayAsk(ClusterMember member, Instant since, Instant now)
+    {
+        if (RequestsTo(member) is not { } asked)
+        {
+            return true;
+        }
+
+        return asked.AnsweredAt < since && asked.RepeatAt <= now;
+    }
 
     private void Ask(ClusterMember member, Instant now)
     {
@@ -236,7 +269,8 @@ internal sealed class GapRecovery(
         }
 
         _rateUsedUntil = Instant.Max(_rateUsedUntil, now) + _steadyInterval;
-        GapRequests requests = _requests[member] = RequestsTo(member) ?? new GapRequests();
+        GapRequests requests = RequestsTo(member) ?? new GapRequests();
+        _requests[member] = requests;
         requests.RepeatAt = now + Node.Requests.StallTimeoutOf(member.Address);
         if (member.SharedSince is { } since && requests.Token is null)
         {
@@ -288,8 +322,12 @@ internal sealed class GapRecovery(
         foreach (WaitingEvents one in reorderBuffer.Waiting)
         {
             ulong group = one.MissingTime / GroupSize;
-            if (IsDue(one, now) && one.MissingTime >= requests.From
-                && requests.Tried.Count < FetchCountMax && requests.Tried.Add(group))
+            if (!IsDue(one, now) || one.MissingTime < requests.From || requests.Tried.Count >= FetchCountMax)
+            {
+                continue;
+            }
+
+            if (requests.Tried.Add(group))
             {
                 // A member that leaves out known events is asked for all later ones too. That fills further gaps,
                 // and finds the end of a burst, whose loss nothing else reveals.
@@ -319,7 +357,10 @@ internal sealed class GapRecovery(
         ulong first = Math.Max(reorderBuffer.LastOf(waiting.Sender) + 1, eventState.Floor);
         for (ulong time = start; time > first && time + GroupSize > start; time--)
         {
-            start = eventState.Buffer.Holds(time - 1) ? start : time - 1;
+            if (!eventState.Buffer.Holds(time - 1))
+            {
+                start = time - 1;
+            }
         }
 
         return start;
@@ -345,7 +386,8 @@ internal sealed class GapRecovery(
                 return;
             }
 
-            bool wantsMore = taken.HasEvents || (waiting.Count > 0 && waiting.MissingTime >= taken.Next);
+            bool isMissingLater = waiting.Count > 0 && waiting.MissingTime >= taken.Next;
+            bool wantsMore = taken.HasEvents || isMissingLater;
             if (wantsMore && taken.Next > range.From && taken.Next < range.To)
             {
                 AskFor(member, requests, waiting, (taken.Next, range.To), at);
@@ -357,8 +399,11 @@ internal sealed class GapRecovery(
         }
     }
 
-    private void RecordFailure(ClusterMember member, GapRequests requests, Instant now) =>
-        requests.RepeatAt = now + Node.Requests.RetryDelay(member.Address, ++requests.FailureCount);
+    private void RecordFailure(ClusterMember member, GapRequests requests, Instant now)
+    {
+        requests.FailureCount++;
+        requests.RepeatAt = now + Node.Requests.RetryDelay(member.Address, requests.FailureCount);
+    }
 }
 
 /// <summary>The requests of <see cref="GapRecovery"/> to one member, sent one at a time.</summary>
@@ -384,12 +429,18 @@ internal sealed class GapRequests
     /// <summary>All groups of Lamport times that were asked for.</summary>
     public HashSet<ulong> Tried { get; } = [];
 
-    public void RecordAnswer(Instant askedAt) =>
-        (AnsweredAt, RepeatAt, FailureCount) = (Instant.Max(AnsweredAt, askedAt), Instant.LongAgo, 0);
+    public void RecordAnswer(Instant askedAt)
+    {
+        AnsweredAt = Instant.Max(AnsweredAt, askedAt);
+        RepeatAt = Instant.LongAgo;
+        FailureCount = 0;
+    }
 
     public void Begin(ulong from, ulong token, Instant now)
     {
-        (From, Token, BegunAt) = (from, token, now);
+        From = from;
+        Token = token;
+        BegunAt = now;
         Tried.Clear();
     }
 }

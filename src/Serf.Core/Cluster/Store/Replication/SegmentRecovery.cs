@@ -55,7 +55,12 @@ internal sealed class SegmentRecovery(
             Restart(now);
         }
 
-        if (isProgress || (catchUp.IsFetching && now < _giveUpAt))
+        if (isProgress)
+        {
+            return;
+        }
+
+        if (catchUp.IsFetching && now < _giveUpAt)
         {
             return;
         }
@@ -65,11 +70,14 @@ internal sealed class SegmentRecovery(
         List<ClusterMember> others = members.FindOthers(static member =>
             member.Status is MemberStatus.Alive or MemberStatus.Failed && member.MayKeepEvents);
         List<ClusterMember> unasked = others.FindAll(member => !_asked.Contains(member.Name));
-        bool isEnough = _exchangeCount >= ExchangeCountMin
-            && (unasked.Count == 0 || _asked.Count >= MemberCountMax);
+        bool hasAskedEnough = unasked.Count == 0 || _asked.Count >= MemberCountMax;
+        bool isEnough = _exchangeCount >= ExchangeCountMin && hasAskedEnough;
         others.RemoveAll(static member => member.Status != MemberStatus.Alive);
         unasked.RemoveAll(static member => member.Status != MemberStatus.Alive);
-        others = unasked.Count > 0 ? unasked : others;
+        if (unasked.Count > 0)
+        {
+            others = unasked;
+        }
 
         // A node without a lineage has never met a member with a store.
         bool isAlone = others.Count == 0 && writer.Lineages.Count == 0 && !Node.Options.ExpectsPeers;

@@ -46,13 +46,19 @@ internal static class StoreLineages
     /// </returns>
     public static ulong ProvisionalUntil(IReadOnlyList<StoreLineage> own, long wallTime)
     {
-        (ulong oldest, ulong until) = (ulong.MaxValue, 0);
+        ulong oldest = ulong.MaxValue;
+        ulong until = 0;
         foreach (StoreLineage lineage in own)
         {
             ulong rank = lineage.IsProvisionalAt(wallTime) ? lineage.Id : 0;
-            if (rank < oldest || (rank == oldest && lineage.Since < until))
+            if (rank < oldest)
             {
-                (oldest, until) = (rank, lineage.Since);
+                oldest = rank;
+                until = lineage.Since;
+            }
+            else if (rank == oldest)
+            {
+                until = Math.Min(until, lineage.Since);
             }
         }
 
@@ -68,8 +74,10 @@ internal static class StoreLineages
         {
             foreach (StoreLineage theirs in other)
             {
-                ulong since = sinceOf(mine, theirs);
-                first = mine.Id == theirs.Id ? Math.Min(first ?? since, since) : first;
+                if (mine.Id == theirs.Id)
+                {
+                    first = Math.Min(first ?? ulong.MaxValue, sinceOf(mine, theirs));
+                }
             }
         }
 
