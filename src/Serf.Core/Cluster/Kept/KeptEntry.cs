@@ -57,34 +57,71 @@ internal sealed class KeptEntry(ByteString name)
     public static bool Fits(Tags tags) => TagsCodec.Encode(tags, SerfOptions.ProtocolVersionMax).Length <= TagsSizeMax;
 
     /// <summary>The version as tags show it: the payload, or a hash if that is empty, long or not one word.</summary>
-    public static string LabelOf(UserEvent userEvent) =>
-        userEvent.Payload is { Length: > 0 and <= LabelSizeMax } payload
-        && !payload.AsSpan().ContainsAnyExceptInRange((byte)'!', (byte)'~') && !payload.AsSpan().Contains((byte)',')
-            ? ByteString.Copy(payload).ToString()
-            : HashLabelOf(KeptVersion.ContentOf(userEvent));
+    public static string LabelOf(UserEvent userEvent)
+    {
+        ReadOnlySpan<byte> payload = userEvent.Payload;
+        bool isWord = !payload.ContainsAnyExceptInRange((byte)'!', (byte)'~') && !payload.Contains((byte)',');
+        if (isWord && payload.Length is > 0 and <= LabelSizeMax)
+        {
+            return ByteString.Copy(payload).ToString();
+        }
+
+        return HashLabelOf(KeptVersion.ContentOf(userEvent));
+    }
 
     /// <summary>The label of a content that a handler of this node has.</summary>
-    public string LabelOf(ulong content) => content == Content ? Label
-        : Record is { } record && KeptVersion.ContentOf(record) == content ? LabelOf(record)
-        : HashLabelOf(content);
+    public string LabelOf(ulong content)
+    {
+        if (content == Content)
+        {
+            return Label;
+        }
+
+        if (Record is { } record && KeptVersion.ContentOf(record) == content)
+        {
+            return LabelOf(record);
+        }
+
+        return HashLabelOf(content);
+    }
 
     /// <summary>Takes a record or a deletion. The result does not depend on the order of the calls.</summary>
     /// <returns>Whether it was new.</returns>
     public bool Add(UserEvent record)
     {
-        (UserEvent? latest, UserEvent? previous) = (Latest, Previous);
         if (IsLater(record, Latest))
         {
-            Latest = record;
-            BegunContent = IsUnfinished ? BegunContent : 0;
-            Previous = Record is null || latest is null ? null : Differ(latest, record) ? latest : Previous;
-        }
-        else if (Record is { } kept && Differ(record, kept) && IsLater(record, Previous))
-        {
-            Previous = record;
+            ReplaceLatest(record);
+            return true;
         }
 
-        return latest != Latest || previous != Previous;
+        if (Record is { } kept && Differ(record, kept) && IsLater(record, Previous))
+        {
+            Previous = record;
+            return true;
+        }
+
+        return false;
+    }
+
+    private void ReplaceLatest(UserEvent record)
+    {
+        UserEvent? replaced = Latest;
+        Latest = record;
+        if (!IsUnfinished)
+        {
+            BegunContent = 0;
+        }
+
+        if (Record is null)
+        {
+            // A deletion replaces both records.
+            Previous = null;
+        }
+        else if (replaced is not null && Differ(replaced, record))
+        {
+            Previous = replaced;
+        }
     }
 
     private static string HashLabelOf(ulong content) => "#" + content.ToString("x12", CultureInfo.InvariantCulture);

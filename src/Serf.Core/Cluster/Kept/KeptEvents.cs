@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
@@ -73,8 +74,16 @@ internal sealed class KeptEvents : NodePart
     }
 
     /// <summary>The IDs of the files that never age out.</summary>
-    public void AddFiles(HashSet<ByteString> ids) =>
-        Table.Records().ForEach(record => _ = record.Files is { } files && ids.Add(files.Id));
+    public void AddFiles(HashSet<ByteString> ids)
+    {
+        foreach (UserEvent record in Table.Records())
+        {
+            if (record.Files is { } files)
+            {
+                ids.Add(files.Id);
+            }
+        }
+    }
 
     /// <summary>The node has accepted a marked event. Handlers have not received it yet.</summary>
     public void Accept(UserEvent userEvent, KeepMark mark, Instant now)
@@ -86,8 +95,8 @@ internal sealed class KeptEvents : NodePart
 
         if (userEvent.IsKeptRecord)
         {
-            if (Take(new UserEvent(0, userEvent.WireName, userEvent.Payload ?? [], coalesce: false), now)
-                || _isSaving || DueAt != Instant.Never)
+            bool hasChanged = Take(new UserEvent(0, userEvent.WireName, userEvent.Payload ?? [], coalesce: false), now);
+            if (hasChanged || _isSaving || DueAt != Instant.Never)
             {
                 _unsaved.Add(userEvent.Id);
                 Save(now);
@@ -96,17 +105,14 @@ internal sealed class KeptEvents : NodePart
             return;
         }
 
-        if (mark.Step == KeepStep.Batch && userEvent.Files is not { IsFetchOnly: true }
-            && FlawOf(userEvent) is null && Table.Use(userEvent.Name) is { } entry && mark.Serial > entry.BegunSerial
-            && (entry.Record is not { } record || entry.IsUnfinished
-                || KeptVersion.ContentOf(record) != KeptVersion.ContentOf(userEvent)))
+        if (mark.Step == KeepStep.Batch)
         {
-            (entry.BegunSerial, entry.BegunContent) = (mark.Serial, KeptVersion.ContentOf(userEvent));
-            Save(now);
+            RecordBatch(userEvent, mark, now);
         }
 
         // The event may have waited for long, on this node or on another. This node's own are new.
-        if (userEvent.IsForThisNode && !(userEvent.IsOwn && mark.Step == KeepStep.Batch))
+        bool isOwnBatch = userEvent.IsOwn && mark.Step == KeepStep.Batch;
+        if (userEvent.IsForThisNode && !isOwnBatch)
         {
             Exchange.Compare(now);
         }
@@ -117,10 +123,24 @@ internal sealed class KeptEvents : NodePart
     /// <summary>The node has accepted an event without a mark. For a kept name, that is a canary.</summary>
     public void AcceptPlain(UserEvent userEvent, Instant now)
     {
-        if (Table.Find(userEvent.Name) is { Record: { } record, IsUnfinished: false, BegunContent: 0 } entry
-            && userEvent is { Command: null, Files: not { IsFetchOnly: true }, Admission: not { Rejection: not null } }
-            && (userEvent.SentAt == 0 || (ulong)userEvent.SentAt > entry.Serial)
-            && KeptVersion.ContentOf(userEvent) != KeptVersion.ContentOf(record))
+        if (Table.Find(userEvent.Name) is not { Record: { } record, IsUnfinished: false, BegunContent: 0 } entry)
+        {
+            return;
+        }
+
+        // No handler runs for these.
+        if (userEvent is { Command: not null } or { Files.IsFetchOnly: true } or { Admission.Rejection: not null })
+        {
+            return;
+        }
+
+        // The kept rollout has replaced it.
+        if (userEvent.SentAt != 0 && (ulong)userEvent.SentAt <= entry.Serial)
+        {
+            return;
+        }
+
+        if (KeptVersion.ContentOf(userEvent) != KeptVersion.ContentOf(record))
         {
             entry.BegunContent = KeptVersion.ContentOf(userEvent);
             Save(now);
@@ -131,11 +151,25 @@ internal sealed class KeptEvents : NodePart
     public bool IsSaved(EventId id) => !_unsaved.Contains(id) && !_saving.Contains(id);
 
     /// <returns>Why a received record is not the latest on the disk; null if it is, or will be.</returns>
-    public string? RefusalOf(UserEvent record) => Check(record)
-        ?? (Table.Find(record.Name) is not { } entry || entry.Serial < record.Keep!.Serial ? "the record was not stored"
-            : entry.Latest!.WireName != record.WireName ? "a later rollout is kept"
-            : IsSaved(record.Id) ? null
-            : _saveError);
+    public string? RefusalOf(UserEvent record)
+    {
+        if (Check(record) is { } error)
+        {
+            return error;
+        }
+
+        if (Table.Find(record.Name) is not { } entry || entry.Serial < record.Keep!.Serial)
+        {
+            return "the record was not stored";
+        }
+
+        if (entry.Latest!.WireName != record.WireName)
+        {
+            return "a later rollout is kept";
+        }
+
+        return IsSaved(record.Id) ? null : _saveError;
+    }
 
     /// <returns>A warning for each record that a new node with this node's signers would refuse.</returns>
     public List<string> SignerWarnings()
@@ -155,26 +189,59 @@ internal sealed class KeptEvents : NodePart
     /// <returns>Why this node does not send a marked event for a client; null if it does.</returns>
     public string? RejectionOf(UserEvent sent, KeepMark mark)
     {
+        if (!IsOpen)
+        {
+            return "kept events need an agent with an event store";
+        }
+
+        string? flaw = sent.IsKeptRecord ? Check(sent) : FlawOf(sent);
+        if (flaw is not null)
+        {
+            return flaw;
+        }
+
         KeptEntry? entry = Table.Find(sent.Name);
-        return !IsOpen ? "kept events need an agent with an event store"
-            : (sent.IsKeptRecord ? Check(sent) : FlawOf(sent)) is { } flaw ? flaw
-            : mark.Serial < entry?.Serial ? $"a later rollout of '{sent.Name}' is kept, or was deleted"
-            : entry?.Record?.Signature is not null && sent.Signature is null
-                ? $"'{sent.Name}' is kept with a signature, and this is not signed. Use -sign"
-            : mark.Step == KeepStep.Deletion ? null
-            : Node.Observer.IsQueue(sent.Name) ? $"'{sent.Name}' is a work queue, and jobs cannot be kept"
-            : entry?.Record is { } record && !HasFiltersOf(record, sent)
-                ? $"'{sent.Name}' is kept for other nodes ({record.Target?.ToString() ?? "all"}). Use the same -tag, "
-                    + $"or first run: serf kept -delete {sent.Name}"
-            : entry is not { IsDeleted: false }
-                && Table.Entries.FindAll(static one => !one.IsDeleted).Count >= KeepMark.NameCountMax
-                ? $"at most {KeepMark.NameCountMax} names can be kept. Remove one with: serf kept -delete NAME"
-            : null;
+        if (mark.Serial < entry?.Serial)
+        {
+            return $"a later rollout of '{sent.Name}' is kept, or was deleted";
+        }
+
+        if (entry?.Record?.Signature is not null && sent.Signature is null)
+        {
+            return $"'{sent.Name}' is kept with a signature, and this is not signed. Use -sign";
+        }
+
+        if (mark.Step == KeepStep.Deletion)
+        {
+            return null;
+        }
+
+        if (Node.Observer.IsQueue(sent.Name))
+        {
+            return $"'{sent.Name}' is a work queue, and jobs cannot be kept";
+        }
+
+        if (entry?.Record is { } record && !HasFiltersOf(record, sent))
+        {
+            return $"'{sent.Name}' is kept for other nodes ({record.Target?.ToString() ?? "all"}). Use the same -tag, "
+                + $"or first run: serf kept -delete {sent.Name}";
+        }
+
+        bool isNewName = entry is null || entry.IsDeleted;
+        if (isNewName && Table.Entries.Count(static one => !one.IsDeleted) >= KeepMark.NameCountMax)
+        {
+            return $"at most {KeepMark.NameCountMax} names can be kept. Remove one with: serf kept -delete NAME";
+        }
+
+        return null;
     }
 
     public override void Advance(Instant now)
     {
-        (DueAt, _isSaving, _saving, _unsaved) = (Instant.Never, true, _unsaved, []);
+        DueAt = Instant.Never;
+        _isSaving = true;
+        _saving = _unsaved;
+        _unsaved = [];
         _host!.Save(Table.ToFile(), (error, end) =>
         {
             List<EventId> ended = _saving;
@@ -185,28 +252,69 @@ internal sealed class KeptEvents : NodePart
                 DueAt = end + _saveInterval;
             }
 
-            (_isSaving, _saving, _saveError) = (false, [], error);
+            _isSaving = false;
+            _saving = [];
+            _saveError = error;
             ended.ForEach(id => OnSaved?.Invoke(id, end));
         });
     }
 
-    // A batch may lack one filter, to make room for its mark.
     private static bool HasFiltersOf(UserEvent record, UserEvent sent)
     {
-        List<KeyValuePair<ByteString, ByteString>> kept = [.. record.Target?.Filters ?? []];
-        List<KeyValuePair<ByteString, ByteString>> given = [.. sent.Target?.Filters ?? []];
-        return (given.Count == kept.Count || (kept.Count == EventTarget.TagCountMax && sent.Rollout != default))
-            && given.TrueForAll(one => kept.Exists(other => other.Key == one.Key && other.Value == one.Value));
+        IReadOnlyList<KeyValuePair<ByteString, ByteString>> kept = record.Target?.Filters ?? [];
+        IReadOnlyList<KeyValuePair<ByteString, ByteString>> given = sent.Target?.Filters ?? [];
+        if (!given.All(one => kept.Any(other => other.Key == one.Key && other.Value == one.Value)))
+        {
+            return false;
+        }
+
+        // A batch may lack one filter, to make room for its mark.
+        bool mayLackFilter = kept.Count == EventTarget.TagCountMax && sent.Rollout != default;
+        return given.Count == kept.Count || mayLackFilter;
+    }
+
+    // Records that a rollout has begun.
+    private void RecordBatch(UserEvent batch, KeepMark mark, Instant now)
+    {
+        if (batch.Files is { IsFetchOnly: true } || FlawOf(batch) is not null)
+        {
+            return;
+        }
+
+        KeptEntry? entry = Table.Use(batch.Name);
+        if (entry is null || mark.Serial <= entry.BegunSerial)
+        {
+            return;
+        }
+
+        // A rollout that repeats the kept version leaves no node with another one.
+        ulong content = KeptVersion.ContentOf(batch);
+        if (entry is { Record: { } record, IsUnfinished: false } && KeptVersion.ContentOf(record) == content)
+        {
+            return;
+        }
+
+        entry.BegunSerial = mark.Serial;
+        entry.BegunContent = content;
+        Save(now);
     }
 
     private void Save(Instant now) => DueAt = Instant.Min(DueAt, now);
 
-    private string? FlawOf(UserEvent marked) =>
-        marked.Name.Length is 0 or > KeptEntry.NameSizeMax || marked.Name.Span.ContainsAny("\0,="u8)
-            ? $"a kept name has 1 to {KeptEntry.NameSizeMax} bytes, and no comma or equals sign"
-        : marked.Keep!.Serial > (ulong)(Node.WallTime + SignatureGate.LeadMillisecondsMax)
-            ? "the client's clock is more than 10 minutes ahead of this node's"
-        : null;
+    private string? FlawOf(UserEvent marked)
+    {
+        if (marked.Name.Length is 0 or > KeptEntry.NameSizeMax || marked.Name.Span.ContainsAny("\0,="u8))
+        {
+            return $"a kept name has 1 to {KeptEntry.NameSizeMax} bytes, and no comma or equals sign";
+        }
+
+        if (marked.Keep!.Serial > (ulong)(Node.WallTime + SignatureGate.LeadMillisecondsMax))
+        {
+            return "the client's clock is more than 10 minutes ahead of this node's";
+        }
+
+        return null;
+    }
 
     private string? SignerErrorOf(UserEvent record) => Node.Effects.Gate?.Admit(record, Node.WallTime)?.Rejection;
 
@@ -221,12 +329,16 @@ internal sealed class KeptEvents : NodePart
             return false;
         }
 
-        string? error = Check(record);
-        if (error is not null || (entry = Table.Use(record.Name)) is null)
+        if (Check(record) is { } error)
         {
-            error ??= "too many names are kept";
-            Node.ThrottledLog.Write(now, LogLevel.Warn, $"serf: Refusing the kept event '{record.Name}': {error}");
-            _ = SignerErrorOf(record) is not null && Refused.Use(record.Name)?.Add(record) == true;
+            Refuse(record, error, now);
+            return false;
+        }
+
+        entry = Table.Use(record.Name);
+        if (entry is null)
+        {
+            Refuse(record, "too many names are kept", now);
             return false;
         }
 
@@ -238,5 +350,14 @@ internal sealed class KeptEvents : NodePart
         Save(now);
         Requests.Update();
         return true;
+    }
+
+    private void Refuse(UserEvent record, string reason, Instant now)
+    {
+        Node.ThrottledLog.Write(now, LogLevel.Warn, $"serf: Refusing the kept event '{record.Name}': {reason}");
+        if (SignerErrorOf(record) is not null)
+        {
+            Refused.Use(record.Name)?.Add(record);
+        }
     }
 }

@@ -36,10 +36,21 @@ internal sealed class KeptExchange(
     public override Instant Deadline => Instant.Min(DueAt, _giveUpAt);
 
     /// <summary>Begins a comparison with several members. Their earlier answers no longer count.</summary>
-    public void Compare(Instant now) => (_round, DueAt, _giveUpAt) = (_round + 1, now, now + _waitTime);
+    public void Compare(Instant now)
+    {
+        _round++;
+        DueAt = now;
+        _giveUpAt = now + _waitTime;
+    }
 
     /// <summary>A member may have joined, and can be asked at once.</summary>
-    public void OnMemberChanged(Instant now) => DueAt = DueAt == Instant.Never ? DueAt : now;
+    public void OnMemberChanged(Instant now)
+    {
+        if (DueAt != Instant.Never)
+        {
+            DueAt = now;
+        }
+    }
 
     /// <summary>A state exchange has shown the sum over a member's table.</summary>
     public void OnSum(ByteString name, ulong sum, Instant now)
@@ -70,14 +81,23 @@ internal sealed class KeptExchange(
         List<ClusterMember> able = members.FindOthers(
             one => one is { Status: MemberStatus.Alive, Release.IsAtLeast119: true } && mayHaveStore(one));
         bool hasJoined = absent.HasMetMember || !Node.Options.ExpectsPeers;
-        if ((able.Count == 0 && hasJoined && !absent.ExpectsAny(now)) || _giveUpAt <= now)
+        bool isAlone = able.Count == 0 && hasJoined && !absent.ExpectsAny(now);
+        if (isAlone || _giveUpAt <= now)
         {
             End(now);
             return;
         }
 
-        (int round, int openCount, bool isAnswered) = (++_round, Math.Min(able.Count, MemberCountMax), false);
-        DueAt = openCount == 0 ? now + _retryInterval : DueAt;
+        _round++;
+        if (able.Count == 0)
+        {
+            DueAt = now + _retryInterval;
+            return;
+        }
+
+        int round = _round;
+        int openCount = Math.Min(able.Count, MemberCountMax);
+        bool isAnswered = false;
         for (int left = openCount; left > 0; left--)
         {
             int index = Node.Random.Next(able.Count);
@@ -88,7 +108,8 @@ internal sealed class KeptExchange(
         void Fetched(bool isSuccess, Instant at)
         {
             isAnswered |= isSuccess;
-            if (--openCount > 0 || round != _round)
+            openCount--;
+            if (openCount > 0 || round != _round)
             {
                 return;
             }
@@ -103,7 +124,9 @@ internal sealed class KeptExchange(
 
     private void End(Instant now)
     {
-        (_round, DueAt, _giveUpAt) = (_round + 1, Instant.Never, Instant.Never);
+        _round++;
+        DueAt = Instant.Never;
+        _giveUpAt = Instant.Never;
         onCurrent(now);
     }
 

@@ -39,13 +39,20 @@ internal sealed class KeptRequests(
         exchange.IsCurrent);
 
     /// <summary>This node's tags have changed.</summary>
-    public void Wake(Instant now) => DueAt = _states.Count == 0 ? DueAt : now;
+    public void Wake(Instant now)
+    {
+        if (_states.Count > 0)
+        {
+            DueAt = now;
+        }
+    }
 
     /// <summary>Takes the answer of the handlers.</summary>
     /// <param name="over">The event for which a handler has run for the last time; null for none.</param>
     public void Report(List<KeptName> states, UserEvent? over, bool hasFailed, Instant now)
     {
-        (_states, DueAt) = (states, now);
+        _states = states;
+        DueAt = now;
         if (over is null || table.Find(over.Name) is not { } entry)
         {
             return;
@@ -54,7 +61,8 @@ internal sealed class KeptRequests(
         ulong content = KeptVersion.ContentOf(over);
         if (content != entry.Content && states.Exists(one => one.Name == over.Name && one.Content == content))
         {
-            (entry.Content, entry.Label) = (content, KeptEntry.LabelOf(over));
+            entry.Content = content;
+            entry.Label = KeptEntry.LabelOf(over);
             save(now);
         }
 
@@ -79,9 +87,12 @@ internal sealed class KeptRequests(
 
             bool isBehind = entry.Record is { } kept && state.Serial < entry.Serial
                 && kept.Target?.Selects(Node.Name, Node.Tags) != false;
-            bool hasFailed = state.Content == KeptVersion.Failed
-                || (isBehind && _requests.Exists(one => one.Entry == entry && one.HasFailed));
-            failed.AddRange(hasFailed ? [entry.Name.ToString()] : []);
+            bool hasRequestFailed = isBehind && _requests.Exists(one => one.Entry == entry && one.HasFailed);
+            if (state.Content == KeptVersion.Failed || hasRequestFailed)
+            {
+                failed.Add(entry.Name.ToString());
+            }
+
             if (state.Content > KeptVersion.Failed)
             {
                 tags.Add(Tag(KeptEntry.TagPrefix + entry.Name, entry.LabelOf(state.Content)));
@@ -93,7 +104,11 @@ internal sealed class KeptRequests(
             }
         }
 
-        tags.AddRange(failed.Count > 0 ? [Tag(KeptEntry.FailedTag, string.Join(',', failed))] : []);
+        if (failed.Count > 0)
+        {
+            tags.Add(Tag(KeptEntry.FailedTag, string.Join(',', failed)));
+        }
+
         if (Tags.From(tags) is { } wanted && !wanted.IsSameAs(_tags))
         {
             _tags = wanted;
@@ -108,12 +123,14 @@ internal sealed class KeptRequests(
     {
         if (_requests.Find(one => one.Entry == entry) is not { } request)
         {
-            _requests.Add(request = new Request(entry, entry.Serial) { RepeatAt = now });
+            request = new Request(entry, entry.Serial) { RepeatAt = now };
+            _requests.Add(request);
         }
 
         if (request.RepeatAt <= now)
         {
-            (request.RepeatAt, request.Count) = (now + _timeout, request.Count + 1);
+            request.RepeatAt = now + _timeout;
+            request.Count++;
             Node.Log.Write(LogLevel.Info, $"serf: Running the kept event {entry.Name} {KeptEntry.LabelOf(record)}");
             ByteString name = new EventTarget([Node.Name], EventTarget.In(record.WireName).WireTags)
                 .AddTo(EventTarget.NameIn(record.WireName));
@@ -145,7 +162,10 @@ internal sealed class KeptRequests(
 
         public bool HasFailed { get; private set; }
 
-        public void End(bool hasFailed, Instant now) =>
-            (RepeatAt, HasFailed) = (now + _backoff.DelayAfter(Count - 1), hasFailed);
+        public void End(bool hasFailed, Instant now)
+        {
+            RepeatAt = now + _backoff.DelayAfter(Count - 1);
+            HasFailed = hasFailed;
+        }
     }
 }

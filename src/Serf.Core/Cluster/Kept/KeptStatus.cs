@@ -54,19 +54,39 @@ internal sealed record KeptStatus(
             bool isSelected = entry.Record is { } record
                 ? record.Target?.Selects(member.Name, member.Tags) != false && mayHandle(member)
                 : version.Length > 0 || hasFailed;
-            if (isSelected && (member.Status == MemberStatus.Alive || member.IsExpected)
-                && !EmbeddedTag.IsIn(member.Tags))
+            bool isPresent = member.Status == MemberStatus.Alive || member.IsExpected;
+            if (isSelected && isPresent && !EmbeddedTag.IsIn(member.Tags))
             {
-                string state = member.Status != MemberStatus.Alive ? KeptNode.Down
-                    : !member.Release.IsAtLeast119 ? KeptNode.Unsupported
-                    : hasFailed ? KeptNode.Failed
-                    : version.Length == 0 ? KeptNode.Pending
-                    : version == kept ? KeptNode.Current
-                    : KeptNode.Differs;
+                string state = StateOf(member, hasFailed, version, kept);
                 nodes.Add(new KeptNode(member.Name.ToString(), state, version));
             }
         }
 
         return nodes;
+    }
+
+    private static string StateOf(MemberInfo member, bool hasFailed, string version, string kept)
+    {
+        if (member.Status != MemberStatus.Alive)
+        {
+            return KeptNode.Down;
+        }
+
+        if (!member.Release.IsAtLeast119)
+        {
+            return KeptNode.Unsupported;
+        }
+
+        if (hasFailed)
+        {
+            return KeptNode.Failed;
+        }
+
+        if (version.Length == 0)
+        {
+            return KeptNode.Pending;
+        }
+
+        return version == kept ? KeptNode.Current : KeptNode.Differs;
     }
 }

@@ -2,6 +2,7 @@ using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
 using System.IO.Hashing;
+using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Kept;
@@ -58,8 +59,7 @@ internal sealed class KeptTable
 
         if (Entries.Count == EntryCountMax)
         {
-            KeptEntry? oldest = null;
-            Entries.ForEach(one => oldest = one.IsDeleted && !(oldest?.Serial <= one.Serial) ? one : oldest);
+            KeptEntry? oldest = Entries.Where(static one => one.IsDeleted).MinBy(static one => one.Serial);
             if (oldest is null)
             {
                 return null;
@@ -78,8 +78,15 @@ internal sealed class KeptTable
         List<UserEvent> records = [];
         foreach (KeptEntry entry in Entries)
         {
-            records.AddRange(entry.Latest is null ? [] : [entry.Latest]);
-            records.AddRange(entry.Previous is null ? [] : [entry.Previous]);
+            if (entry.Latest is { } latest)
+            {
+                records.Add(latest);
+            }
+
+            if (entry.Previous is { } previous)
+            {
+                records.Add(previous);
+            }
         }
 
         return records;
