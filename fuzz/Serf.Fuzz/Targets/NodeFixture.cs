@@ -321,6 +321,7 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
     {
         WorkOnStore();
         _node.Verify();
+        _store?.Verify();
         FuzzException.Check(_node.LostPeers().Count <= Limits.MemberCountMax, "too many lost peers");
         if (_hasLostName)
         {

@@ -233,6 +233,7 @@ internal sealed class StoreTarget : FuzzTarget
             ids.AddRange(events.Select(one => one.Id));
         }
 
+        store.Verify();
         return ids;
     }
 

@@ -67,7 +67,9 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
 
     public void Run(StoreWork work) => _thread.Post(() =>
     {
-        if (work(Events, _agent.WallTime) is { } reply)
+        Action<Instant>? reply = work(Events, _agent.WallTime);
+        Events.Verify();
+        if (reply is not null)
         {
             _agent.Post(reply);
         }

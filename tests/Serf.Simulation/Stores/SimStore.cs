@@ -118,6 +118,7 @@ internal sealed partial class SimStore(SimWorld world, ByteString node) : IStore
             this,
             new StoreOptions { Node = Node, SegmentSize = options.SegmentSize, SizeMax = options.SizeMax },
             owner);
+        Events.Verify();
         owner.Require(world.Events.BeginStored(this, ReadAll(Events), _isTailLost));
         _isTailLost = false;
         if (Events.HasDamage)
@@ -293,6 +294,7 @@ internal sealed partial class SimStore(SimWorld world, ByteString node) : IStore
         bool hadDamage = Events!.HasDamage;
         ulong floor = Events.Floor;
         Action<Instant>? replies = work(Events, WallTime);
+        Events.Verify();
         SimStoreOptions options = world.Options.Stores!;
         owner.Require(Events.Floor > floor && options.IsRoomy ? "a store with room has dropped events" : null);
         if (hadDamage && !Events.HasDamage)

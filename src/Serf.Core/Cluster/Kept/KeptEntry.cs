@@ -24,7 +24,7 @@ internal sealed class KeptEntry(ByteString name)
     public ByteString Name => name;
 
     /// <summary>The latest record or deletion; null before the first rollout has succeeded.</summary>
-    public UserEvent? Latest { get; set; }
+    public UserEvent? Latest { get; private set; }
 
     /// <summary>The latest record with another content, or a deletion after that; null for none.</summary>
     public UserEvent? Previous { get; private set; }
@@ -89,6 +89,7 @@ internal sealed class KeptEntry(ByteString name)
     /// <returns>Whether it was new.</returns>
     public bool Add(UserEvent record)
     {
+        Invariant.Holds(record.IsKeptRecord && record.Name == name);
         if (IsLater(record, Latest))
         {
             ReplaceLatest(record);
@@ -104,9 +105,20 @@ internal sealed class KeptEntry(ByteString name)
         return false;
     }
 
+    /// <summary>Asserts that a rollback leads to an earlier version with another content.</summary>
+    public void Verify()
+    {
+        if (Previous is { } previous)
+        {
+            Invariant.Holds(Record is not null, "a deletion replaces both records");
+            Invariant.Holds(!IsLater(previous, Record) && Differ(previous, Record));
+        }
+    }
+
     private void ReplaceLatest(UserEvent record)
     {
         UserEvent? replaced = Latest;
+        Invariant.Holds(record.Keep!.Serial >= Serial, "the serial of a name never falls");
         Latest = record;
         if (!IsUnfinished)
         {

@@ -238,6 +238,7 @@ internal sealed class KeptEvents : NodePart
 
     public override void Advance(Instant now)
     {
+        Invariant.Holds(!_isSaving, "the file has one write at a time");
         DueAt = Instant.Never;
         _isSaving = true;
         _saving = _unsaved;
@@ -257,6 +258,15 @@ internal sealed class KeptEvents : NodePart
             _saveError = error;
             ended.ForEach(id => OnSaved?.Invoke(id, end));
         });
+    }
+
+    public override void Verify()
+    {
+        Table.Verify();
+        Refused.Verify();
+        Invariant.Holds(IsOpen || Table.Entries.Count == 0, "a node without a store keeps nothing");
+        Invariant.Holds(_isSaving || _saving.Count == 0);
+        Invariant.Holds(_unsaved.Count == 0 || DueAt != Instant.Never, "a write is due while a sender waits for it");
     }
 
     private static bool HasFiltersOf(UserEvent record, UserEvent sent)

@@ -122,6 +122,9 @@ internal sealed class KeptExchange(
         }
     }
 
+    public override void Verify() =>
+        Invariant.Holds(DueAt == Instant.Never || !IsCurrent, "a comparison that asks members has a time limit");
+
     private void End(Instant now)
     {
         _round++;

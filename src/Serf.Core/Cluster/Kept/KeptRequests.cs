@@ -116,6 +116,15 @@ internal sealed class KeptRequests(
         }
     }
 
+    public override void Verify()
+    {
+        foreach (Request request in _requests)
+        {
+            Invariant.Holds(request.Serial <= request.Entry.Serial, "the serial of a name never falls");
+            Invariant.Holds(_requests.Find(one => one.Entry == request.Entry) == request, "a name has one request");
+        }
+    }
+
     private static KeyValuePair<ByteString, ByteString> Tag(string key, string value) =>
         new(ByteString.FromText(key), ByteString.FromText(value));
 

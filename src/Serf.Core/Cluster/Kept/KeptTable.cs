@@ -92,6 +92,17 @@ internal sealed class KeptTable
         return records;
     }
 
+    /// <summary>Asserts the size and the order of the table, and the invariants of its entries.</summary>
+    public void Verify()
+    {
+        Invariant.Holds(Entries.Count <= EntryCountMax);
+        for (int index = 0; index < Entries.Count; index++)
+        {
+            Invariant.Holds(index == 0 || Entries[index - 1].Name < Entries[index].Name);
+            Entries[index].Verify();
+        }
+    }
+
     public void WriteRecords(ByteBuffer output)
     {
         List<UserEvent> records = Records();

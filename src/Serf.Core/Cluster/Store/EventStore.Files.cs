@@ -67,7 +67,8 @@ internal sealed partial class EventStore
     /// <returns>Null if nothing has changed since the last call.</returns>
     internal StoreStatus? TakeStatus()
     {
-        StoreStatus status = new(Sums.Changes!, Floor, HasDamage, HasDamage ? MissingCount : 0);
+        ulong total = Sums.TotalFrom(BlockChecksums.BlockOf(Floor));
+        StoreStatus status = new(Sums.Changes!, total, Floor, HasDamage, HasDamage ? MissingCount : 0);
         if (status.Changes.Count == 0 && status == _lastStatus)
         {
             return null;

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Store;
@@ -41,4 +42,7 @@ internal sealed class UnsyncedRecords
         _pieces.Clear();
         Length = 0;
     }
+
+    /// <summary>Asserts the length.</summary>
+    public void Verify() => Invariant.Holds(Length == _pieces.Sum(static piece => piece.Length));
 }

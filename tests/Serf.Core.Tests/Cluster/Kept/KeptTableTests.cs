@@ -135,6 +135,23 @@ public sealed class KeptTableTests
         Assert.Single(Orders(records).Select(order => Describe(EntryOf(order))).Distinct());
     }
 
+    [Fact]
+    public void A_name_that_is_in_the_table_twice_is_found()
+    {
+        KeptTable table = Loaded();
+        table.Verify();
+
+        table.Entries.Add(new KeptEntry(_deploy));
+
+        Assert.Throws<InvariantException>(table.Verify);
+    }
+
+    [Fact]
+    public void An_entry_takes_no_record_of_another_name()
+    {
+        Assert.Throws<InvariantException>(() => new KeptEntry(_config).Add(RecordOf(1, "v1")));
+    }
+
     private static byte[] Version1(string name) =>
         File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Kept/version1", name));
 
@@ -156,6 +173,7 @@ public sealed class KeptTableTests
     {
         KeptEntry entry = new(_deploy);
         Array.ForEach(records, record => entry.Add(record));
+        entry.Verify();
         return entry;
     }
 

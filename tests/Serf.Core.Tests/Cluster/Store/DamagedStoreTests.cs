@@ -256,6 +256,7 @@ public class DamagedStoreTests
             all.AddRange(events);
         }
 
+        store.Verify();
         return all;
     }
 

@@ -584,6 +584,7 @@ public class EventStoreTests
             all.AddRange(events);
         }
 
+        store.Verify();
         return all;
     }
 

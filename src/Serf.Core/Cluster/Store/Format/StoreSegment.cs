@@ -158,6 +158,36 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     public int ChunkOf(ulong position) =>
         Math.Max(_chunks.FindLastIndex(chunk => First + (ulong)chunk.FirstIndex <= position), 0);
 
+    /// <summary>Asserts that the chunks cover the file and its positions, each once and in order.</summary>
+    public void Verify()
+    {
+        long offset = 0;
+        int firstIndex = 0;
+        foreach (ref readonly Chunk chunk in Chunks)
+        {
+            Invariant.Holds(chunk.Offset == offset);
+            Invariant.Holds(firstIndex <= chunk.FirstIndex);
+            offset += chunk.Size;
+            firstIndex = chunk.FirstIndex;
+        }
+
+        Invariant.Holds(firstIndex <= Count);
+
+        // A packed file ends with its table.
+        Invariant.Holds(IsPacked ? offset <= Size : offset == Size);
+        foreach (ref readonly BlockPart part in Parts)
+        {
+            Invariant.Holds(part.Chunk < _chunks.Count);
+        }
+
+        if (Damage is { } damage)
+        {
+            damage.Verify();
+            Invariant.Holds(Count == damage.Ids.Count, "a damaged file keeps the positions of its events");
+            Invariant.Holds(IsPacked && _parts.Count == 0, "a damaged file takes no records, and is in no sum");
+        }
+    }
+
     private bool BeginsChunk(byte kind)
     {
         if (_chunks.Count == 0 || _isChunkClosed)

@@ -97,6 +97,15 @@ internal sealed class ProvisionalEvents(
         Check(now);
     }
 
+    public override void Verify()
+    {
+        if (_found is not null)
+        {
+            Invariant.Holds(_waitingCalls is not null, "later events wait for the copies");
+            Invariant.Holds(DueAt != Instant.Never, "the copies will be sent");
+        }
+    }
+
     private void HandleFound(List<UserEvent> found, bool isCut, Instant now)
     {
         List<ClusterMember> others = members.FindOthers(static member => member.Status == MemberStatus.Alive);

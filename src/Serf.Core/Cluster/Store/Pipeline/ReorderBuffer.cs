@@ -197,6 +197,25 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
         }
     }
 
+    /// <summary>Asserts the count and its limit, and that each event waits for an earlier one of its sender.</summary>
+    public void Verify()
+    {
+        int count = 0;
+        foreach ((uint sender, WaitingEvents events) in _waiting)
+        {
+            Invariant.Holds(events.Count > 0);
+            foreach ((UserEvent waiting, _) in events)
+            {
+                Invariant.Holds(waiting.Origin.Sender == sender);
+                Invariant.Holds(waiting.Origin.PreviousTime > 0 && waiting.Origin.PreviousTime < waiting.LamportTime);
+                count++;
+            }
+        }
+
+        Invariant.Holds(count == Count);
+        Invariant.Holds(Count <= Limits.StoreHeldCountMax);
+    }
+
     // The sender's previous event was kept, or will never come.
     private bool IsReady(UserEvent userEvent)
     {

@@ -4,7 +4,8 @@ namespace Serf.Cluster.Store.Pipeline;
 
 /// <summary>The facts about a store that the node's thread needs after work on another thread.</summary>
 /// <param name="Changes">The sums that the blocks have gained since the last status.</param>
+/// <param name="Total">The sum over the blocks from the floor on, with which a copy of the sums is verified.</param>
 /// <param name="Floor">The store accepts no event of an earlier Lamport time.</param>
 /// <param name="HasDamage">Files of the store lack events that other members may have.</param>
 /// <param name="MissingCount">The number of missing events.</param>
-internal sealed record StoreStatus(BlockChecksums Changes, ulong Floor, bool HasDamage, int MissingCount);
+internal sealed record StoreStatus(BlockChecksums Changes, ulong Total, ulong Floor, bool HasDamage, int MissingCount);

@@ -65,6 +65,9 @@ internal sealed class StoreWriter : NodePart
     private bool _makesRoom;
     private bool _dropsNeeded;
 
+    // See StoreStatus.Total.
+    private ulong _storeTotal;
+
     /// <param name="store">This thread reads it here for the last time. Afterwards only the work of
     /// <paramref name="runner"/> uses it.</param>
     /// <param name="onRejected">Called with an event of another node that could not be written.</param>
@@ -241,6 +244,27 @@ internal sealed class StoreWriter : NodePart
         }
     }
 
+    public override void Verify()
+    {
+        Sums.Verify();
+        Invariant.Holds(Sums.Total == _storeTotal, "the node's copy of the sums equals those of the store");
+
+        // An event has ended, waits, or is in the batch that is being written.
+        long writingCount = (long)(_keptCount - _endedCount) - _waiting.Count;
+        Invariant.Holds(_isWriting ? writingCount > 0 : writingCount == 0);
+        if (_waiting.Count > 0)
+        {
+            Invariant.Holds(_isWriting || _retryAt != Instant.Never, "events wait only for a write or its retry");
+        }
+
+        ulong countMin = _endedCount + 1;
+        foreach ((ulong count, _) in _followers)
+        {
+            Invariant.Holds(countMin <= count && count <= _keptCount, "calls wait in order, for unwritten events");
+            countMin = count;
+        }
+    }
+
     // A method of its own, so that the other events allocate no closure.
     private void Refuse(UserEvent userEvent, Action<string?, Instant>? written) => Node.Later(written is null
         ? _ => _onRejected(userEvent)
@@ -272,6 +296,7 @@ internal sealed class StoreWriter : NodePart
 
     private void WriteWaiting()
     {
+        Invariant.Holds(!_isWriting, "one batch is written at a time");
         List<Kept> batch = TakeBatch();
         _isWriting = true;
         UserEvent[] events = [.. batch.ConvertAll(static kept => kept.Event)];
@@ -332,6 +357,7 @@ internal sealed class StoreWriter : NodePart
 
     private void EndWrite(List<Kept> batch, string? error, UserEvent[] missing, bool isTidyDue, Instant now)
     {
+        Invariant.Holds(_isWriting, "a batch ends once");
         _tidyAt = Instant.Min(_tidyAt, now + (isTidyDue ? _busyTidyInterval : _tidyInterval));
         _errorSince = error is null ? Instant.Never : Instant.Min(_errorSince, now);
         TimeSpan time = _errorSince == Instant.Never ? default : now - _errorSince;
@@ -390,6 +416,7 @@ internal sealed class StoreWriter : NodePart
         if (status is not null)
         {
             Floor = status.Floor;
+            _storeTotal = status.Total;
             HasDamage = status.HasDamage;
             MissingCount = status.MissingCount;
             Sums.Add(status.Changes);

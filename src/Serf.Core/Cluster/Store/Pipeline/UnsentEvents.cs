@@ -88,6 +88,7 @@ internal sealed class UnsentEvents(
     /// </param>
     public void Begin(ulong before, ulong clusterTime, bool keepsTimes, Instant now)
     {
+        Invariant.Holds(IsHolding, "a node meets its first peer once");
         if (First is not { } next)
         {
             // Later events are sent when they are written, which fixes their times. If the agent is killed
@@ -133,6 +134,20 @@ internal sealed class UnsentEvents(
         else
         {
             Read();
+        }
+    }
+
+    public override void Verify()
+    {
+        Invariant.Holds(_place.From <= _position, "a restart skips no unsent event");
+        if (!IsHolding)
+        {
+            Invariant.Holds(_next is null && _read.Count == 0, "later events wait for all early ones");
+        }
+
+        foreach ((UserEvent stored, UserEvent sent) in _read)
+        {
+            Invariant.Holds(sent.LamportTime == _place.SentTime(stored.LamportTime));
         }
     }
 

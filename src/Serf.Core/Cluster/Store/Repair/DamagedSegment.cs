@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Store.Format;
 using Serf.Primitives;
 
@@ -142,6 +143,9 @@ internal sealed class DamagedSegment
             }
         }
     }
+
+    /// <summary>Asserts the count of the missing events.</summary>
+    public void Verify() => Invariant.Holds(MissingCount == _events.Count(static one => !one.IsThere));
 
     private static void Add(ReadOnlySpan<byte> record, StoreSegment segment, ByteBuffer output)
     {

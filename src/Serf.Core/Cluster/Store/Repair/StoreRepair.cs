@@ -170,6 +170,13 @@ internal sealed class StoreRepair(
         Changed?.Invoke();
     }
 
+    /// <summary>Asserts that no damage is overlooked, and that no reader waits in vain.</summary>
+    public void Verify()
+    {
+        Invariant.Holds(HasDamage == segments.Exists(static segment => segment.Damage is not null));
+        Invariant.Holds(HasDamage || _waiting.Count == 0, "readers wait only while a file is damaged");
+    }
+
     private bool TryWrite(int index, DamagedSegment damage)
     {
         StoreSegment place = segments[index];

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Primitives;
 
 namespace Serf.Cluster.Store.Replication;
 
@@ -67,14 +68,34 @@ internal sealed class BlockChecksums
         }
     }
 
-    internal void DropBefore(ulong block)
+    /// <summary>The sum over a block and all later ones.</summary>
+    internal ulong TotalFrom(ulong block)
     {
-        int count = IndexFrom(block);
-        for (int index = 0; index < count; index++)
+        ulong total = Total;
+        for (int index = 0; index < Count && _sums[index].Block < block; index++)
         {
-            Total = unchecked(Total - _sums[index].Sum);
+            total = unchecked(total - _sums[index].Sum);
         }
 
-        _sums.RemoveRange(0, count);
+        return total;
+    }
+
+    internal void DropBefore(ulong block)
+    {
+        Total = TotalFrom(block);
+        _sums.RemoveRange(0, IndexFrom(block));
+    }
+
+    /// <summary>Asserts that the blocks are in order, and that they add up to the total.</summary>
+    internal void Verify()
+    {
+        ulong total = 0;
+        for (int index = 0; index < Count; index++)
+        {
+            Invariant.Holds(index == 0 || _sums[index - 1].Block < _sums[index].Block);
+            total = unchecked(total + _sums[index].Sum);
+        }
+
+        Invariant.Holds(total == Total);
     }
 }

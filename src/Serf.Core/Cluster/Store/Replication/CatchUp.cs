@@ -285,6 +285,28 @@ internal sealed class CatchUp(
         Finish(now);
     }
 
+    public override void Verify()
+    {
+        Invariant.Holds(_held.Count <= Limits.StoreHeldCountMax);
+        if (IsBehind)
+        {
+            Invariant.Holds(IsFetching || _giveUpAt != Instant.Never, "a node that is behind fetches, or will give up");
+        }
+        else
+        {
+            Invariant.Holds(_held.Count == 0 && _waitingCalls.Count == 0, "nothing waits for a node that is current");
+        }
+
+        if (_transfer is { } transfer)
+        {
+            transfer.Verify();
+            Invariant.Holds(transfer.UnwrittenCount is >= 0 and <= UnwrittenCountMax);
+            Invariant.Holds(
+                transfer.IsAsked || transfer.UnwrittenCount > 0 || _giveUpAt != Instant.Never,
+                "a transfer waits for the peer, for the disk, or for its end");
+        }
+    }
+
     // If events wait for an earlier one of their sender, another peer takes the place of a silent one.
     private bool MayReplace(StoreTransfer current, Instant now) =>
         !IsBehind && reorderBuffer.Count > 0 && now >= current.StalledAt && !fetcher.IsFlowing(now);
@@ -389,6 +411,7 @@ internal sealed class CatchUp(
     private void AskForNext(Instant now)
     {
         StoreTransfer transfer = _transfer!;
+        Invariant.Holds(!transfer.IsAsked, "a transfer asks for one piece at a time");
         if (members.Find(transfer.Peer.Node.Span) is not { } member)
         {
             _giveUpAt = now;

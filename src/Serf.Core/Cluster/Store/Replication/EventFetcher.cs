@@ -72,6 +72,17 @@ internal sealed class EventFetcher(
         DueAt = _queued.Count == 0 ? Instant.Never : now + _interval;
     }
 
+    public override void Verify()
+    {
+        Invariant.Holds(_queued.Count == 0 || DueAt != Instant.Never, "a queued request will be sent");
+        foreach (RangeRequest request in _open)
+        {
+            // The events of an answered request may still wait for a search in the store.
+            bool awaitsResponse = request.Fetch is { IsClosed: false };
+            Invariant.Holds(awaitsResponse == (request.OverdueAt != Instant.Never));
+        }
+    }
+
     /// <summary>Takes a member's answer, even if the part that has asked has turned to another member.</summary>
     public void HandleResponse(in StoreResponse piece, Instant now)
     {

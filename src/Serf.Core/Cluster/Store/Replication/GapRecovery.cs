@@ -111,6 +111,8 @@ internal sealed class GapRecovery(
         }
     }
 
+    public override void Verify() => reorderBuffer.Verify();
+
     /// <summary>
     /// The disk has refused an event. That may have been an event that the search found, so discard earlier
     /// answers.

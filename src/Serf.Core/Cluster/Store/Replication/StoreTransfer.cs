@@ -56,4 +56,15 @@ internal sealed class StoreTransfer(StoreDigest peer)
 
         return next > from;
     }
+
+    /// <summary>Asserts that the ranges are in order, and that each time is in one of them at most.</summary>
+    public void Verify()
+    {
+        ulong end = 0;
+        foreach ((ulong from, ulong to) in Ranges)
+        {
+            Invariant.Holds(end <= from && from < to);
+            end = to;
+        }
+    }
 }

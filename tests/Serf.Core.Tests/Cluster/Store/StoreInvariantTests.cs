@@ -1,0 +1,79 @@
+using System;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Repair;
+using Serf.Primitives;
+using Serf.Simulation.Stores;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Store;
+
+/// <summary>Wrong state fails an assertion, and no input does.</summary>
+public class StoreInvariantTests
+{
+    private const long Now = 1_800_000_000_000;
+
+    private readonly MemoryDirectory _folder = new();
+
+    [Fact]
+    public void Sums_that_are_in_the_wrong_block_are_found()
+    {
+        EventStore store = Open();
+        UserEvent[] events = [.. Enumerable.Range(1, 3000).Select(Event)];
+        Assert.Null(store.Append(events, Now));
+        store.Verify();
+
+        store.Sums.Subtract(0, events[0].Id.Mixed);
+        store.Sums.Add(1, events[0].Id.Mixed);
+
+        Assert.Throws<InvariantException>(store.Verify);
+    }
+
+    [Fact]
+    public void Unsent_events_beyond_the_end_of_the_store_are_found()
+    {
+        EventStore store = Open();
+        Assert.Null(store.SetUnsent(new UnsentRange(store.End + 1)));
+
+        Assert.Throws<InvariantException>(store.Verify);
+        Open().Verify();
+    }
+
+    [Fact]
+    public void A_file_whose_chunks_do_not_cover_it_is_found()
+    {
+        StoreSegment segment = new(first: 0, isPacked: false);
+        segment.Add(20, new RecordContent(Event(1).Id, Now, IsEvent: true));
+        segment.Verify();
+
+        segment.Size++;
+
+        Assert.Throws<InvariantException>(segment.Verify);
+    }
+
+    [Fact]
+    public void A_change_of_the_sums_that_the_node_has_not_learned_is_found()
+    {
+        ClusterWorld world = new(51);
+        SerfHost host = world.Add("n0", ClusterWorld.Plain, store: _folder);
+        host.BeginEvent("first", "");
+        world.Run(10);
+        host.Serf.Verify();
+
+        Assert.Null(host.Store!.Append([Event(9)], Now));
+        Assert.NotNull(host.Store.TakeStatus());
+        host.BeginEvent("second", "");
+        world.Run(1);
+
+        Assert.Contains(
+            "copy of the sums", Assert.Throws<InvariantException>(host.Serf.Verify).Message, StringComparison.Ordinal);
+    }
+
+    private static UserEvent Event(int time) => new((ulong)time, ByteString.FromText("deploy"), null, coalesce: false);
+
+    private EventStore Open() =>
+        StoreLoader.Open(_folder, new StoreOptions { Node = ByteString.FromText("web1") }, new ListLog([]));
+}
