@@ -1,6 +1,8 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
@@ -70,6 +72,23 @@ public class StoreInvariantTests
 
         Assert.Contains(
             "copy of the sums", Assert.Throws<InvariantException>(host.Serf.Verify).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_history_entry_that_is_longer_than_a_record_is_cut()
+    {
+        // The audit of a retry names the queues of all its jobs.
+        string queues = string.Join(", ", Enumerable.Range(0, 8).Select(number => new string('q', 9000) + number));
+        using ByteBuffer record = new();
+        EventStore store = Open();
+
+        AuxiliaryRecords.Write(new HistoryEntry(Now, "retry-jobs", queues, Detail: queues), record);
+
+        Assert.Null(store.AddNotes(record.Written));
+        List<HistoryEntry> entries = [];
+        HistoryCursor place = default;
+        Assert.True(Open().ReadNext(ref place, since: 0, entries));
+        Assert.Equal(new HistoryEntry(Now, "retry-jobs", queues[..16384], Detail: queues[..16384]), entries.Single());
     }
 
     private static UserEvent Event(int time) => new((ulong)time, ByteString.FromText("deploy"), null, coalesce: false);

@@ -11,6 +11,10 @@ namespace Serf.Cluster.Store.Format;
 /// </summary>
 internal static class AuxiliaryRecords
 {
+    // Bytes of the name and of the detail of a history entry. Clients choose some of them, and the entry must fit
+    // into a record.
+    private const int TextSizeMax = StoreRecord.BodySizeMax / 4;
+
     /// <summary>Adds the record of a handler's run.</summary>
     public static void Write(EventId id, HandlerResult result, ByteBuffer output)
     {
@@ -29,8 +33,8 @@ internal static class AuxiliaryRecords
         int start = StoreRecord.Begin(kind, output);
         Varint.Write((ulong)entry.At, output);
         Varint.WriteText(ByteText.ToBytes(entry.Kind), output);
-        Varint.WriteText(ByteText.ToBytes(entry.Name), output);
-        Varint.WriteText(ByteText.ToBytes(entry.Detail), output);
+        Varint.WriteText(Shorten(entry.Name), output);
+        Varint.WriteText(Shorten(entry.Detail), output);
         if (entry.IsOfQuery)
         {
             Varint.Write(entry.QueryTime, output);
@@ -116,5 +120,11 @@ internal static class AuxiliaryRecords
         }
 
         return parts.IsDamaged ? null : entry;
+    }
+
+    private static ReadOnlySpan<byte> Shorten(string text)
+    {
+        byte[] bytes = ByteText.ToBytes(text);
+        return bytes.AsSpan(0, Math.Min(bytes.Length, TextSizeMax));
     }
 }
