@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
+using System.IO.Hashing;
 using System.Linq;
+using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
@@ -89,6 +91,31 @@ public class StoreInvariantTests
         HistoryCursor place = default;
         Assert.True(Open().ReadNext(ref place, since: 0, entries));
         Assert.Equal(new HistoryEntry(Now, "retry-jobs", queues[..16384], Detail: queues[..16384]), entries.Single());
+    }
+
+    [Theory]
+    [InlineData(63, true)]
+    [InlineData(64, false)]
+    public void A_table_with_more_events_than_a_file_can_count_is_damaged(int chunkCount, bool isRead)
+    {
+        using ByteBuffer table = new();
+        ulong[] chunk = [1, Limits.StoreChunkSizeMax, Limits.StoreChunkSizeMax];
+        ulong[] numbers = [Now, 1, (ulong)chunkCount, .. Enumerable.Repeat(chunk, chunkCount).SelectMany(one => one), 0];
+        Array.ForEach(numbers, number => Varint.Write(number, table));
+
+        Assert.Equal(
+            isRead,
+            SegmentPacker.TryReadTable(table.Written, Crc32.HashToUInt32(table.Written), new(0, isPacked: true)));
+    }
+
+    [Theory]
+    [InlineData((ulong)long.MaxValue, true)]
+    [InlineData(long.MaxValue + 1UL, false)]
+    public void A_head_with_a_position_that_no_file_can_have_is_damaged(ulong start, bool isRead)
+    {
+        byte[] head = Encoding.ASCII.GetBytes($"serf event store 1\nnode 61\nfloor 1\nstart {start}\n");
+
+        Assert.Equal(isRead, StoreHeader.Parse(head) is not null);
     }
 
     private static UserEvent Event(int time) => new((ulong)time, ByteString.FromText("deploy"), null, coalesce: false);

@@ -133,7 +133,8 @@ internal static class SegmentPacker
                 RawSize = (int)parts.Number(Limits.StoreChunkSizeMax),
                 FirstIndex = segment.Count,
             };
-            segment.AddPacked(chunk, (int)parts.Number((ulong)chunk.RawSize));
+            int eventCountMax = Math.Min(chunk.RawSize, int.MaxValue - segment.Count);
+            segment.AddPacked(chunk, (int)parts.Number((ulong)eventCountMax));
             offset += chunk.Size;
         }
 

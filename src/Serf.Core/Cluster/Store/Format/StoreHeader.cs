@@ -206,7 +206,8 @@ internal sealed class StoreHeader
                 Floor = Time(time);
                 break;
             case ["start", string position]:
-                Start = Number(position);
+                // The name of a file has no higher position.
+                Start = (ulong)long.Parse(position, NumberStyles.None, CultureInfo.InvariantCulture);
                 break;
             case ["finished", string time]:
                 FinishedEnd = Time(time);
