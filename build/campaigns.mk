@@ -136,7 +136,7 @@ eviction: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/se
 
 rolling: JOB_COUNT := 10000
 rolling: prerequisites-partition packages $(if $(SERF_BINARY),,out/serf) ## restart and kill a web application under requests and jobs: JOB_COUNT=10000
-	sh tests/rolling/run.sh '$(or $(SERF_BINARY),out/serf)' out/packages '$(VERSION)' '$(JOB_COUNT)'
+	sh tests/system/rolling/run.sh '$(or $(SERF_BINARY),out/serf)' out/packages '$(VERSION)' '$(JOB_COUNT)'
 
 containers: out/serf ## test the image, the Compose file and the Kubernetes manifests with podman; needs root
 	sh tests/system/containers/run.sh out/serf

@@ -4,9 +4,10 @@
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
+repository=$here/../../..
 serf=$(realpath "$1")
 packages=$(realpath "$2")
-discovery=$(sed -n 's/.*"Microsoft.Extensions.ServiceDiscovery" Version="\([^"]*\)".*/\1/p' "$here/../../Directory.Packages.props")
+discovery=$(sed -n 's/.*"Microsoft.Extensions.ServiceDiscovery" Version="\([^"]*\)".*/\1/p' "$repository/Directory.Packages.props")
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 trap 'exit 1' INT TERM
@@ -40,5 +41,5 @@ cat >"$folder/web/web.csproj" <<END
 </Project>
 END
 (cd "$folder/web" && dotnet build -o ../bin --nologo -v quiet -warnaserror -p:NuGetAudit=false)
-export PYTHONPATH="$here/../system"
-sh "$here/../../build/isolated.sh" python3 -B "$here/scenario.py" "$serf" "$folder/bin/web.dll" "$4"
+export PYTHONPATH="$here/.."
+sh "$repository/build/isolated.sh" python3 -B "$here/scenario.py" "$serf" "$folder/bin/web.dll" "$4"
