@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Results;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
 using Xunit;
@@ -87,6 +89,39 @@ public sealed class FileWorldTests
 
         cluster.Run(130);
         Assert.Equal(1, cluster.Sights["silent source named"]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_deploy_that_is_replaced_during_its_fetch_has_the_result_of_the_newer_one(bool restarts)
+    {
+        FileWorld world = new(seed: 1, []);
+        world.Found(2, static machine => machine.Slot);
+        (SimCluster cluster, FileWorkload files) = (world.Cluster, world.Files);
+        (SimAgent sender, Machine receiver) = (cluster.Machines[0].Agent!, cluster.Machines[1]);
+        cluster.World.Network.Shape(receiver.Slot, rate: 16_000, TimeSpan.Zero);
+        List<EventId> ids = [];
+        foreach (int size in (int[])[1_000_000, 100])
+        {
+            FileSend send = files.Plan(new SentFiles(cluster.Random, size)) with { Coalesces = true };
+            files.Send(sender, send, (id, _) => ids.Add(id));
+            cluster.Run(5);
+        }
+
+        cluster.RunUntil(files.Unfinished);
+        if (restarts)
+        {
+            cluster.Restart(receiver.Agent!, isOrderly: true, downSeconds: 0);
+            cluster.Run(1);
+        }
+
+        List<EventReport> reports = [];
+        receiver.Agent!.Link.Results.Report(ids[0], reports.Add);
+        cluster.Run(2);
+
+        Assert.Equal(1, cluster.Sights["deploy skipped"]);
+        Assert.Equal((ids[1], true), (Assert.Single(reports).ReplacedBy!.Value, reports[0].IsSuccess));
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Gossip;
+using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store;
 using Serf.Primitives;
@@ -192,7 +193,7 @@ internal sealed class FileExchange : NodePart
             if (claim.IsReplaceable && _newest.TryGetValue(claim.Event.MergeName, out EventId newer)
                 && newer.Time > claim.Event.LamportTime)
             {
-                claim.Fail($"skipped, because the newer event {newer} replaces it", isFinal: true);
+                claim.Fail(FailureText.ReplacedBy(newer), isFinal: true);
             }
         }
 

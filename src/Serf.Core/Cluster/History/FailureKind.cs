@@ -38,6 +38,9 @@ internal enum FailureKind : byte
 
     /// <summary>The node has no result of the retry that followed a failed run. It may have succeeded.</summary>
     ResultLost,
+
+    /// <summary>The node has skipped the event while it fetched its files, because a newer one has come.</summary>
+    Replaced,
 }
 
 /// <summary>Groups of <see cref="FailureKind"/>.</summary>

@@ -36,6 +36,7 @@ internal static class FailureText
     private const string RefusalPrefix = "refused: ";
     private const string StopPrefix = "stopped by ";
     private const string ExitPrefix = "exit status ";
+    private const string ReplacedPrefix = "skipped, because the newer event ";
 
     // The first match counts.
     private static readonly (string Prefix, FailureKind Kind)[] _kinds =
@@ -51,6 +52,7 @@ internal static class FailureText
         (Interrupted, FailureKind.Interrupted),
         (NewAgent, FailureKind.NewAgent),
         (ResultLost, FailureKind.ResultLost),
+        (ReplacedPrefix, FailureKind.Replaced),
     ];
 
     public static string Exit(int status) => $"{ExitPrefix}{status}";
@@ -61,6 +63,12 @@ internal static class FailureText
         failure is RefusalPrefix + Unsigned or RefusalPrefix + UnsignedRetry;
 
     public static string StoppedBy(string signer) => StopPrefix + signer;
+
+    public static string ReplacedBy(EventId newer) => $"{ReplacedPrefix}{newer} replaces it";
+
+    /// <returns>The newer event that a failure of the kind <see cref="FailureKind.Replaced"/> names, or null.</returns>
+    public static EventId? ReplacementIn(string failure) => KindOf(failure) == FailureKind.Replaced
+        && EventId.TryParse(failure[ReplacedPrefix.Length..].Split(' ')[0], out EventId newer) ? newer : null;
 
     /// <param name="failure">That of a run; null or empty for success.</param>
     public static FailureKind KindOf(string? failure)

@@ -43,11 +43,35 @@ internal sealed partial class HandlerResultStore
         }
     }
 
+    // An event gives way to a newer one while it is coalesced, or later, while its handlers wait for its files.
+    private static EventId? ReplacementOf(EventRuns entry, EventReport report)
+    {
+        if (report.State == RunState.Merged)
+        {
+            return entry.ReplacedBy;
+        }
+
+        if (report is not { State: RunState.Ended, HasFiles: true, IsOutOfOrder: false })
+        {
+            return null;
+        }
+
+        List<HandlerResult> failures = report.LastResults.FindAll(static result => !result.IsSuccess);
+        if (failures.Count == 0 || failures.Exists(static result => result.Kind != FailureKind.Replaced))
+        {
+            return null;
+        }
+
+        // The text may come from a file. Only a chain of ever later events is sure to end.
+        EventId? newer = FailureText.ReplacementIn(failures[0].Failure);
+        return newer?.Time > entry.Event.LamportTime ? newer : null;
+    }
+
     // A job is never replaced, so the newer event counts only for the other handlers.
     private static EventReport WithReplacement(
-        EventRuns entry, EventReport own, EventReport newer, EventHandling handling) => newer with
+        EventId newerId, EventReport own, EventReport newer, EventHandling handling) => newer with
         {
-            ReplacedBy = entry.ReplacedBy,
+            ReplacedBy = newerId,
             Target = own.Target,
             HasFiles = own.HasFiles || newer.HasFiles,
             HasRunJob = own.HasRunJob,

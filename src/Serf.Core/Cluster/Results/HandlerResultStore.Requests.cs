@@ -37,9 +37,9 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         handlers.Describe(entry.Event, handling =>
         {
             EventReport report = ReportOfHandlers(entry, handling);
-            if (report.State == RunState.Merged)
+            if (ReplacementOf(entry, report) is { } newerId)
             {
-                Report(entry.ReplacedBy, newer => found(WithReplacement(entry, report, newer, handling)));
+                Report(newerId, newer => found(WithReplacement(newerId, report, newer, handling)));
             }
             else
             {
@@ -161,9 +161,9 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
     {
         string? jobRejection = _jobs.Retry(entry.Event.Id, retry);
         EventReport report = ReportOfHandlers(entry, handling);
-        if (report.State == RunState.Merged)
+        if (ReplacementOf(entry, report) is { } id)
         {
-            RetryReplacement(entry, handling, retry, newer => found(WithReplacement(entry, report, newer, handling)));
+            RetryReplacement(id, handling, retry, newer => found(WithReplacement(id, report, newer, handling)));
             return;
         }
 
@@ -197,16 +197,15 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
     }
 
     // A job is never replaced, so a retry of it must not reach the job of the newer event.
-    private void RetryReplacement(
-        EventRuns entry, EventHandling handling, RetryRequest retry, Action<EventReport> found)
+    private void RetryReplacement(EventId newer, EventHandling handling, RetryRequest retry, Action<EventReport> found)
     {
         if (handling.JobCount == 0)
         {
-            Retry(entry.ReplacedBy, retry, found);
+            Retry(newer, retry, found);
         }
         else
         {
-            Report(entry.ReplacedBy, found);
+            Report(newer, found);
         }
     }
 

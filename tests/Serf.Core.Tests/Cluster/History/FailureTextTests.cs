@@ -20,6 +20,7 @@ public sealed class FailureTextTests
     [InlineData("refused: stopped before its start", nameof(FailureKind.StoppedBeforeStart))]
     [InlineData("stopped by anna", nameof(FailureKind.Stopped))]
     [InlineData("the result of the last run is lost", nameof(FailureKind.ResultLost))]
+    [InlineData("skipped, because the newer event 45-6e2a88a565fe01e2 replaces it", nameof(FailureKind.Replaced))]
     [InlineData("the agent ended during the run", nameof(FailureKind.Interrupted))]
     [InlineData("the agent is new since the signing; the earlier one may have begun the command", nameof(FailureKind.NewAgent))]
     public void A_text_of_an_earlier_release_has_its_kind(string text, string kind) =>
