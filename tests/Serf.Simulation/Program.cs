@@ -62,15 +62,30 @@ internal static class Program
         {
             "-all" =>
                 Scenarios.RunMany(seeds, excuses, (seed, sights) => new FullWorld(seed, sights, excuses, logs).Run()),
-            "-files" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new FileWorld(seed, sights, logs).Run()),
+            "-files" => Scenarios.RunMany(seeds, excuses, RunFileWorld),
             "-links" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new LinkWorld(seed, sights, logs).Run()),
             "-overload" =>
                 Scenarios.RunMany(seeds, excuses, (seed, sights) => new OverloadWorld(seed, sights, logs).Run()),
-            "-commands" =>
-                Scenarios.RunMany(seeds, excuses, (seed, sights) => new CommandWorld(seed, sights, logs).Run()),
+            "-commands" => Scenarios.RunMany(seeds, excuses, RunCommandWorld),
             "-once" => OnceWorld.RunMany(seeds.First, seeds.Last),
             _ => null,
         };
+
+        string? RunFileWorld(ulong seed, SortedDictionary<string, int> sights)
+        {
+            FileWorld world = new(seed, sights, logs);
+            string? failure = world.Run();
+            excuses.Add(world.Excuses);
+            return failure;
+        }
+
+        string? RunCommandWorld(ulong seed, SortedDictionary<string, int> sights)
+        {
+            CommandWorld world = new(seed, sights, logs);
+            string? failure = world.Run();
+            excuses.Add(world.Excuses);
+            return failure;
+        }
     }
 
     private static int TraceFullWorlds((ulong First, ulong Last) seeds)

@@ -9,4 +9,7 @@ internal interface ISentEvent
 
     /// <summary>Whether its target includes the machine.</summary>
     bool IsFor(Machine machine);
+
+    /// <summary>Whether the client has given a selected machine a reason not to run it.</summary>
+    bool IsRefusedBy(Machine machine) => false;
 }

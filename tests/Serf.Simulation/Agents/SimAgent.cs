@@ -24,6 +24,9 @@ namespace Serf.Simulation.Agents;
 /// </summary>
 internal sealed class SimAgent : IHandlerLinkHost
 {
+    /// <summary>What an agent writes to its event store is on the disk this much later.</summary>
+    public static readonly TimeSpan SyncTime = TimeSpan.FromSeconds(4);
+
     private readonly bool _expectsPeers;
     private readonly Lane _inbox;
     private Instant _frozenUntil;
@@ -98,6 +101,9 @@ internal sealed class SimAgent : IHandlerLinkHost
     public void Note(string text) => World.Log?.Invoke(Host, LogLevel.Debug, $"simulation: {text}");
 
     public bool WasFrozenSince(Instant since) => _frozenUntil >= since;
+
+    /// <summary>A power failure now might take what was written to the event store at that time.</summary>
+    public bool MayNotHaveSynced(Instant writtenAt) => Now < writtenAt + SyncTime || WasFrozenSince(writtenAt);
 
     /// <summary>A client calls the node.</summary>
     public void Enter(Action<SerfNode> call) => Host.Enter(() => call(Host.Serf));

@@ -6,6 +6,7 @@ using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Faults;
+using Serf.Simulation.Reports;
 using static Serf.Simulation.Agents.Scenarios;
 
 namespace Serf.Simulation.Commands;
@@ -16,6 +17,8 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
     private readonly SimRandom _random = new(seed);
     private SimCluster _cluster = null!;
     private CommandWorkload _commands = null!;
+
+    public ExcuseTally Excuses => _cluster.World.Report.Excuses;
 
     private SimAgent AnyAgent => _cluster.AnyAgent()!;
 

@@ -8,6 +8,7 @@ using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Commands;
 
@@ -15,6 +16,13 @@ namespace Serf.Simulation.Commands;
 /// <param name="bytesPerSecond">How fast it reads.</param>
 internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, double bytesPerSecond) : IOutputSink
 {
+    public const string FollowedRuns = "followed runs";
+
+    /// <summary>The agent was killed before it had kept the output, and the next run was silent.</summary>
+    public static readonly Excuse OutputLostWithAgent = new(
+        nameof(OutputLostWithAgent), "docs/protocol/extensions.md",
+        "the run was interrupted, and its output is missing", FollowedRuns, 0.001);
+
     private const int RoomSize = 100_000;
 
     private readonly Dictionary<string, Reading> _readings = [];
@@ -92,9 +100,15 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
                 ? Math.Min(record.EndOf(last) ?? keptEnd, keptEnd)
                 : record.EndOf(last) ?? 0;
 
-            // A killed handler has printed all bytes, the agent has not kept them, and the next run was silent.
+            cluster.World.Report.Excuses.Count(FollowedRuns);
+            if (ReadingOf(node, machine).HasReached(end))
+            {
+                return;
+            }
+
             bool isSilent = record.Size is null && report.Results.All(static result => result is { Output: [], IsShortened: false });
-            Require(isSilent || ReadingOf(node, machine).HasReached(end) ? null : $"the report of {node} comes before the end of its {end} bytes");
+            Require(isSilent ? null : $"the report of {node} comes before the end of its {end} bytes");
+            cluster.World.Report.Excuses.Use(OutputLostWithAgent);
         }
     }
 

@@ -75,5 +75,8 @@ internal sealed record SentCommand(int Number, int Size, double Seconds) : ISent
 
     public bool IsFor(Machine machine) => Nodes.Length == 0 || Nodes.Contains(machine.Slot);
 
+    public bool IsRefusedBy(Machine machine) =>
+        !IsBuild && (!machine.AllowsCommands || Excluded.Contains(machine.Slot) || Stop is not null);
+
     public override string ToString() => $"{(IsBuild ? Build : "command")} {Number}";
 }

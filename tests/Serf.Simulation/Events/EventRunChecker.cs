@@ -4,26 +4,39 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Checkers;
 using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Events;
 
 /// <summary>
 /// The promises to ordinary handlers (<c>docs/event-handlers.md#event-store</c>). A handler runs for each accepted
-/// event that selects its node, and for no other. It runs again after a success only if the power has failed.
+/// event that selects its node, if that node had joined or the sender listed it, and for no event that does not select
+/// it. It runs again after a success only if the power has failed. A missing run needs one of the
+/// <see cref="EventExcuses"/>.
 /// </summary>
-internal sealed class EventRunChecker(SimCluster cluster) : AgentObserver
+internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals) : AgentObserver
 {
-    // The events that each machine has received, and those for which a handler does not run again by itself.
-    private readonly HashSet<(Machine Machine, int Send)> _received = [];
+    // The Lamport time under which each machine has received an event.
+    private readonly Dictionary<(Machine Machine, int Send), ulong> _received = [];
+
+    // When it has received those events that no power failure can have taken since.
+    private readonly Dictionary<(Machine Machine, int Send), Instant> _stored = [];
+
+    // The events for which a handler does not run again by itself.
     private readonly HashSet<(Machine Machine, int Send, string Handler)> _over = [];
     private readonly Dictionary<Machine, Instant> _powerLostAt = [];
-    private readonly HashSet<Machine> _founders = [];
-    private readonly List<(SentEvent Send, Machine Sender)> _accepted = [];
+    private readonly Dictionary<(Machine Machine, string Handler), Instant> _progressLostAt = [];
+    private readonly HashSet<Machine> _vanished = [];
+    private readonly List<Debt> _debts = [];
 
     public List<SentEvent> Sends { get; } = [];
+
+    private ExcuseTally Excuses => cluster.World.Report.Excuses;
 
     /// <returns>Null for an event of another workload.</returns>
     public SentEvent? SendOf(UserEvent userEvent) =>
@@ -32,50 +45,66 @@ internal sealed class EventRunChecker(SimCluster cluster) : AgentObserver
             : null;
 
     /// <summary>The client is told that the event is sent.</summary>
-    public void Accept(SentEvent send, SimAgent agent)
+    public void Accept(SentEvent send, SimAgent agent, EventId id)
     {
-        // Such an event is never sent if a new node is the sender's first peer
-        // (docs/protocol/extensions.md#early-events).
-        bool mayBeEarly = !_founders.Contains(agent.Machine) && agent.Host.Serf.Swim.AliveCount == 1;
-        if (!mayBeEarly && !send.IsForged)
+        if (!send.IsForged)
         {
-            _accepted.Add((send, agent.Machine));
+            List<Machine> debtors = [.. cluster.Present.Where(machine => send.IsFor(machine)
+                && (arrivals.HasJoined(machine) || StatusOf(machine, agent) != MemberStatus.None))];
+            cluster.See("event owed by a new machine", debtors.Exists(static machine => !machine.IsFounder));
+            _debts.Add(new Debt(send, id.Time, agent.Now, agent.Machine, !arrivals.HasJoined(agent.Machine), debtors));
         }
     }
 
+    /// <param name="counts">The excuses go into the report.</param>
     /// <returns>Null, or a run that is still owed.</returns>
-    public string? Unhandled()
+    public string? Unhandled(bool counts)
     {
-        // Acceptance means one disk, which may have gone with its machine.
-        foreach ((SentEvent send, _) in _accepted.Where(static one => !one.Sender.IsRetired))
+        HashSet<(Excuse Excuse, Machine Cause)> used = [];
+        foreach (Debt debt in _debts)
         {
-            foreach (Machine machine in cluster.Present.Where(
-                machine => send.IsFor(machine) && _founders.Contains(machine)))
+            foreach (Machine machine in debt.Debtors.Where(static machine => !machine.IsRetired))
             {
-                if (machine.HandlersOf(send.Name).Find(handler => !IsOver(machine, send, handler)) is { } late)
+                List<string> handlers = machine.HandlersOf(debt.Send.Name);
+                foreach (string handler in handlers.Where(one => !IsOver(machine, debt.Send, one)))
                 {
-                    return $"{machine} has not finished {late} for {send}";
+                    if (ExcuseFor(debt, machine, handler) is not { } excuse)
+                    {
+                        return $"{machine} has not finished {handler} for {debt.Send} of {debt.Sender}";
+                    }
+
+                    used.Add(excuse);
                 }
             }
         }
 
-        return null;
-    }
-
-    // A machine that joins later does not get the earlier events.
-    public override void OnAgentStarted(SimAgent agent)
-    {
-        if (!cluster.World.Chaos.IsOn && Sends.Count == 0)
+        if (counts)
         {
-            _founders.Add(agent.Machine);
+            used.ToList().ForEach(one => Excuses.Use(one.Excuse));
         }
+
+        return null;
     }
 
     public override void OnAgentEnding(SimAgent agent, bool isPowerLost)
     {
         if (isPowerLost)
         {
-            _powerLostAt[agent.Machine] = agent.Now;
+            NotePowerFailure(agent);
+        }
+
+        if (agent.Machine.IsRetired && agent.IsKilled)
+        {
+            Excuses.Count(EventExcuses.VanishedMachines);
+            _vanished.Add(agent.Machine);
+        }
+        else if (agent.Machine.IsRetired)
+        {
+            Excuses.Count(EventExcuses.RetiredMachines);
+            foreach (Debt debt in _debts.Where(debt => debt.Sender == agent.Machine))
+            {
+                debt.Heirs.AddRange(cluster.Agents.Where(other => WasUndisturbed(agent, other, debt.AcceptedAt)));
+            }
         }
     }
 
@@ -83,7 +112,8 @@ internal sealed class EventRunChecker(SimCluster cluster) : AgentObserver
     {
         if (SendOf(userEvent) is { } send)
         {
-            _received.Add((agent.Machine, send.Number));
+            _received[(agent.Machine, send.Number)] = userEvent.LamportTime;
+            _stored.TryAdd((agent.Machine, send.Number), agent.Now);
         }
     }
 
@@ -96,19 +126,29 @@ internal sealed class EventRunChecker(SimCluster cluster) : AgentObserver
 
         Instant lostAt = _powerLostAt.GetValueOrDefault(run.Machine, Instant.LongAgo);
         List<SimRun> earlier = run.Machine.Runs.FindAll(other => other.Handler == run.Handler);
-        bool isDone = earlier.Exists(
-            other => other.HasSucceeded && other.SeenAt > lostAt && other.SeenAt != Instant.Never && other.IsOf(send));
+        List<SimRun> successes =
+            earlier.FindAll(other => other.HasSucceeded && other.SeenAt != Instant.Never && other.IsOf(send));
         SimHost host = run.Agent.Host;
         host.Require(send.IsForged || !send.IsFor(run.Machine) ? $"{run.Handler} runs for {send}, and must not" : null);
         host.Require(earlier.Exists(static other => other.IsAlive) ? $"two runs of {run.Handler} overlap" : null);
-        host.Require(isDone ? $"{run.Handler} runs for {send} again, although it has succeeded" : null);
+        host.Require(successes.Exists(other => other.SeenAt > lostAt || IsSynced(other))
+            ? $"{run.Handler} runs for {send} again, although it has succeeded"
+            : null);
+        Excuses.Count(NodeExcuses.Runs);
+        if (successes.Count > 0)
+        {
+            Excuses.Use(NodeExcuses.AgainAfterPowerFailure);
+        }
     }
 
     public override void OnOutcome(
         SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
     {
-        if (SendOf((UserEvent)invocation.Event) is { } send && isOver)
+        UserEvent userEvent = (UserEvent)invocation.Event;
+        if (SendOf(userEvent) is { } send && isOver)
         {
+            // A handler that is behind may read an event from the store before the node delivers it.
+            _received.TryAdd((agent.Machine, send.Number), userEvent.LamportTime);
             _over.Add((agent.Machine, send.Number, handler));
             cluster.See("forged event refused", outcome.Kind.IsRefusal);
             agent.Host.Require(
@@ -116,10 +156,91 @@ internal sealed class EventRunChecker(SimCluster cluster) : AgentObserver
         }
     }
 
-    // Of events that are coalesced, a node skips all but the one that it takes for the newest.
-    private bool IsOver(Machine machine, SentEvent send, string handler) =>
-        _over.Contains((machine, send.Number, handler))
-        || (send.Name == SentEvent.Coalesced && _received.Contains((machine, send.Number)) && Sends.Exists(other =>
-            other.Role == send.Role && other.Nodes.SequenceEqual(send.Nodes)
-                && _over.Contains((machine, other.Number, handler))));
+    private static MemberStatus StatusOf(Machine machine, SimAgent agent) =>
+        agent.Host.StatusOf(ByteString.FromText(machine.Name));
+
+    // Its agent has had time to sync the handler's progress.
+    private static bool IsSynced(SimRun run) =>
+        run.SeenAt + SimAgent.SyncTime < run.Agent.EndedAt && !run.Agent.WasFrozenSince(run.SeenAt)
+        && run.Machine.DiskFullUntil < run.SeenAt;
+
+    private void NotePowerFailure(SimAgent agent)
+    {
+        Machine machine = agent.Machine;
+        _powerLostAt[machine] = agent.Now;
+        foreach (SentEvent send in Sends)
+        {
+            if (_stored.TryGetValue((machine, send.Number), out Instant at) && agent.MayNotHaveSynced(at))
+            {
+                _stored.Remove((machine, send.Number));
+            }
+
+            foreach (string handler in machine.HandlersOf(send.Name))
+            {
+                if (!machine.IsFounder && !machine.Checkpoints.HasSynced(handler))
+                {
+                    _progressLostAt[(machine, handler)] = agent.Now;
+                }
+            }
+        }
+    }
+
+    // Nothing but lost packets has kept the sender from passing an event of that time on to this founder.
+    private bool WasUndisturbed(SimAgent sender, SimAgent receiver, Instant since) =>
+        receiver is { IsAvailable: true, Machine.IsFounder: true } && receiver.StartedAt < since
+        && receiver.Machine.DiskFullUntil < since && cluster.CutUntil < since
+        && StatusOf(receiver.Machine, sender) == MemberStatus.Alive;
+
+    /// <returns>Null, or the excuse and the machine that has caused it.</returns>
+    private (Excuse, Machine)? ExcuseFor(Debt debt, Machine machine, string handler)
+    {
+        int number = debt.Send.Number;
+        if (debt.AcceptedAt <= _progressLostAt.GetValueOrDefault((machine, handler), Instant.LongAgo))
+        {
+            return (EventExcuses.EventBeforeFirstProgress, machine);
+        }
+
+        if (machine == debt.Sender || _stored.ContainsKey((machine, number)))
+        {
+            return null;
+        }
+
+        if (debt.Sender.IsRetired && !cluster.Present.Any(one => _stored.ContainsKey((one, number)))
+            && !debt.Heirs.Exists(static heir => heir.IsAvailable))
+        {
+            return _vanished.Contains(debt.Sender)
+                ? (EventExcuses.EventLostWithSender, debt.Sender)
+                : (EventExcuses.EventLostInRetirement, debt.Sender);
+        }
+
+        if (debt.IsEarly && !cluster.Machines.Exists(one => one.IsFounder && _received.ContainsKey((one, number))))
+        {
+            return (EventExcuses.EarlyEventNotSent, debt.Sender);
+        }
+
+        return debt.Time < arrivals.CutoffMaxOf(machine) ? (EventExcuses.EventBelowCutoff, machine) : null;
+    }
+
+    private bool IsOver(Machine machine, SentEvent send, string handler)
+    {
+        if (_over.Contains((machine, send.Number, handler)))
+        {
+            return true;
+        }
+
+        // Of events that are coalesced, a node skips all but the newest.
+        return send.Name == SentEvent.Coalesced && _received.TryGetValue((machine, send.Number), out ulong time)
+            && Sends.Exists(other => other.Role == send.Role && other.Nodes.SequenceEqual(send.Nodes)
+                && _over.Contains((machine, other.Number, handler)) && _received[(machine, other.Number)] >= time);
+    }
+
+    /// <param name="Time">Its Lamport time.</param>
+    /// <param name="IsEarly">The sender had not joined.</param>
+    /// <param name="Debtors">The machines that must run it.</param>
+    private sealed record Debt(
+        SentEvent Send, ulong Time, Instant AcceptedAt, Machine Sender, bool IsEarly, List<Machine> Debtors)
+    {
+        /// <summary>The agents to which the sender could pass it on before it retired.</summary>
+        public List<SimAgent> Heirs { get; } = [];
+    }
 }

@@ -17,8 +17,9 @@ internal sealed class EventWorkload : Workload
     public EventWorkload(SimCluster cluster)
         : base(cluster)
     {
-        _checker = new EventRunChecker(cluster);
-        cluster.Observers.Add(_checker);
+        ArrivalRecord arrivals = new(cluster);
+        _checker = new EventRunChecker(cluster, arrivals);
+        cluster.Observers.AddRange([arrivals, _checker]);
     }
 
     public override void Equip(Machine machine)
@@ -56,14 +57,16 @@ internal sealed class EventWorkload : Workload
             agent.Note($"has sent {send} as {id}: {error ?? "ok"}");
             if (error is null)
             {
-                _checker.Accept(send, agent);
+                _checker.Accept(send, agent, id);
                 Cluster.See("event for some nodes", !send.Target.IsEverybody);
                 Accepted?.Invoke(agent, send, id);
             }
         });
     }
 
-    public override string? Unfinished() => _checker.Unhandled();
+    public override string? Unfinished() => _checker.Unhandled(counts: false);
+
+    public override string? Examine() => _checker.Unhandled(counts: true);
 
     public override void OnRunStarted(SimRun run)
     {

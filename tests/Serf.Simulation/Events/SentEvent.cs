@@ -43,5 +43,7 @@ internal sealed record SentEvent(int Number, string Name) : ISentEvent
     public bool IsFor(Machine machine) => (Nodes.Length == 0 || Nodes.Contains(machine.Slot))
         && (Role is null || machine.Tags[ByteString.FromText(RoleTag).Span].ToString() == Role);
 
+    public bool IsRefusedBy(Machine machine) => IsForged;
+
     public override string ToString() => $"{Name} {Number}";
 }

@@ -26,9 +26,6 @@ internal sealed class FullWorld(
     private const int SpareCount = 2;
     private const double ChaosSeconds = 20;
 
-    // Each set of files that was lost with its machine takes three attempts of two minutes.
-    private const double RecoverySecondsMax = 3600;
-
     /// <summary>The <see cref="SimWorld.Trace"/> of a run that has passed.</summary>
     public ulong Trace { get; private set; }
 
@@ -74,6 +71,8 @@ internal sealed class FullWorld(
             new KeptWorkload(cluster) { IsSigned = random.Below(2) == 0 },
         ];
         WaitingClients clients = new(cluster);
+        RecoveryChecker recovery = new(cluster);
+        cluster.Observers.Add(recovery);
         workloads.ForEach(workload => workload.Accepted = clients.Await);
         while (cluster.Machines.Count < count + SpareCount)
         {
@@ -121,10 +120,8 @@ internal sealed class FullWorld(
         excuses.Add(cluster.World.Report.Excuses);
         Trace = cluster.World.Trace;
 
-        void AwaitRest() => cluster.RunUntil(
+        void AwaitRest() => recovery.Await(
             () => cluster.Unsettled() ?? clients.Unfinished()
-                ?? workloads.Select(static workload => workload.Unfinished()).OfType<string>().FirstOrDefault(),
-            RecoverySecondsMax,
-            step: 1);
+                ?? workloads.Select(static workload => workload.Unfinished()).OfType<string>().FirstOrDefault());
     }
 }

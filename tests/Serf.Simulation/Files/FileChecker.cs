@@ -7,17 +7,30 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Files;
 
 /// <summary>The promises about the files of events.</summary>
 internal sealed class FileChecker(SimCluster cluster) : AgentObserver
 {
+    public const string FetchedSets = "sets of files that a node needed";
+
+    /// <summary>No member has had a sound copy within reach. It is counted once for each set of files.</summary>
+    public static readonly Excuse FilesWithoutSource = new(
+        nameof(FilesWithoutSource), "docs/troubleshooting.md",
+        "The nodes with the files are down, have dropped them, or cannot be reached", FetchedSets, 0.12);
+
     // Members know each other again this long after a start or a partition.
     private static readonly TimeSpan _settling = TimeSpan.FromSeconds(20);
 
-    // The events that each handler has received, and not finished.
-    private readonly SortedSet<(int Slot, int Send, string Handler)> _owed = [];
+    // The events that each handler has received and not finished, and since when.
+    private readonly SortedDictionary<(int Slot, int Send, string Handler), Instant> _owed = [];
+
+    // A handler that is behind reads the store, and may finish an event that its node still holds back.
+    private readonly HashSet<(SimAgent Agent, EventId Id, string Handler)> _finished = [];
+    private readonly HashSet<SentFiles> _needed = [];
+    private readonly HashSet<SentFiles> _withoutSource = [];
     private readonly List<Claim> _claims = [];
 
     public List<FileSend> Sends { get; } = [];
@@ -29,18 +42,23 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
 
     /// <returns>Null, or an event that a handler of the machine has received and not finished.</returns>
     public FileSend? OwedBy(Machine machine) =>
-        _owed.Where(run => run.Slot == machine.Slot).Select(run => Sends[run.Send]).FirstOrDefault();
+        _owed.Keys.Where(run => run.Slot == machine.Slot).Select(run => Sends[run.Send]).FirstOrDefault();
 
-    // Events that the store has lost are owed when they come again.
-    public override void OnAgentEnding(SimAgent agent, bool isPowerLost) =>
-        _owed.RemoveWhere(run => isPowerLost && run.Slot == agent.Machine.Slot);
+    // Events that the store may have lost are owed when they come again.
+    public override void OnAgentEnding(SimAgent agent, bool isPowerLost) => _owed
+        .Where(run => isPowerLost && run.Key.Slot == agent.Machine.Slot && agent.MayNotHaveSynced(run.Value))
+        .ToList().ForEach(run => _owed.Remove(run.Key));
 
     public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
     {
         Machine machine = agent.Machine;
         if (!isMerging && SendOf(userEvent) is { } send && send.MayRunOn(machine))
         {
-            machine.HandlersOf(send.Name).ForEach(handler => _owed.Add((machine.Slot, send.Number, handler)));
+            List<string> handlers = machine.HandlersOf(send.Name);
+            foreach (string handler in handlers.Where(one => !_finished.Contains((agent, userEvent.Id, one))))
+            {
+                _owed.TryAdd((machine.Slot, send.Number, handler), agent.Now);
+            }
         }
     }
 
@@ -48,6 +66,11 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
     {
         FileSend? send = SendOf(claim.Event);
         _claims.Add(new(agent.Machine, send, handler, claim, agent.Now));
+        if (send is not null && _needed.Add(send.Files))
+        {
+            cluster.World.Report.Excuses.Count(FetchedSets);
+        }
+
         agent.Host.Require(
             send?.MayRunOn(agent.Machine) == false ? $"it claims the files of {send}, which must not run here" : null);
     }
@@ -84,6 +107,12 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
         if (isOver)
         {
             _owed.Remove((machine.Slot, send.Number, handler));
+            _finished.Add((agent, ((UserEvent)invocation.Event).Id, handler));
+        }
+
+        if (IsWithoutSource(outcome) && _withoutSource.Add(send.Files))
+        {
+            cluster.World.Report.Excuses.Use(FilesWithoutSource);
         }
 
         List<Claim> claims =
@@ -98,8 +127,8 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
             AgentProcesses.StartFailure => ("handler not started", true),
             _ when outcome.IsInterrupted => ("run interrupted", true),
             _ when outcome.Kind.IsRefusal => ("signature refused", send.IsForged),
-            ['s', 'k', 'i', 'p', ..] => ("deploy skipped", IsReplaced(machine, send)),
-            ['n', 'o', ' ', 'l', ..] =>
+            _ when outcome.Kind == FailureKind.Replaced => ("deploy skipped", IsReplaced(machine, send)),
+            _ when IsWithoutSource(outcome) =>
                 ("files lost", !cluster.Agents.Any(other => other != agent && Keeps(other, send, begunAt))),
             string text when text.EndsWith("file_store_size", StringComparison.Ordinal) =>
                 ("store full", IsCrowded(machine, send)),
@@ -114,6 +143,10 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
             ? $"{send} has attempt {invocation.Attempt} after {fetchCount} fetches that ended"
             : null);
     }
+
+    /// <summary>A fetch has given up, because no member has sent anything.</summary>
+    public static bool IsWithoutSource(in RunOutcome outcome) =>
+        outcome.Failure?.StartsWith("no live node has", StringComparison.Ordinal) == true;
 
     /// <returns>Null if a process that starts has exactly the files that were sent, on its disk.</returns>
     public static string? ComplaintAbout(SimRun run, SentFiles files)
@@ -146,7 +179,7 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
         .Where(other => other == send || machine.Files.Uploaded.Contains(other.Files.Id)
             || (machine.Files.Has(other.Files.Id)
                 && (other.Name == FileSend.Job
-                    || _owed.Any(run => run.Slot == machine.Slot && run.Send == other.Number))))
+                    || _owed.Keys.Any(run => run.Slot == machine.Slot && run.Send == other.Number))))
         .Select(static other => other.Files).Distinct().Sum(static files => files.Manifest.Size + 16384);
 
     /// <param name="Send">Null for the claim of a command.</param>

@@ -5,6 +5,7 @@ using Serf.Cluster.Files;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Faults;
+using Serf.Simulation.Reports;
 using static Serf.Simulation.Agents.Scenarios;
 
 namespace Serf.Simulation.Files;
@@ -22,6 +23,8 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
     public FileWorkload Files { get; private set; } = null!;
 
     public SimCluster Cluster => Files.Cluster;
+
+    public ExcuseTally Excuses => Cluster.World.Report.Excuses;
 
     private List<Machine> Machines => Cluster.Machines;
 

@@ -124,6 +124,8 @@ internal sealed record FileSend(
 
     public bool IsFor(Machine machine) => Nodes.Length == 0 || Nodes.Contains(machine.Slot);
 
+    public bool IsRefusedBy(Machine machine) => IsForged;
+
     public bool MayRunOn(Machine machine) => !IsForged && IsFor(machine);
 
     public override string ToString() => $"{Name} {Number} ({Files.Manifest})";

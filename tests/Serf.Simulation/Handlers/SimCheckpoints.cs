@@ -13,6 +13,10 @@ internal sealed class SimCheckpoints(Func<string?> fault, Func<bool> syncFault) 
     /// <summary>Is told when the progress of a handler has reached the disk.</summary>
     public Action<HandlerKey>? Synced { get; init; }
 
+    /// <summary>Some progress of the handler with this command has reached the disk.</summary>
+    public bool HasSynced(string command) =>
+        _files.Exists(file => file.Key.Command == command && file.Synced.Length > 0);
+
     public HandlerCheckpoint Create(HandlerKey key) => new Checkpoint(this, key);
 
     public byte[] Open(HandlerCheckpoint checkpoint, IReadOnlyCollection<HandlerKey> configured)

@@ -6,12 +6,24 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Kept;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Kept;
 
 /// <summary>The five promises of <c>docs/protocol/kept.md#promises</c>, by the simulator's own record of the runs.</summary>
 internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
 {
+    public const string KeptWorlds = "worlds that end with a kept version";
+
+    /// <summary>All machines that have had its files are gone for good, or their handlers have altered them.</summary>
+    public static readonly Excuse KeptFilesLost = new(
+        nameof(KeptFilesLost), "docs/protocol/kept.md",
+        "only the sender and the nodes that have run a version hold them", KeptWorlds, 0.05);
+
+    /// <summary>The last run of a handler for the kept version has failed, and is not repeated.</summary>
+    public static readonly Excuse KeptRunFailed = new(
+        nameof(KeptRunFailed), "docs/protocol/kept.md", "skipped, so a failed handler does not loop", KeptWorlds, 0.05);
+
     private static readonly ByteString _name = ByteString.FromText(KeptRelease.Name);
 
     // For each agent: the serial that all other agents have had on their disks since its start.
@@ -46,11 +58,10 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
         SimRun? last = _last.GetValueOrDefault(KeyOf(run.Machine, run.Handler));
         cluster.See("kept: node caught up", isRecord);
 
-        // A node that has reached no member for a minute goes on with what it knows.
-        bool hasWaited = run.StartedAt - run.Agent.StartedAt >= TimeSpan.FromMinutes(1);
+        // A node goes on with what it knows if it reaches no member for a minute, but no fault here lasts that long.
         run.Agent.Host.Require(
             isRecord && !release.HasSucceeded ? $"it runs {release}, whose rollout has not succeeded"
-            : release.Serial < _floors[run.Agent] && !hasWaited ? $"it runs {release}, although all members had a later"
+            : release.Serial < _floors[run.Agent] ? $"it runs {release}, although all members had a later"
             : last is not null && ReleaseOf(last).Serial > release.Serial ? $"it goes back to {release}"
             : last is { HasSucceeded: true } && last.Agent == run.Agent && ReleaseOf(last).Version == release.Version
                 ? $"it runs {release} again"
@@ -75,8 +86,9 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
     public static void CheckConfirmed(KeptRelease release) => release.Confirmed.ForEach(machine => Scenarios.Require(
         SerialOn(machine) < release.Serial && machine.WipeCount == 0 ? $"{machine} confirms {release} too early" : null));
 
+    /// <param name="counts">The excuses go into the report.</param>
     /// <returns>Null if all nodes have the same record, and their handlers and tags are up to date.</returns>
-    public string? Unfinished()
+    public string? Unfinished(bool counts)
     {
         List<Machine> machines = [.. cluster.Present.Where(static one => one.Release.IsAtLeast119)];
         ulong serial = machines.Select(SerialOn).DefaultIfEmpty().Max();
@@ -92,8 +104,21 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
         }
 
         KeptRelease? kept = Releases.Find(one => one.Serial == serial);
-        return kept is { HasSucceeded: false } ? $"{kept} is kept, and has not succeeded"
-            : machines.Select(machine => Unfinished(machine, kept)).OfType<string>().FirstOrDefault();
+        if (kept is { HasSucceeded: false })
+        {
+            return $"{kept} is kept, and has not succeeded";
+        }
+
+        HashSet<Excuse> used = [];
+        string? complaint =
+            machines.Select(machine => Unfinished(machine, kept, used)).OfType<string>().FirstOrDefault();
+        if (counts && kept is not null)
+        {
+            cluster.World.Report.Excuses.Count(KeptWorlds);
+            used.ToList().ForEach(cluster.World.Report.Excuses.Use);
+        }
+
+        return complaint;
     }
 
     private static (Machine, object, string) KeyOf(Machine machine, string handler) =>
@@ -107,7 +132,7 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
 
     private KeptRelease ReleaseOf(SimRun run) => Releases.Single(one => one.Serial == run.Event.Keep!.Serial);
 
-    private string? Unfinished(Machine machine, KeptRelease? kept)
+    private string? Unfinished(Machine machine, KeptRelease? kept, HashSet<Excuse> used)
     {
         List<SimRun?> runs =
             machine.HandlersOf(KeptRelease.Name).ConvertAll(handler => _last.GetValueOrDefault(KeyOf(machine, handler)));
@@ -122,22 +147,48 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
             return null;
         }
 
-        if (kept.Files is { } files && !cluster.Present.Any(one => one.Files.HasWhole(files)))
+        if (kept.Files is { } files && !cluster.Present.Any(one => one.Files.HasWhole(files))
+            && cluster.Present.FirstOrDefault(one => MustHaveFiles(one, kept)) is { } holder)
         {
-            // Only the sender and the nodes that have run a version have its files.
-            bool isLost = !cluster.Present.Any(one => one.Files.IsAlteredByHandler == false && one.Runs.Exists(
-                run => run.Event.Keep?.Serial == kept.Serial && kept.Confirmed.Contains(one)));
-            return isLost ? null : $"the files of {kept} are dropped";
+            return $"{holder} has dropped the files of {kept}";
         }
 
-        // A node stays where a later rollout, or the failure of this one, has left it.
-        bool IsCurrent(SimRun? run) => run is not null && (ReleaseOf(run).Serial >= kept.Serial
-            || (run.HasSucceeded && (ReleaseOf(run).Version == kept.Version || HasLater(ReleaseOf(run).Version))));
-        bool HasLater(int version) => Releases.Exists(one => one.Version == version && one.Serial > kept.Serial);
-        return !runs.TrueForAll(IsCurrent) ? $"{machine} has not run {kept}"
-            : runs.TrueForAll(run => run!.HasSucceeded && run.Agent == machine.Agent && ReleaseOf(run) == kept)
-                && tag != kept.Label && !Releases.Exists(one => one.Serial > kept.Serial)
-                ? $"{machine} has {kept}, and shows '{tag}'"
+        if (!runs.TrueForAll(run => IsCurrent(run, kept)))
+        {
+            if (kept.Files is null || cluster.Present.Any(one => one.Files.HasWhole(kept.Files)))
+            {
+                return $"{machine} has not run {kept}";
+            }
+
+            used.Add(KeptFilesLost);
+            return null;
+        }
+
+        if (runs.Exists(run => !run!.HasSucceeded && ReleaseOf(run) == kept))
+        {
+            used.Add(KeptRunFailed);
+        }
+
+        bool hasKept =
+            runs.TrueForAll(run => run!.HasSucceeded && run.Agent == machine.Agent && ReleaseOf(run) == kept);
+        return hasKept && tag != kept.Label && !Releases.Exists(one => one.Serial > kept.Serial)
+            ? $"{machine} has {kept}, and shows '{tag}'"
             : null;
+    }
+
+    private static bool MustHaveFiles(Machine machine, KeptRelease kept) => !machine.Files.IsAlteredByHandler
+        && (machine == kept.Sender || machine.Runs.Exists(run => run.Event.Keep?.Serial == kept.Serial));
+
+    // A node stays where a later rollout, or the failure of this one, has left it.
+    private bool IsCurrent(SimRun? run, KeptRelease kept)
+    {
+        if (run is null)
+        {
+            return false;
+        }
+
+        KeptRelease last = ReleaseOf(run);
+        return last.Serial >= kept.Serial
+            || (run.HasSucceeded && Releases.Exists(one => one.Version == last.Version && one.Serial >= kept.Serial));
     }
 }

@@ -11,7 +11,7 @@ namespace Serf.Simulation.Kept;
 
 /// <summary>One rollout of the kept name. Rollouts with the same version have the same payload and files.</summary>
 /// <param name="Files">Null for none.</param>
-internal sealed record KeptRelease(int Version, SentFiles? Files, ulong Serial, bool IsSigned)
+internal sealed record KeptRelease(int Version, SentFiles? Files, ulong Serial, bool IsSigned, Machine Sender)
 {
     public const string Name = "site";
 

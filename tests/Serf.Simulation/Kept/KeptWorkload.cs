@@ -76,7 +76,8 @@ internal sealed class KeptWorkload : Workload
             again?.Version ?? earlier.Count,
             again is not null ? again.Files : Random.Below(2) == 0 ? new SentFiles(Random, 1 + Random.Below(9000)) : null,
             serial,
-            IsSigned);
+            IsSigned,
+            agent.Machine);
         List<ByteString> nodes = [.. agent.Host.Serf.Members()
             .Where(static one => one.Status == MemberStatus.Alive && KeptRelease.Selects(one.Tags))
             .Select(static one => one.Name)];
@@ -99,7 +100,9 @@ internal sealed class KeptWorkload : Workload
     }
 
     public override string? Unfinished() =>
-        _openCount > 0 ? "a kept rollout is in progress" : Cluster.Unsettled() ?? _checker.Unfinished();
+        _openCount > 0 ? "a kept rollout is in progress" : Cluster.Unsettled() ?? _checker.Unfinished(counts: false);
+
+    public override string? Examine() => _checker.Unfinished(counts: true);
 
     public override void OnRunStarted(SimRun run)
     {

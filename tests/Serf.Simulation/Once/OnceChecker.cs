@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Members;
+using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Simulation.Nodes;
 using Serf.Simulation.Reports;
@@ -34,6 +35,12 @@ internal sealed class OnceChecker
         nameof(OnceVotersReset), "docs/commands.md", "Make the live members the voters, when most are gone for good.",
         Examinations, 0.15);
 
+    /// <summary>No voter has vanished, but faults have kept the voters from removing one that retired.</summary>
+    public static readonly Excuse OnceResetAfterRetirement = new(
+        nameof(OnceResetAfterRetirement), "docs/protocol/once.md",
+        "The voters decide a retirement or removal too. Until a majority of them is up, the node keeps its place.",
+        Examinations, 0.1);
+
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(250);
 
     // A machine that has seen a member for this long has learnt of its cluster, and has written that to its disk.
@@ -50,7 +57,6 @@ internal sealed class OnceChecker
     private readonly Dictionary<(int Slot, int Other), Instant> _contacts = [];
     private readonly Dictionary<string, List<Start>> _starts = [];
     private int _clusterCount;
-    private int _resetCount;
 
     /// <param name="voters">The running nodes that can vote, and whose disks can be written.</param>
     public OnceChecker(SimWorld world, Func<IEnumerable<SimHost>> voters)
@@ -64,26 +70,43 @@ internal sealed class OnceChecker
     /// <summary>The machine has lost its disk.</summary>
     public void Wipe(int slot) => _clusters.Remove(slot);
 
-    /// <summary>An operator resets the voters, because most are gone for good.</summary>
-    public void Reset()
+    /// <summary>The voters of a calm cluster have no majority, and an operator is about to reset them.</summary>
+    /// <param name="books">The votes of all living machines.</param>
+    /// <param name="hasVanished">The disk of this voter is gone, without a word to the others.</param>
+    /// <param name="isGone">Its disk is gone, in whatever way.</param>
+    /// <returns>The reason why that must not be needed, or null.</returns>
+    public string? Reset(List<VoteStore> books, Predicate<Voter> hasVanished, Predicate<Voter> isGone)
     {
-        _resetCount++;
-        _world.Report.Excuses.Use(OnceVotersReset);
+        if (!VoterMajority.WouldExist(books, isGone))
+        {
+            return $"the voters {VoterMajority.LatestOf(books)} need a reset, although most have their disks";
+        }
+
+        _world.Report.Excuses.Use(
+            VoterMajority.WouldExist(books, hasVanished) ? OnceVotersReset : OnceResetAfterRetirement);
+        foreach ((string key, List<Start> starts) in _starts)
+        {
+            List<Vote> votes = books.ConvertAll(book => book.Find(ByteString.FromText(key)));
+            starts.ForEach(start => start.IsLost |= !votes.Exists(start.IsIn));
+        }
+
+        return null;
     }
 
     /// <summary>A call has won its key.</summary>
+    /// <param name="ticket">Names the call in the votes.</param>
     /// <param name="isForgotten">Tells later whether an operator's removals have taken all votes for this start.</param>
     /// <returns>The reason why it must not, or null.</returns>
-    public string? Begin(string key, SimHost host, Func<bool>? isForgotten = null)
+    public string? Begin(string key, SimHost host, OnceTicket? ticket = null, Func<bool>? isForgotten = null)
     {
         Cluster cluster = ClusterOf(host) ?? Oldest(_voters().Where(other => Sees(host, other))) ?? Found();
         _clusters[host.Slot] = cluster;
         cluster.HasKeys = true;
         List<Start> earlier = _starts.GetValueOrDefault(key, []);
-        _starts[key] = [.. earlier, new Start(host.Name, cluster, _resetCount, isForgotten)];
+        _starts[key] = [.. earlier, new Start(host.Name, cluster, ticket, isForgotten)];
         _world.Report.Excuses.Count(Starts);
         List<Start> own = earlier.FindAll(start => start.Cluster.Merged == cluster);
-        List<Start> current = own.FindAll(start => start.ResetCount == _resetCount);
+        List<Start> current = own.FindAll(static start => !start.IsLost);
         if (current.Find(static start => start.IsForgotten?.Invoke() != true) is { } first)
         {
             return $"{key} has started twice: on {first.Node} and on {host.Name}";
@@ -152,7 +175,13 @@ internal sealed class OnceChecker
         }
     }
 
-    private sealed record Start(ByteString Node, Cluster Cluster, int ResetCount, Func<bool>? IsForgotten);
+    private sealed record Start(ByteString Node, Cluster Cluster, OnceTicket? Ticket, Func<bool>? IsForgotten)
+    {
+        /// <summary>At some reset, no living machine had voted for it.</summary>
+        public bool IsLost { get; set; }
+
+        public bool IsIn(Vote vote) => vote.Accepted != default && vote.Winner.Call == Ticket?.Call;
+    }
 
     private sealed class Cluster(int number)
     {

@@ -18,6 +18,13 @@ namespace Serf.Simulation.Once;
 internal sealed class OnceMaintenance(
     SimCluster cluster, List<Machine> members, Func<Machine, string, List<OnceResult>> call)
 {
+    public const string LargeExaminations = "examinations of more than six servers";
+
+    /// <summary>Most servers were shut down, and most voters have not returned. Nobody can replace them then.</summary>
+    public static readonly Excuse OnceWaitsForVoters = new(
+        nameof(OnceWaitsForVoters), "docs/protocol/once.md", "A majority of the servers need not include them.",
+        LargeExaminations, 0.3);
+
     private const int StepCount = 12;
 
     private readonly SimRandom _random = cluster.Random;
@@ -110,9 +117,11 @@ internal sealed class OnceMaintenance(
     /// <returns>Whether the manual promises a decision.</returns>
     private bool Examine(string key)
     {
-        // More than six servers have majorities without most of the voters, whom nobody can replace then.
-        if (Servers.Count > Limits.VoterCountMax + 1 && _hasPaused && !AreMostVotersUp())
+        bool isLarge = Servers.Count > Limits.VoterCountMax + 1;
+        cluster.World.Report.Excuses.Count(LargeExaminations, isLarge ? 1 : 0);
+        if (isLarge && _hasPaused && !AreMostVotersUp())
         {
+            cluster.World.Report.Excuses.Use(OnceWaitsForVoters);
             return false;
         }
 
@@ -127,7 +136,7 @@ internal sealed class OnceMaintenance(
         }
 
         _hasPaused = false;
-        cluster.Run(Servers.Count > Limits.VoterCountMax + 1 ? 3 : 0);
+        cluster.Run(isLarge ? 3 : 0);
         return true;
     }
 

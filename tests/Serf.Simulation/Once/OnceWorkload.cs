@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -18,6 +19,10 @@ internal sealed class OnceWorkload : Workload
 
     // The voters at the first start of each key. They only tell what a campaign has covered.
     private readonly Dictionary<string, VoterSet> _firstVoters = [];
+
+    // The lasting machines that have been voters, and the machines that have retired in order.
+    private readonly HashSet<Machine> _servers = [];
+    private readonly HashSet<Machine> _retired = [];
     private int _keyCount;
 
     public OnceWorkload(SimCluster cluster)
@@ -86,6 +91,17 @@ internal sealed class OnceWorkload : Workload
         return _checker.HasStarted("last") ? null : "a new key has not started in a calm cluster";
     }
 
+    public override void OnAgentEnding(SimAgent agent, bool isPowerLost)
+    {
+        // A renamed voter is removed first, and added again later.
+        _servers.UnionWith((agent.Votes?.Set?.Voters ?? []).Select(MachineOf)
+            .Where(static one => one is { Lifetime: NodeLifetime.Lasting, ChangesName: false }));
+        if (agent is { Machine.IsRetired: true, IsEnding: true, IsKilled: false })
+        {
+            _retired.Add(agent.Machine);
+        }
+    }
+
     private static bool CanVote(SimAgent agent) => agent is { Votes: not null, Machine.Release.IsAtLeast112: true };
 
     // With release 1.12, all members vote. If most of them are gone, the error tells the operator to remove them.
@@ -99,6 +115,8 @@ internal sealed class OnceWorkload : Workload
             Cluster.Run(_timeout.TotalSeconds);
         }
     }
+
+    private Machine MachineOf(Voter voter) => Cluster.Machines.First(machine => machine.HasHad(voter.Name.ToString()));
 
     private string? EnsureMajority(List<SimAgent> agents)
     {
@@ -114,8 +132,21 @@ internal sealed class OnceWorkload : Workload
             return $"the voters {VoterMajority.LatestOf(books)} need a reset";
         }
 
+        // The set does not shrink when lasting servers stop.
+        int goneCount = Cluster.Machines.Count(static machine => machine.IsRetired);
+        if (2 * goneCount < Math.Min(_servers.Count, Limits.VoterCountMax))
+        {
+            return $"the voters {VoterMajority.LatestOf(books)} need a reset, although most servers live";
+        }
+
+        bool IsGone(Voter voter) => MachineOf(voter).IsRetired;
+        bool HasVanished(Voter voter) => IsGone(voter) && !_retired.Contains(MachineOf(voter));
+        if (_checker.Reset(books, HasVanished, IsGone) is { } complaint)
+        {
+            return complaint;
+        }
+
         Report.See(JobCoveragePoint.OnceVotersReset);
-        _checker.Reset();
         List<string?> errors = agents[0].Machine.ResetVoters();
         Cluster.Run(_timeout.TotalSeconds);
         return errors is [null] ? null : $"a reset of the voters has ended with [{string.Join(", ", errors)}]";
@@ -133,7 +164,7 @@ internal sealed class OnceWorkload : Workload
             agent.Note($"has called {key}: {result}");
             results.Add(result);
             Cluster.See($"once: {result.Outcome}");
-            Check(agent, key, result.Outcome);
+            Check(agent, key, result);
         }
     }
 
@@ -148,18 +179,18 @@ internal sealed class OnceWorkload : Workload
         static bool IsRemoved(SimAgent agent) => agent.Machine is { IsRetired: true, IsDismissed: true };
     }
 
-    private void Check(SimAgent agent, string key, OnceOutcome outcome)
+    private void Check(SimAgent agent, string key, OnceResult result)
     {
         VoterSet? set = agent.Votes!.Set;
-        if (outcome == OnceOutcome.Taken)
+        if (result.Outcome == OnceOutcome.Taken)
         {
             bool isChanged =
                 set is not null && _firstVoters.TryGetValue(key, out VoterSet? first) && !first.Voters.Any(set.Has);
             Report.See(isChanged ? JobCoveragePoint.OnceTakenAfterAllVotersChanged : JobCoveragePoint.OnceTaken);
         }
-        else if (outcome == OnceOutcome.Won)
+        else if (result.Outcome == OnceOutcome.Won)
         {
-            agent.Host.Require(_checker.Begin(key, agent.Host, RemovalOfVotesFor(key)));
+            agent.Host.Require(_checker.Begin(key, agent.Host, result.Ticket, RemovalOfVotesFor(key)));
             Report.See(JobCoveragePoint.OnceStarted);
             if (set is not null)
             {

@@ -167,7 +167,8 @@ internal sealed class OnceWorld
     private List<OnceResult> Call(Machine machine, string key) => machine.Call(key, _of, result =>
     {
         Counts[(int)result.Outcome]++;
-        if (result.Outcome == OnceOutcome.Won && _checker.Begin(key, machine.Agent!.Host) is { } complaint)
+        if (result.Outcome == OnceOutcome.Won
+            && _checker.Begin(key, machine.Agent!.Host, result.Ticket) is { } complaint)
         {
             throw new SimFailureException(complaint);
         }
@@ -259,12 +260,15 @@ internal sealed class OnceWorld
     private bool EnsureMajority()
     {
         Excuses.Count(OnceChecker.Examinations);
-        if (IsLegacy || VoterMajority.Exists(Voters.ConvertAll(machine => machine.Agent!.Votes!)))
+        List<VoteStore> books = Voters.ConvertAll(machine => machine.Agent!.Votes!);
+        if (IsLegacy || VoterMajority.Exists(books))
         {
             return false;
         }
 
-        _checker.Reset();
+        // Here a retirement ends with a power failure after ten seconds, so all count as vanished.
+        bool IsGone(Voter voter) => !_members.Exists(one => one.Name == voter.Name.ToString() && one.WipeCount == 0);
+        Scenarios.Require(_checker.Reset(books, IsGone, IsGone));
         List<string?> errors = Draw(Voters).ResetVoters();
         _cluster.Run(15);
         return errors is [null] ? true : throw new SimFailureException($"a reset has ended with [{string.Join(", ", errors)}]");

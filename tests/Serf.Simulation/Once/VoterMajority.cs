@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Once;
@@ -11,10 +12,16 @@ internal static class VoterMajority
         books.Select(book => book.Set).Aggregate((one, other) => other?.Supersedes(one) == true ? other : one);
 
     /// <summary>Most voters of the latest set live, and have their votes or can fetch them.</summary>
-    public static bool Exists(List<VoteStore> books) => LatestOf(books) is { } set && IsMajority(set.Voters, books)
-        && (set.Epoch == 1 || IsMajority(set.Previous, books)
-            || books.Exists(book => book.Set?.Stamp == set.Stamp && book.ReadyEpoch == set.Epoch));
+    public static bool Exists(List<VoteStore> books) => WouldExist(books, static _ => false);
 
-    private static bool IsMajority(Voter[] voters, List<VoteStore> books) =>
-        voters.Count(voter => books.Exists(book => book.Id == voter.Id)) >= VoterSet.MajorityOf(voters.Length);
+    /// <param name="isAdded">The voters to count as living too.</param>
+    public static bool WouldExist(List<VoteStore> books, Predicate<Voter> isAdded)
+    {
+        return LatestOf(books) is { } set && IsMajority(set.Voters)
+            && (set.Epoch == 1 || IsMajority(set.Previous)
+                || books.Exists(book => book.Set?.Stamp == set.Stamp && book.ReadyEpoch == set.Epoch));
+
+        bool IsMajority(Voter[] voters) => VoterSet.MajorityOf(voters.Length)
+            <= voters.Count(voter => isAdded(voter) || books.Exists(book => book.Id == voter.Id));
+    }
 }

@@ -2,24 +2,25 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Commands;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Verdicts;
 
 /// <summary>
 /// Compares what clients are told with the processes that have run (<c>docs/commands.md#wait-for-the-results</c>).
-/// Whatever the faults, no report and no success may be untrue. Without faults, no failure may be untrue either.
+/// Whatever the faults, no report and no success may be untrue. Without faults, each node that fails needs a run that
+/// has failed, a reason that its client has given it, or one of the <see cref="VerdictExcuses"/>.
 /// </summary>
 internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
 {
     private const string CommandName = "run";
-
-    // A result is on the disk this long after its run.
-    private static readonly TimeSpan _syncTime = TimeSpan.FromSeconds(4);
 
     // A result crosses the slowest links in this time.
     private static readonly TimeSpan _reportTime = TimeSpan.FromSeconds(2);
@@ -29,6 +30,11 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     // The commands that a client was told a machine has not started.
     private readonly HashSet<(Machine Machine, EventId Id)> _refusals = [];
 
+    // The commands that a machine has refused after their signatures had expired.
+    private readonly HashSet<(Machine Machine, EventId Id)> _expired = [];
+
+    private ExcuseTally Excuses => cluster.World.Report.Excuses;
+
     public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging) =>
         _events[userEvent.Id] = userEvent;
 
@@ -36,6 +42,16 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         _refusals.Contains((run.Machine, run.Event.Id))
             ? $"it starts {run.Event.Id}, which it has reported as refused"
             : null);
+
+    public override void OnOutcome(
+        SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
+    {
+        if (invocation.Event is UserEvent { Command: not null, Signature: { } signature } command
+            && outcome.Kind.IsRefusal && signature.ExpiresAt <= agent.WallTime)
+        {
+            _expired.Add((agent.Machine, command.Id));
+        }
+    }
 
     /// <summary>
     /// The machines that are selected, have work to do, and are members for all that a client can know.
@@ -85,51 +101,19 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     /// <returns>Null, or why the verdict of a wait that has ended is untrue.</returns>
     public string? ExamineVerdict(Wait wait)
     {
-        IReadOnlyDictionary<string, EventReport> reports = wait.Outcome.Reports;
-        bool HasOwnSuccess(Machine machine) => HasSucceeded(wait, machine, ReportOf(wait, machine));
-        Machine? failed = wait.Counted.Find(machine => !HasOwnSuccess(machine) && !wait.MayLeaveOut(machine));
-        bool hasSuccess = cluster.Machines.Exists(HasOwnSuccess);
+        Machine? failed = wait.Counted.Find(machine => !HasSucceeded(wait, machine) && !wait.MayLeaveOut(machine));
+        bool hasSuccess = cluster.Machines.Exists(machine => HasSucceeded(wait, machine));
         bool isSuccess = wait.Outcome.Verdict == OutcomeVerdict.Success;
         cluster.See(
             $"verdict {(isSuccess ? "success" : "failure")}{(wait.IsCalm ? " in calm" : "")}: {wait.Sent.Name}");
+        Excuses.Count(VerdictExcuses.CalmWaits, wait.IsCalm ? 1 : 0);
         if (isSuccess)
         {
             string? complaint = failed is null ? null : $"it succeeds, and {failed} has not";
             return hasSuccess ? complaint : "it succeeds, and no node has";
         }
 
-        // A node that has run two events out of order fails both.
-        if (!wait.IsCalm || reports.Values.Any(static report => report.IsOutOfOrder))
-        {
-            return null;
-        }
-
-        // Another client's retry may have succeeded after a node had reported its failure.
-        bool isRepaired = wait.Counted.Exists(machine =>
-            ReportOf(wait, machine) is { State: RunState.Ended, IsSuccess: false } report
-            && RunsOf(wait, machine, report).Exists(static run => run.Invocation.IsRepeat));
-        bool isTimedOut = wait.BegunAt + Wait.Limit <= cluster.World.Now;
-        bool isOnItsWay = isTimedOut && wait.Counted.Exists(machine => RunsOf(wait, machine, ReportOf(wait, machine))
-            .Exists(run => run.SeenAt != Instant.Never && run.SeenAt + _reportTime > cluster.World.Now));
-        if (hasSuccess && wait.Counted.TrueForAll(HasOwnSuccess) && !isRepaired && !isOnItsWay)
-        {
-            return $"it ends with {wait.Outcome.Verdict} without any fault, and all nodes have succeeded";
-        }
-
-        // A handler may still be behind, for example in the pause after an interrupted run. The time limit ends that.
-        bool IsOpen(Machine machine) => ReportOf(wait, machine)?.State switch
-        {
-            RunState.Ended => false,
-            RunState.Waiting => !isTimedOut,
-
-            // A release before 1.18 cannot read the result of the event that has replaced this one.
-            RunState.Merged => !wait.Agent.Machine.IsBefore118,
-            _ => true,
-        };
-
-        return wait.Counted.Find(IsOpen) is { } open
-            ? $"it ends without any fault, and without a result of {open}"
-            : null;
+        return wait.IsCalm ? ExamineCalmFailure(wait, hasSuccess) : null;
     }
 
     /// <summary>
@@ -177,7 +161,7 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
 
     private static bool IsStored(SimRun run, Wait wait) =>
         run.SeenAt != Instant.Never && run.Event.Id == wait.Id && run.Machine.DiskFullUntil < run.StartedAt
-        && run.SeenAt + _syncTime < Instant.Min(run.Agent.EndedAt, wait.BegunAt)
+        && run.SeenAt + SimAgent.SyncTime < Instant.Min(run.Agent.EndedAt, wait.BegunAt)
             && !run.Agent.WasFrozenSince(run.SeenAt);
 
     // The other kinds of failure say nothing about a process.
@@ -185,6 +169,119 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         result.Kind is not (FailureKind.None or FailureKind.Exited or FailureKind.Stopped)
         || (result.Kind == FailureKind.Stopped && runs.Count == 0)
         || runs.Exists(run => run.HasExited && run.Handler == result.Command && (run.Failure ?? "") == result.Failure);
+
+    private string? ExamineCalmFailure(Wait wait, bool hasSuccess)
+    {
+        if (wait.Counted.Find(machine => IsOpen(wait, machine)) is { } open)
+        {
+            return $"it ends without any fault, and without a result of {open}";
+        }
+
+        List<Machine> failed = wait.Counted.FindAll(machine => !HasSucceeded(wait, machine));
+        HashSet<Excuse> used = [];
+        foreach (Machine machine in failed.Where(machine => !HasCauseToFail(wait, machine)))
+        {
+            if (ExcuseForNode(wait, machine) is not { } excuse)
+            {
+                return $"{machine} is healthy, and has not run it";
+            }
+
+            used.Add(excuse);
+        }
+
+        if (failed.Count == 0 && !HasCauseToFail(wait, hasSuccess))
+        {
+            if (ExcuseForVerdict(wait, hasSuccess) is not { } excuse)
+            {
+                return $"it ends with {wait.Outcome.Verdict} without any fault, and no run has failed";
+            }
+
+            used.Add(excuse);
+        }
+
+        used.ToList().ForEach(Excuses.Use);
+        return null;
+    }
+
+    private static bool IsOpen(Wait wait, Machine machine) => ReportOf(wait, machine)?.State switch
+    {
+        RunState.Ended => false,
+        RunState.Waiting => !wait.IsTimedOut,
+
+        // A release before 1.18 cannot read the result of the event that has replaced this one.
+        RunState.Merged => !wait.Agent.Machine.IsBefore118,
+        _ => true,
+    };
+
+    // The machine has not succeeded.
+    private bool HasCauseToFail(Wait wait, Machine machine)
+    {
+        EventReport? report = ReportOf(wait, machine);
+        if (wait.Sent.IsRefusedBy(machine))
+        {
+            return true;
+        }
+
+        // A release before 1.18 knows neither commands nor the results of newer events.
+        if ((machine.IsBefore118 && wait.Sent.Name == CommandName) || report?.State == RunState.Merged)
+        {
+            return true;
+        }
+
+        return HasForEachHandler(wait, machine, RunsOf(wait, machine, report).FindAll(static run => run.HasExited));
+    }
+
+    // No counted machine lacks a success.
+    private bool HasCauseToFail(Wait wait, bool hasSuccess)
+    {
+        if (hasSuccess)
+        {
+            // Another client's retry may have succeeded after a node had reported its failure.
+            return wait.Counted.Exists(machine =>
+                ReportOf(wait, machine) is { State: RunState.Ended, IsSuccess: false } report
+                && RunsOf(wait, machine, report).Exists(static run => run.Invocation.IsRepeat));
+        }
+
+        // Either nobody has a handler for it, or it is a job, which no particular machine owes.
+        bool isJob = cluster.Present.Any(machine => machine.Handlers.Exists(
+            handler => handler.StartsWith($"one:{wait.Sent.Name}", StringComparison.Ordinal)));
+        return !isJob || cluster.Machines.Exists(
+            machine => RunsOf(wait, machine, report: null).Exists(static run => run.HasExited));
+    }
+
+    private Excuse? ExcuseForNode(Wait wait, Machine machine)
+    {
+        if (_expired.Contains((machine, wait.Id)))
+        {
+            return VerdictExcuses.CommandExpiredOnItsWay;
+        }
+
+        if (IsOutOfOrder(wait, ReportOf(wait, machine)))
+        {
+            return VerdictExcuses.EventsOutOfOrder;
+        }
+
+        // A command waits for nothing but its files.
+        bool mayWait = wait.Sent is not SentCommand { IsBuild: false, Files: null };
+        bool isWaiting = ReportOf(wait, machine)?.State == RunState.Waiting;
+        return mayWait && isWaiting ? VerdictExcuses.WaitReachedItsLimit : null;
+    }
+
+    private Excuse? ExcuseForVerdict(Wait wait, bool hasSuccess)
+    {
+        if (wait.Outcome.Reports.Values.Any(report => IsOutOfOrder(wait, report)))
+        {
+            return VerdictExcuses.EventsOutOfOrder;
+        }
+
+        bool IsOnItsWay(SimRun run) => run.SeenAt == Instant.Never || run.SeenAt + _reportTime > cluster.World.Now;
+        bool isUnfinished = !hasSuccess
+            || cluster.Present.Any(machine => RunsOf(wait, machine, ReportOf(wait, machine)).Exists(IsOnItsWay));
+        return wait.IsTimedOut && isUnfinished ? VerdictExcuses.WaitReachedItsLimit : null;
+    }
+
+    private bool IsOutOfOrder(Wait wait, EventReport? report) =>
+        report is { IsOutOfOrder: true, OutOfOrderWith: { } other } && _events[other].Name.ToString() == wait.Sent.Name;
 
     // A copy of a command has its own result. Any other event is the same under each ID that it gets.
     private List<SimRun> RunsOf(Wait wait, Machine machine, EventReport? report)
@@ -199,11 +296,12 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         return machine.Runs.FindAll(run => run.IsCommand ? run.Event.Id == wait.Id : run.IsOf(wait.Sent));
     }
 
-    private bool HasSucceeded(Wait wait, Machine machine, EventReport? report)
-    {
-        List<SimRun> successes = RunsOf(wait, machine, report).FindAll(static run => run.HasSucceeded);
-        return successes.Count > 0 && (wait.Sent.Name == CommandName
-            || machine.HandlersOf(wait.Sent.Name)
-                .TrueForAll(handler => successes.Exists(run => run.Handler == handler)));
-    }
+    private bool HasSucceeded(Wait wait, Machine machine) => HasSucceeded(wait, machine, ReportOf(wait, machine));
+
+    private bool HasSucceeded(Wait wait, Machine machine, EventReport? report) =>
+        HasForEachHandler(wait, machine, RunsOf(wait, machine, report).FindAll(static run => run.HasSucceeded));
+
+    private static bool HasForEachHandler(Wait wait, Machine machine, List<SimRun> runs) =>
+        runs.Count > 0 && (wait.Sent.Name == CommandName
+            || machine.HandlersOf(wait.Sent.Name).TrueForAll(handler => runs.Exists(run => run.Handler == handler)));
 }

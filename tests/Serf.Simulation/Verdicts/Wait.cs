@@ -46,6 +46,8 @@ internal sealed class Wait(SimAgent agent, ISentEvent sent, EventId id, VerdictC
 
     public bool IsOpen => !IsEnded && !agent.Host.IsStopped;
 
+    public bool IsTimedOut => BegunAt + Limit <= agent.Now;
+
     private bool IsEnded { get; set; }
 
     public override string ToString() => $"the wait for {sent} ({id})";
