@@ -43,6 +43,7 @@ internal static class FuzzTargets
         ("output", new OutputTarget()),
         ("lines", new LineTarget()),
         ("signatures", new SignatureTarget()),
+        ("state", new StateFileTarget()),
     ];
 
     public static FuzzTarget Find(string name) => All.Single(entry => entry.Name == name).Target;

@@ -36,6 +36,8 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
     /// <summary>Added to the layers of a node with an event store.</summary>
     public const int StoreMark = 32;
 
+    public const string MembersFile = "members";
+
     private const long Epoch = 1_800_000_000_000;
 
     private const int PeerCount = 3;
@@ -62,7 +64,8 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
     private bool _wantsSeeds;
     private bool _hasLostName;
 
-    public NodeFixture(byte layers)
+    /// <param name="members">Has the <see cref="MembersFile"/>; null for a node without one.</param>
+    public NodeFixture(byte layers, MemoryDirectory? members = null)
     {
         bool hasStore = (layers & StoreMark) != 0;
         layers %= LayersCount;
@@ -97,6 +100,11 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
         _store = hasStore ? OpenStore() : null;
         _node = new SerfNode(options, swim, this, this, 1, store: _store is null ? null : (_store, this));
         _node.ConfigureJobs(hasStore ? HandlerRule.Parse("one:q=work") : [], processCountMax: 1, _now);
+        if (members is not null)
+        {
+            _node.KeepMembers(members, MembersFile, (work, written) => written(work(), _now), _now, place: 5);
+        }
+
         _node.Start(_now);
         WantJobs();
         for (int peer = 0; peer < PeerCount; peer++)

@@ -1,26 +1,31 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Fuzz.Engine;
 using Serf.Linux.Interop;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
+using Serf.Simulation.Stores;
 using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 
 /// <summary>
 /// Signatures. The first byte chooses the name of an event, the file of used signatures, or an entry of
-/// <c>signers</c>. Only the name that was signed is admitted, and only once.
+/// <c>signers</c>. Only the name that was signed is admitted, only once, and not after damage.
 /// </summary>
-internal sealed class SignatureTarget : FuzzTarget, ISignatureFile
+internal sealed class SignatureTarget : FuzzTarget, ISignatureFile, ILog
 {
     private const long Now = 1_800_000_000_000;
+    private const string Name = "signatures";
 
     private readonly string _signer;
     private readonly ByteString _signed;
-    private byte[] _file = [];
+    private readonly MemoryDirectory _folder = new();
+    private Journal? _journal;
 
     public SignatureTarget()
     {
@@ -37,9 +42,9 @@ internal sealed class SignatureTarget : FuzzTarget, ISignatureFile
 
     public override IEnumerable<byte[]> Seeds()
     {
-        _file = [];
+        _folder.Files.Clear();
         _ = IsAdmitted(_signed);
-        return [[0, .. _signed.Span], [1, .. _file], [2, .. ByteText.ToBytes(_signer)]];
+        return [[0, .. _signed.Span], [1, .. _folder.Files[Name]], [2, .. ByteText.ToBytes(_signer)]];
     }
 
     public override void Run(ReadOnlySpan<byte> input)
@@ -50,7 +55,7 @@ internal sealed class SignatureTarget : FuzzTarget, ISignatureFile
         }
 
         ByteString content = ByteString.Copy(input[1..]);
-        _file = input[0] % 3 == 1 ? content.Span.ToArray() : [];
+        _folder.Files.Clear();
         switch (input[0] % 3)
         {
             case 0:
@@ -58,7 +63,9 @@ internal sealed class SignatureTarget : FuzzTarget, ISignatureFile
                 FuzzException.Check(!IsAdmitted(content), "admitted twice");
                 break;
             case 1:
-                _ = IsAdmitted(_signed);
+                _folder.Files[Name] = content.Span.ToArray();
+                FuzzException.Check(
+                    !IsAdmitted(_signed) || !_folder.Files.ContainsKey(Name + StateFile.DamagedSuffix), "admitted after damage");
                 FuzzException.Check(!IsAdmitted(_signed), "admitted twice");
                 break;
             default:
@@ -70,19 +77,24 @@ internal sealed class SignatureTarget : FuzzTarget, ISignatureFile
 
     long ISignatureFile.Add(ReadOnlySpan<byte> bytes, bool replaces)
     {
-        _file = replaces ? [.. bytes] : [.. _file, .. bytes];
+        _ = replaces ? _journal!.Rewrite(bytes) : _journal!.Append(bytes);
         return 1;
     }
 
     string? ISignatureFile.Save() => null;
 
+    void ILog.Write(LogLevel level, string text)
+    {
+    }
+
     // Each call is a restart of the node.
     private bool IsAdmitted(ByteString wireName)
     {
+        _journal = new Journal(_folder, Name, new SignatureFormat());
         UsedSignatures used;
         try
         {
-            used = new(_file, this, Now);
+            used = new(_journal.Open(this), this, Now);
         }
         catch (SerfException)
         {

@@ -1,15 +1,18 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Once;
+using Serf.Cluster.Persistence;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Simulation.Stores;
 
 namespace Serf.Fuzz.Targets;
 
 /// <summary>
-/// The messages and the file of <c>serf once</c>. The first byte chooses a request, an answer, the file or
-/// a message of agreed voters. A message reads the same after it was written, and a vote that was given is in the file.
+/// The messages and the file of <c>serf once</c>. The first byte chooses a request, an answer, the file with
+/// repaired checksums, a message of agreed voters, or the file as it is. A message reads the same after it was written,
+/// a vote that was given is in the file, and a voter with a damaged file has no ID.
 /// </summary>
 internal sealed class VoteTarget : FuzzTarget, ILog
 {
@@ -20,10 +23,11 @@ internal sealed class VoteTarget : FuzzTarget, ILog
     {
         yield return [0, .. Bytes(_request.Write)];
         yield return [1, .. Bytes(new VoteResponse(300, _vote, 5, Text("b")).Write)];
-        yield return [2, .. Cast([], _request)];
+        yield return [2, .. Cast(null, _request).Files[VoteStore.FileName]];
+        yield return [4, .. Cast(null, _request).Files[VoteStore.FileName]];
         VoterSet set = new VoterSet(7, 1, [new(Text("a"), 1)]).Next(new(Text("b"), 3));
         VoterStatus status = new(1, 2, VoterTraits.Fit, set);
-        VoteStore book = new(Cast([], _request), static (_, _, _) => { }, () => 0, () => 0, this);
+        VoteStore book = Open(Cast(null, _request));
         OnceMessage[] messages =
         [
             new BallotRequest(9, set.Stamp, 60, 2, Text("key"), _vote),
@@ -47,14 +51,17 @@ internal sealed class VoteTarget : FuzzTarget, ILog
         }
 
         byte[] content = input[1..].ToArray();
-        switch (input[0] % 4)
+        switch (input[0] % 5)
         {
             case 0 when VoteRequest.Read(content) is { } request:
                 FuzzException.Check(VoteRequest.Read(Bytes(request.Write)) == request, "a request reads otherwise");
-                _ = Cast([], request);
+                _ = Cast(null, request);
                 break;
             case 1 when VoteResponse.Read(content) is { } answer:
                 FuzzException.Check(VoteResponse.Read(Bytes(answer.Write)) == answer, "an answer reads otherwise");
+                break;
+            case 4:
+                _ = Cast(content, _request);
                 break;
             case 2:
                 StoreTarget.RepairRecords(content);
@@ -64,8 +71,7 @@ internal sealed class VoteTarget : FuzzTarget, ILog
                 byte[] body = Body(message);
                 FuzzException.Check(
                     OnceMessage.Read(body, out _) is { } again && Body(again).AsSpan().SequenceEqual(body), "a message reads otherwise");
-                new VoteStore([], static (_, _, ended) => ended(null), () => 0, () => 0, this)
-                    .Import((message as VotePullResponse)?.Votes, wantsOpen: true);
+                Open(new MemoryDirectory()).Import((message as VotePullResponse)?.Votes, wantsOpen: true);
                 break;
         }
     }
@@ -85,30 +91,34 @@ internal sealed class VoteTarget : FuzzTarget, ILog
         return output.Written.ToArray();
     }
 
-    private byte[] Cast(byte[] file, VoteRequest request)
+    private VoteStore Open(MemoryDirectory folder) =>
+        new(folder, static (work, ended) => ended(work(), default), () => 1_800_000_000_000, () => 0, this);
+
+    private MemoryDirectory Cast(byte[]? file, VoteRequest request)
     {
+        MemoryDirectory folder = new();
+        if (file is not null)
+        {
+            folder.Files[VoteStore.FileName] = file;
+        }
+
         VoteStore book;
         try
         {
-            book = Open();
+            book = Open(folder);
         }
         catch (SerfException)
         {
-            return file;
+            return folder;
         }
 
+        bool isDamaged = folder.Files.Remove(VoteStore.FileName + StateFile.DamagedSuffix);
+        FuzzException.Check(!isDamaged || book.Id == 0, "a voter that may have lost a vote keeps its ID");
         Vote? given = null;
-        book.SetVoter(Text("b"), isVoter: true);
+        book.ChangeId(7);
         book.Cast(request, vote => given = vote);
-        FuzzException.Check(given == Open().Find(request.Key), "another vote after a restart");
-        return file;
-
-        VoteStore Open() => new(file, Store, () => 1_800_000_000_000, () => 0, this);
-
-        void Store(byte[] bytes, bool replaces, Action<string?> ended)
-        {
-            file = replaces ? bytes : [.. file, .. bytes];
-            ended(null);
-        }
+        book = Open(folder);
+        FuzzException.Check(given == book.Find(request.Key) && book.Id == 7, "another vote or ID after a restart");
+        return folder;
     }
 }

@@ -1,6 +1,6 @@
-using System;
 using System.Collections.Generic;
 using Serf.Cluster.Members;
+using Serf.Cluster.Persistence;
 using Serf.Primitives;
 
 namespace Serf.Cluster;
@@ -12,10 +12,10 @@ internal sealed partial class SerfNode
     public AbsentMembers Absent => _membership.Absent;
 
     /// <summary>Remembers the members across restarts. Call this once, before the start.</summary>
-    /// <param name="content">The file; empty if there is none.</param>
     /// <param name="place">A fingerprint of where the data is, which differs for a copy; 0 if it is unknown.</param>
-    public void KeepMembers(ReadOnlySpan<byte> content, MemberFileWrite write, Instant now, ulong place = 0) =>
-        _membership.Persisted.Load(content, write, place, now);
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
+    public void KeepMembers(IStateDirectory directory, string name, DiskRunner disk, Instant now, ulong place = 0) =>
+        _membership.Persisted.Open(directory, name, disk, place, now);
 
     /// <summary>Members that failed or stopped before this node's start, and are expected back.</summary>
     public List<MemberInfo> FailedBefore(Instant now) =>

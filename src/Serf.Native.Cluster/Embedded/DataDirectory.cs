@@ -28,6 +28,8 @@ internal sealed class DataDirectory : INodeDirectory, IDisposable
     // On other Unix systems, only a write can report that its bytes have not reached the disk.
     private static FileOptions Synced => OperatingSystem.IsLinux() ? FileOptions.None : FileOptions.WriteThrough;
 
+    public string PathOf(string name) => Path.Join(_path, name);
+
     public byte[]? Read(string name) => SizeOf(name) switch
     {
         < 0 => null,
@@ -121,6 +123,4 @@ internal sealed class DataDirectory : INodeDirectory, IDisposable
 
         return new FileStream(path, options);
     }
-
-    private string PathOf(string name) => Path.Join(_path, name);
 }

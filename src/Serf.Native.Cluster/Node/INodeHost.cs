@@ -24,6 +24,9 @@ internal interface INodeHost : IHostClock
 /// <summary>The data directory of a node. Calls may block, and throw <see cref="System.IO.IOException"/>.</summary>
 internal interface INodeDirectory
 {
+    /// <summary>What messages call the file.</summary>
+    string PathOf(string name) => name;
+
     /// <returns>Null if there is no such file.</returns>
     byte[]? Read(string name);
 

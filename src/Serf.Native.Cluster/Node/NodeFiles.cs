@@ -1,11 +1,13 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Once;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Snapshot;
 using Serf.Hosts;
 using Serf.Primitives;
@@ -23,11 +25,15 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
     private const string SnapshotName = "snapshot";
     private const string KeyringName = "keyring";
     private const string KeyHistoryName = "key-history";
-    private const string VotesName = "votes";
     private const string MembersName = "members";
     private const int KeyringWriteCountMax = 64;
 
+    // Years of daily rotations. Configured keys are added at each start, so they are never the oldest.
+    private const int KeyHistoryCountMax = 4096;
+
     private readonly INodeDirectory _directory;
+    private readonly StateDirectory _files;
+    private readonly StateFile _keyHistoryFile;
     private readonly INodeHost _host;
     private readonly ILog _log;
     private readonly SnapshotWriter _writer;
@@ -35,20 +41,23 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
     private int _pendingSyncCount;
     private bool _hasGap;
     private int _keyringWriteCount;
-    private KeyHistory _keyHistory = new(null);
+
+    // Tells a configured key that the cluster has removed from one that it has installed while the node was down.
+    private KeyList _keyHistory = new(FileContent.Missing, KeyHistoryCountMax);
 
     // Each write takes the latest keys, so a change beyond the limit still reaches the file.
     private volatile SavedKeys? _keys;
 
     // Used by the disk's thread only.
     private long _snapshotSize;
-    private string? _lastError;
 
     /// <exception cref="IOException">A file cannot be read.</exception>
-    /// <exception cref="SerfException">A later version has written the votes.</exception>
+    /// <exception cref="SerfException">The votes are of a later version, or cannot be read.</exception>
     public NodeFiles(INodeDirectory directory, INodeHost host, ILog log)
     {
         (_directory, _host, _log) = (directory, host, log);
+        _files = new StateDirectory(directory);
+        _keyHistoryFile = new StateFile(_files, KeyHistoryName, new KeyListFormat("serf-key-history "));
 
         // Every orderly end of an application is a leave, after which it must still find its cluster.
         SnapshotReader reader = new(rejoinAfterLeave: true, log);
@@ -62,8 +71,7 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
         _snapshotSize = content?.Length ?? 0;
         Snapshot = new SnapshotLog(this, reader.Finish(), log);
         _writer = new SnapshotWriter(this, report => host.Post(now => report(Snapshot, now)));
-        Votes = new VoteStore(
-            directory.Read(VotesName), WriteVotes, () => host.WallTime, () => host.Now.Nanoseconds / 1_000_000, log);
+        Votes = new VoteStore(_files, RunOnDisk, () => host.WallTime, () => host.Now.Nanoseconds / 1_000_000, log);
     }
 
     public SnapshotLog Snapshot { get; }
@@ -71,22 +79,30 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
     public VoteStore Votes { get; }
 
     /// <summary>The saved keys, and those of the configuration that the node has never had.</summary>
-    /// <exception cref="IOException">A file cannot be read, or has another format.</exception>
+    /// <exception cref="IOException">The keyring cannot be read, or has another format.</exception>
+    /// <exception cref="SerfException">The history is of a later version, or cannot be read or written.</exception>
     public Keyring LoadKeys(List<byte[]> configured)
     {
         Keyring? saved = ReadKeyring();
-        byte[]? history = saved is null ? null : _directory.Read(KeyHistoryName);
-        _keyHistory = new KeyHistory(history);
+        FileContent history = _keyHistoryFile.Open(_log);
+
+        // Without a keyring the history begins anew: the operator deletes the keyring to use a removed key again.
+        _keyHistory = new KeyList(saved is null ? FileContent.Missing : history, KeyHistoryCountMax);
         Keyring keyring = saved ?? new();
 
         // Release 1.18 kept no history, so the cluster may have removed any key that its keyring lacks.
-        bool isUpgraded = saved is not null && history is null;
-        List<byte[]> unused = configured.FindAll(key => !isUpgraded && !keyring.Has(key) && !_keyHistory.Has(key));
+        bool isUpgraded = saved is not null && history.IsMissing;
+        List<byte[]> unused = configured.FindAll(
+            key => !isUpgraded && !keyring.Has(key) && !_keyHistory.Has(SHA256.HashData(key)));
         unused.ForEach(key => keyring.Add(key));
 
         // A saved primary key that is still configured stays: the cluster may not have the new one yet.
-        _ = unused is [{ } first, ..] && first == configured[0]
-            && !configured.Exists(key => keyring.KeyAt(0).SequenceEqual(key)) && keyring.Use(first);
+        if (unused is [{ } first, ..] && first == configured[0]
+            && !configured.Exists(key => keyring.KeyAt(0).SequenceEqual(key)))
+        {
+            keyring.Use(first);
+        }
+
         if (configured.Count > 0 && !configured.Exists(key => keyring.Has(key)))
         {
             _log.Write(
@@ -96,11 +112,11 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
         }
 
         // An unused key reaches the history's file only with a change of the keyring, so each start tries it again.
-        _keyHistory.Add(keyring);
-        configured.ForEach(key => _keyHistory.Add(key));
-        if (isUpgraded)
+        AddToHistory(keyring);
+        configured.ForEach(key => _keyHistory.Add(SHA256.HashData(key)));
+        if (isUpgraded && WriteHistory(_keyHistory.Body) is { } error)
         {
-            _directory.Replace(KeyHistoryName, _keyHistory.Content);
+            throw new SerfException(error);
         }
 
         return keyring;
@@ -109,8 +125,8 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
     public void SaveKeyring(Keyring keyring, Action<string?, Instant> onSaved, Instant now)
     {
         const string Failed = "Failed to write keyring file: ";
-        _keyHistory.Add(keyring);
-        _keys = new SavedKeys(Encoding.ASCII.GetBytes(KeyringText.Of(keyring)), _keyHistory.Content);
+        AddToHistory(keyring);
+        _keys = new SavedKeys(Encoding.ASCII.GetBytes(KeyringText.Of(keyring)), _keyHistory.Body);
         if (Interlocked.Increment(ref _keyringWriteCount) > KeyringWriteCountMax)
         {
             Interlocked.Decrement(ref _keyringWriteCount);
@@ -124,20 +140,13 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
 
             // The history comes first, or a crash could bring a removed key back.
             SavedKeys keys = _keys!;
-            string? error = Write(KeyHistoryName, keys.History, replaces: true, syncs: true)
-                ?? Write(KeyringName, keys.Keyring, replaces: true, syncs: true);
+            string? error = WriteHistory(keys.History) ?? _files.Replace(KeyringName, keys.Keyring);
             _host.Post(end => onSaved(error is null ? null : Failed + error, end));
         });
     }
 
-    public void KeepMembers(SerfNode node) => node.KeepMembers(
-        _directory.Read(MembersName),
-        (content, onCompleted) => _host.RunOnDisk(() =>
-        {
-            Report(Write(MembersName, content, replaces: true, syncs: true), "serf: Cannot save the members: ");
-            _host.Post(_ => onCompleted());
-        }),
-        _host.Now);
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
+    public void KeepMembers(SerfNode node) => node.KeepMembers(_files, MembersName, RunOnDisk, _host.Now);
 
     bool ISnapshotStore.Append(ReadOnlySpan<byte> lines)
     {
@@ -182,7 +191,7 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
 
     string? ISnapshotDisk.Replace(ReadOnlySpan<byte> content) => WriteSnapshot(content, replaces: true);
 
-    string? ISnapshotDisk.Sync() => Write(SnapshotName, [], replaces: false, syncs: true);
+    string? ISnapshotDisk.Sync() => _files.AppendSynced(SnapshotName, []);
 
     bool ISnapshotDisk.IsInPlace() => _directory.SizeOf(SnapshotName) >= _snapshotSize;
 
@@ -213,49 +222,33 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
 
     private string? WriteSnapshot(ReadOnlySpan<byte> bytes, bool replaces)
     {
-        string? error = Write(SnapshotName, bytes, replaces, syncs: replaces);
-        _snapshotSize = error is not null ? _snapshotSize : (replaces ? 0 : _snapshotSize) + bytes.Length;
+        string? error = replaces
+            ? _files.Replace(SnapshotName, bytes)
+            : _files.Append(SnapshotName, bytes, syncs: false);
+        if (error is null)
+        {
+            _snapshotSize = (replaces ? 0 : _snapshotSize) + bytes.Length;
+        }
+
         return error;
     }
 
-    private void WriteVotes(byte[] bytes, bool replaces, Action<string?> onCompleted) => _host.RunOnDisk(() =>
+    private void AddToHistory(Keyring keyring)
     {
-        string? error = Write(VotesName, bytes, replaces, syncs: true);
-        Report(error, "serf: Once: cannot vote: ");
-        _host.Post(_ => onCompleted(error));
+        for (int index = 0; index < keyring.Count; index++)
+        {
+            _keyHistory.Add(SHA256.HashData(keyring.KeyAt(index)));
+        }
+    }
+
+    /// <param name="body">Null leaves a damaged file as it is.</param>
+    private string? WriteHistory(byte[]? body) => body is null ? null : _keyHistoryFile.Replace(body);
+
+    private void RunOnDisk(Func<string?> work, Action<string?, Instant> onCompleted) => _host.RunOnDisk(() =>
+    {
+        string? error = work();
+        _host.Post(now => onCompleted(error, now));
     });
 
-    /// <returns>Null, or the error.</returns>
-    private string? Write(string name, ReadOnlySpan<byte> bytes, bool replaces, bool syncs)
-    {
-        try
-        {
-            if (replaces)
-            {
-                _directory.Replace(name, bytes);
-            }
-            else
-            {
-                _directory.Append(name, bytes, syncs);
-            }
-
-            return null;
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            return exception.Message;
-        }
-    }
-
-    private void Report(string? error, string prefix)
-    {
-        if (error is not null && error != _lastError)
-        {
-            _log.Write(LogLevel.Err, prefix + error);
-        }
-
-        _lastError = error;
-    }
-
-    private sealed record SavedKeys(byte[] Keyring, byte[] History);
+    private sealed record SavedKeys(byte[] Keyring, byte[]? History);
 }

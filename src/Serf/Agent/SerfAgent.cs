@@ -20,6 +20,7 @@ using Serf.Agent.State;
 using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
 using Serf.Cluster;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Host;
 using Serf.Linux.Processes;
@@ -119,7 +120,8 @@ internal sealed class SerfAgent
         _tags = new AgentTags(options, _node, _loop, log);
         if (_store is not null)
         {
-            KeptFile.Open(options, _node, _tags, _loop, _store.Run, log);
+            StateDirectory directory = new(options.Get(Settings.EventStore));
+            _node.Kept.Open(directory, NewDiskRunner("kept"), new KeptTags(_tags, log), MonotonicClock.Now);
         }
 
         _address = new AgentAddress(
@@ -132,6 +134,7 @@ internal sealed class SerfAgent
         _api = new ClientApi(options, _router, _tags, _leave, LiveSettings, ReloadRequests, stats, log, metrics);
         _router.Invites = InviteRegistry.Open(options, () => LiveSettings.Protection.Commands, keyring, _router, log);
         _effects.Intercept = keyring is null ? null : new InviteServer(_router.Invites, _mailbox).Intercept;
+        MemberFile.Open(options.Config, _node, NewDiskRunner("members"));
     }
 
     /// <summary>The bind address with the port that is actually bound.</summary>
@@ -189,7 +192,6 @@ internal sealed class SerfAgent
         }
 
         _snapshot?.Start(_loop);
-        MemberFile.Open(_options.Config, _node, _loop, NewDiskQueue("members"), _log);
 
         // A node whose snapshot has peers connects to them immediately. Their answers wait for the loop.
         _effects.Start(_node.Swim);
@@ -463,4 +465,14 @@ internal sealed class SerfAgent
 
     // Files in the event store are written by its thread, after the events that they are about.
     private Action<Action> NewDiskQueue(string name) => _store is null ? new DiskWorker(name).Run : _store.Run;
+
+    private DiskRunner NewDiskRunner(string name)
+    {
+        Action<Action> schedule = NewDiskQueue(name);
+        return (work, onCompleted) => schedule(() =>
+        {
+            string? error = work();
+            _loop.Mailbox.PostAtOnce(now => onCompleted(error, now));
+        });
+    }
 }

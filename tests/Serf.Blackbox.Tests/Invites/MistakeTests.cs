@@ -61,7 +61,7 @@ public sealed class MistakeTests : InviteTest
     }
 
     [Fact]
-    public void The_first_version_of_the_file_of_removed_keys_is_read()
+    public void The_first_version_of_the_file_of_removed_keys_is_read_and_a_damaged_one_lets_no_key_in()
     {
         Machine web1 = Blank("web1");
         Succeed(web1.Init());
@@ -72,6 +72,10 @@ public sealed class MistakeTests : InviteTest
         Write("web2/keyring.removed", "serf-removed-keys-1\n89eb0d6a8a691dae2cd15ed0369931ce0a949ecafa5c3f93f8121833646e15c3\n");
 
         Fail(web2.Join(web1.Invite()), "has had and removed");
+
+        // The line that is lost may have been this key's.
+        Write("web2/keyring.removed", "serf-removed-keys-1\n89eb0d6a");
+        Fail(web2.Join(web1.Invite()), "keyring.removed is damaged");
     }
 
     [Fact]

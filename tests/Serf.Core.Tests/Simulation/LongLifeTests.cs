@@ -136,7 +136,7 @@ public sealed class LongLifeTests(ITestOutputHelper output)
         _cluster.Run(60);
         Dictionary<string, long> sizes = CountObjects(_cluster.Machines[0].Agent!.Host.Serf);
         sizes["packets"] = _cluster.PacketCount - before;
-        sizes["file of members"] = _cluster.Machines.Take(ServerCount).Sum(static one => one.Members.Length);
+        sizes["file of members"] = _cluster.Machines.Take(ServerCount).Sum(static one => one.Members!.Length);
         sizes["file of votes"] = _cluster.Machines.Take(ServerCount).Sum(static one => one.Votes.Content.Length) / 100;
         sizes["lost peers"] = _cluster.Agents.Sum(static agent => agent.Host.Serf.LostPeers().Count);
         return sizes;

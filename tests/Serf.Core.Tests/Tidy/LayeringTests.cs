@@ -14,7 +14,7 @@ public sealed partial class LayeringTests
 
     private static readonly string[] _clusterLayers =
     [
-        "History", "Signing", "Members", "Delivery", "Gossip", "Snapshot", "Store", "Events", "PushPull", "Queries", "Keys",
+        "Persistence", "History", "Signing", "Members", "Delivery", "Gossip", "Snapshot", "Store", "Events", "PushPull", "Queries", "Keys",
         "Reconnect", "Operations", "Files", "Handlers", "WorkQueue", "Kept", "Results", "Once",
     ];
 

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.IO;
 using System.Linq;
@@ -133,6 +134,29 @@ public sealed class KeyTests
             Assert.Equal(joins ? null : ClusterError.JoinFailed, (error as ClusterException)?.Error);
             await nodes.RunAsync(node.DisposeAsync());
         }
+    }
+
+    [Fact]
+    public async Task A_damaged_history_brings_no_key_back_and_one_of_a_later_version_stops_the_start()
+    {
+        await using NodeFixture nodes = new();
+        ISerfCluster seed = await nodes.StartAsync(Options("seed", Old));
+        ConcurrentQueue<string> log = [];
+        SerfNodeOptions options = Options("app", Old).LogTo(log.Enqueue);
+        options.DataDirectory = Directory.CreateDirectory(nodes.FolderOf("app")).FullName;
+        string history = options.DataDirectory + "/key-history";
+        await File.WriteAllTextAsync(options.DataDirectory + "/keyring", $"[\"{New}\"]");
+        await File.WriteAllTextAsync(history, "serf-key-history 2\n");
+
+        ClusterException refusal = await Assert.ThrowsAsync<ClusterException>(() => SerfCluster.StartAsync(options));
+        Assert.Equal(ClusterError.StorageFailed, refusal.Error);
+        Assert.Contains(history + " is from a later release", refusal.Message);
+
+        await File.WriteAllTextAsync(history, _history[..^9]);
+        ISerfCluster node = await nodes.StartAsync(options);
+        await Assert.ThrowsAsync<ClusterException>(() => nodes.RunAsync(node.JoinAsync([NodeFixture.AddressOf(seed)])));
+        await nodes.UntilAsync(() => log.Any(line => line.Contains(history + " is damaged")), "the report");
+        Assert.Equal(_history[..^9], await File.ReadAllTextAsync(history));
     }
 
     [Theory]

@@ -27,8 +27,8 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
         _thread = Lane.ToDisk(machine.Cluster.World, host);
         Events = StoreLoader.Open(machine.Store!, new StoreOptions { Node = host.Name, AgeMax = machine.StoreAge }, host);
         Votes = new VoteStore(
-            machine.Votes.Content,
-            (bytes, replaces, ended) => machine.Votes.Write(host, bytes, replaces, ended),
+            machine.Votes,
+            machine.Votes.RunnerFor(host),
             () => agent.WallTime,
             () => agent.Now.Nanoseconds / 1_000_000,
             host);
@@ -44,10 +44,10 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
         Machine machine = _agent.Machine;
         Events.Synced = () => _agent.Handlers.Do(static scheduler => scheduler.Table.SaveCheckpoints());
         Events.FirstNeeded = () => _agent.Handlers.FirstNeeded;
-        _agent.Host.Serf.KeepMembers(machine.Members, WriteMembers, _agent.Now, machine.Place);
+        _agent.Host.Serf.KeepMembers(machine.StateFiles, Machine.MembersFile, WriteState, _agent.Now, machine.Place);
         if (machine.Release.IsAtLeast119)
         {
-            _agent.Host.Serf.Kept.Open(machine.Kept, this, _agent.Now);
+            _agent.Host.Serf.Kept.Open(machine.StateFiles, WriteState, this, _agent.Now);
         }
 
         machine.RecordedCommands.ForEach(
@@ -103,22 +103,11 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
         _ = Events.AddNotes(record.Written.ToArray());
     });
 
-    void IKeptHost.Save(byte[] content, Action<string?, Instant> onCompleted) => RunSynced(() =>
-    {
-        bool isFull = _agent.Machine.Store!.IsFull;
-        _agent.Machine.Kept = isFull ? _agent.Machine.Kept : content;
-        _agent.Post(now => onCompleted(isFull ? "no space left on device" : null, now));
-    });
-
     void IKeptHost.SetTags(Tags tags, Instant now) => _agent.KeptTags = tags;
 
-    private void WriteMembers(byte[] content, Action onCompleted) => RunSynced(() =>
+    private void WriteState(Func<string?> work, Action<string?, Instant> onCompleted) => RunSynced(() =>
     {
-        if (!_agent.Machine.Store!.IsFull)
-        {
-            _agent.Machine.Members = content;
-        }
-
-        _agent.Post(_ => onCompleted());
+        string? error = _agent.Machine.WriteState(_agent.Machine.Store!.IsFull, work);
+        _agent.Post(now => onCompleted(error, now));
     });
 }

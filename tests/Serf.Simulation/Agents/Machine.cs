@@ -4,7 +4,6 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
-using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Handlers;
 using Serf.Simulation.Nodes;
@@ -19,6 +18,8 @@ namespace Serf.Simulation.Agents;
 /// </summary>
 internal sealed class Machine
 {
+    public const string MembersFile = "members";
+
     public Machine(SimCluster cluster, int slot)
     {
         (Cluster, Slot, Place) = (cluster, slot, (ulong)slot + 1);
@@ -102,16 +103,13 @@ internal sealed class Machine
 
     public SimCheckpoints Checkpoints { get; private set; } = NoCheckpoints();
 
-    /// <summary>What has reached the disk of the file of <see cref="UsedSignatures"/>.</summary>
-    public byte[] Signatures { get; set; } = [];
+    /// <summary>The files of members, kept events and used signatures.</summary>
+    public MemoryDirectory StateFiles { get; } = new();
 
     public bool IsSignatureFileFull { get; set; }
 
     /// <summary>The file of <see cref="PersistedMembers"/>.</summary>
-    public byte[] Members { get; set; } = [];
-
-    /// <summary>The file of the table of kept events.</summary>
-    public byte[] Kept { get; set; } = [];
+    public byte[]? Members => StateFiles.Files.GetValueOrDefault(MembersFile);
 
     /// <summary>How often its event store was deleted.</summary>
     public int WipeCount { get; private set; }
@@ -207,13 +205,27 @@ internal sealed class Machine
     public void WipeStore()
     {
         (Store, Checkpoints) = (new StoreDisk(Cluster.Random), NoCheckpoints());
-        (Votes.Content, Signatures, Members, Kept) = ([], [], [], []);
+        Votes.Content = [];
+        StateFiles.Files.Clear();
         WipeCount++;
     }
 
     /// <summary>Before the first start: takes copies of another machine's snapshot, members and votes.</summary>
-    public void CopyStateOf(Machine original) => (Snapshot, Members, Votes.Content) =
-        (original.Snapshot?.Copy(), original.Members, original.Votes.Content);
+    public void CopyStateOf(Machine original)
+    {
+        (Snapshot, Votes.Content) = (original.Snapshot?.Copy(), original.Votes.Content);
+        if (original.Members is { } members)
+        {
+            StateFiles.Files[MembersFile] = members;
+        }
+    }
+
+    /// <summary>Writes one of the <see cref="StateFiles"/>, whose disks fill up separately.</summary>
+    public string? WriteState(bool isFull, Func<string?> write)
+    {
+        StateFiles.Fault = isFull ? StoreDisk.Full : null;
+        return write();
+    }
 
     /// <summary>All processes end, and what was not synced may be lost.</summary>
     public void LosePower()

@@ -1,21 +1,28 @@
 using System;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
+using Serf.Primitives.Diagnostics;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Agents;
 
 /// <summary>The file of <see cref="UsedSignatures"/> in one life of an agent.</summary>
-internal sealed class SignatureDisk(SimAgent agent) : ISignatureFile
+internal sealed class SignatureDisk(SimAgent agent) : ISignatureFile, ILog
 {
-    private byte[] _content = agent.Machine.Signatures;
+    private readonly Journal _journal = new(agent.Machine.StateFiles, "signatures", new SignatureFormat());
+    private byte[] _body = [];
+    private int _savedSize;
     private long _addedCount;
 
     public long SavedCount { get; private set; }
+
+    public FileContent Open() => _journal.Open(this);
 
     // In half of the cases the disk thread is too busy to save a signature by itself. It syncs the events first.
     public long Add(ReadOnlySpan<byte> bytes, bool replaces)
     {
         SimCluster cluster = agent.Machine.Cluster;
-        _content = replaces ? [.. bytes] : [.. _content, .. bytes];
+        (_body, _savedSize) = replaces ? (bytes.ToArray(), 0) : ([.. _body, .. bytes], _savedSize);
         double seconds = cluster.Random.Below(2) * cluster.Random.Between(0, 5);
         cluster.After(seconds, () => agent.Store?.RunSynced(() => Save()));
         return ++_addedCount;
@@ -23,12 +30,25 @@ internal sealed class SignatureDisk(SimAgent agent) : ISignatureFile
 
     public string? Save()
     {
-        if (agent.Machine.IsSignatureFileFull)
+        string? error = agent.Machine.WriteState(agent.Machine.IsSignatureFileFull, WriteUnsaved);
+        if (error is null)
         {
-            return StoreDisk.Full;
+            (_savedSize, SavedCount) = (_body.Length, _addedCount);
         }
 
-        (agent.Machine.Signatures, SavedCount) = (_content, _addedCount);
-        return null;
+        return error;
+    }
+
+    // The simulator never damages this file.
+    void ILog.Write(LogLevel level, string text) => throw new SimFailureException(text);
+
+    private string? WriteUnsaved()
+    {
+        if (SavedCount == _addedCount)
+        {
+            return null;
+        }
+
+        return _savedSize > 0 && _journal.CanAppend ? _journal.Append(_body.AsSpan(_savedSize)) : _journal.Rewrite(_body);
     }
 }

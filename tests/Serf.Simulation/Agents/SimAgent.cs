@@ -35,7 +35,7 @@ internal sealed class SimAgent : IHandlerLinkHost
     {
         (Machine, _expectsPeers, StartedAt) = (machine, expectsPeers, machine.Cluster.World.Now);
         SignatureDisk signatures = new(this);
-        Gate = new(SimSigner.Verify, new(machine.Signatures, signatures, WallTime), signatures);
+        Gate = new(SimSigner.Verify, new(signatures.Open(), signatures, WallTime), signatures);
         Results = new AgentResults(this);
         FileHost = machine.Store is null ? null : new SimFileHost(this);
         Host = new SimHost(

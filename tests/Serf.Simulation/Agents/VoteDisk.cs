@@ -1,14 +1,22 @@
 using System;
+using Serf.Cluster.Once;
+using Serf.Cluster.Persistence;
 using Serf.Simulation.Nodes;
+using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Agents;
 
 /// <summary>The file of votes of one machine.</summary>
-internal sealed class VoteDisk(SimCluster cluster)
+internal sealed class VoteDisk(SimCluster cluster) : IStateDirectory
 {
-    private byte[] _unsynced = [];
+    // The write in progress, and its agent.
+    private Func<string?>? _work;
+    private SimHost? _host;
 
-    /// <summary>What a power failure would leave.</summary>
+    // Not null while the write fails: the bytes that it has tried to append.
+    private byte[]? _torn;
+
+    /// <summary>What a power failure would leave; empty for no file.</summary>
     public byte[] Content { get; set; } = [];
 
     public bool IsFull { get; set; }
@@ -18,37 +26,74 @@ internal sealed class VoteDisk(SimCluster cluster)
 
     public double WriteSecondsMax { get; set; } = 0.005;
 
-    /// <summary>Any part of an append that was not synced stays in the file.</summary>
-    public void TearWrite()
+    /// <summary>The write in progress fails. Any part of an append stays in the file.</summary>
+    /// <returns>Its error.</returns>
+    public string? TearWrite()
     {
-        Content = [.. Content, .. _unsynced[..cluster.Random.Below(_unsynced.Length + 1)]];
-        _unsynced = [];
+        _torn = [];
+        string? error = FinishWrite();
+        Content = [.. Content, .. _torn[..cluster.Random.Below(_torn.Length + 1)]];
+        _torn = null;
+        return error;
     }
 
-    public void Write(SimHost host, byte[] bytes, bool replaces, Action<string?> ended)
+    /// <summary>The disk's thread in one life of an agent.</summary>
+    public DiskRunner RunnerFor(SimHost host)
     {
-        _unsynced = replaces ? [] : bytes;
-        cluster.After(cluster.Random.Between(0.0001, WriteSecondsMax), () => host.Enter(End));
-
-        void End()
+        (_work, _host) = (null, host);
+        return (work, onCompleted) =>
         {
-            if (IsFull)
-            {
-                TearWrite();
-            }
-            else if (Lies)
-            {
-                cluster.After(1, () => host.Enter(Store));
-            }
-            else
-            {
-                Store();
-            }
+            _work = work;
+            cluster.After(
+                cluster.Random.Between(0.0001, WriteSecondsMax),
+                () => host.Enter(() => onCompleted(IsFull ? TearWrite() : FinishWrite(), cluster.World.Now)));
+        };
+    }
 
-            _unsynced = [];
-            ended(IsFull ? StoreDisk.Full : null);
+    byte[]? IStateDirectory.ReadAll(string file, int sizeMax) => Content.Length == 0 ? null : Content;
+
+    string? IStateDirectory.Replace(string file, ReadOnlySpan<byte> content)
+    {
+        if (file != VoteStore.FileName)
+        {
+            return Lies ? null : throw new SimFailureException("a torn write of votes is taken for damage");
         }
 
-        void Store() => Content = replaces ? bytes : [.. Content, .. bytes];
+        byte[] bytes = content.ToArray();
+        return _torn is null ? Store(() => Content = bytes) : StoreDisk.Full;
+    }
+
+    string? IStateDirectory.AppendSynced(string file, ReadOnlySpan<byte> bytes)
+    {
+        byte[] added = bytes.ToArray();
+        if (_torn is null)
+        {
+            return Store(() => Content = [.. Content, .. added]);
+        }
+
+        _torn = added;
+        return StoreDisk.Full;
+    }
+
+    private string? FinishWrite()
+    {
+        Func<string?>? work = _work;
+        _work = null;
+        return work?.Invoke();
+    }
+
+    private string? Store(Action change)
+    {
+        if (Lies)
+        {
+            SimHost host = _host!;
+            cluster.After(1, () => host.Enter(change));
+        }
+        else
+        {
+            change();
+        }
+
+        return null;
     }
 }

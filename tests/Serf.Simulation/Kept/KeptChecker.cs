@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Persistence;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Reports;
@@ -127,7 +128,8 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
     private static ulong SerialOn(Machine machine)
     {
         KeptTable table = new();
-        return table.TryLoad(machine.Kept) ? table.Find(_name)?.Serial ?? 0 : 0;
+        table.Load(new StateFile(machine.StateFiles, KeptTable.FileName, KeptTable.Format).Read().Body);
+        return table.Find(_name)?.Serial ?? 0;
     }
 
     private KeptRelease ReleaseOf(SimRun run) => Releases.Single(one => one.Serial == run.Event.Keep!.Serial);

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
@@ -217,7 +218,7 @@ internal sealed partial class SimStore(SimWorld world, ByteString node) : IStore
     string? IStoreDirectory.Read(string file, long offset, int size, ByteBuffer output) =>
         _files.Read(file, offset, size, output);
 
-    string? IStoreDirectory.Replace(string file, ReadOnlySpan<byte> content)
+    string? IStateDirectory.Replace(string file, ReadOnlySpan<byte> content)
     {
         Step();
         if (Fault is { } fault)

@@ -113,9 +113,14 @@ internal static class CommandAdmission
                 : $"not valid yet; by this node's clock it was signed {time} from now";
         }
 
-        if (signature.SignedAt < Math.Max(used.OpenedAt, used.Floor))
+        if (signature.SignedAt < used.OpenedAt)
         {
             return FailureText.SignedBeforeStart;
+        }
+
+        if (signature.SignedAt < used.Floor)
+        {
+            return SignatureGate.BelowFloor;
         }
 
         return age < -1000 && wallTime - used.OpenedAt < limit

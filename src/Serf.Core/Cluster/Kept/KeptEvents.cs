@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -19,6 +20,7 @@ internal sealed class KeptEvents : NodePart
     private static readonly TimeSpan _saveInterval = TimeSpan.FromSeconds(5);
 
     private IKeptHost? _host;
+    private Action<byte[], Action<string?, Instant>>? _write;
     private bool _isSaving;
     private string? _saveError;
 
@@ -56,17 +58,20 @@ internal sealed class KeptEvents : NodePart
     public override Instant Deadline => _isSaving ? Instant.Never : DueAt;
 
     /// <summary>Call this once, before the start, and before any handler can run.</summary>
-    /// <param name="content">The file; empty if there is none.</param>
-    /// <exception cref="SerfException">A later release has written the file.</exception>
-    public void Open(ReadOnlySpan<byte> content, IKeptHost host, Instant now)
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
+    public void Open(IStateDirectory directory, DiskRunner disk, IKeptHost host, Instant now)
     {
+        StateFile file = new(directory, KeptTable.FileName, KeptTable.Format);
+        FileContent content = file.Open(Node.Log);
+        Table.Load(content.Body);
         _host = host;
-        if (!content.IsEmpty && !Table.TryLoad(content))
+        _write = (body, onCompleted) => disk(() => file.Replace(body), onCompleted);
+        if (content.IsDamaged)
         {
-            Node.Log.Write(LogLevel.Err, "serf: Event store: the file 'kept' is damaged; members will replace it");
+            Save(now);
         }
 
-        if (!content.IsEmpty)
+        if (!content.IsMissing)
         {
             Exchange.Compare(now);
             Requests.Update();
@@ -243,7 +248,7 @@ internal sealed class KeptEvents : NodePart
         _isSaving = true;
         _saving = _unsaved;
         _unsaved = [];
-        _host!.Save(Table.ToFile(), (error, end) =>
+        _write!(Table.Encode(), (error, end) =>
         {
             List<EventId> ended = _saving;
             if (error is not null)

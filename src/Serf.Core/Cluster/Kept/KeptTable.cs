@@ -1,8 +1,7 @@
 using System;
-using System.Buffers.Binary;
 using System.Collections.Generic;
-using System.IO.Hashing;
 using System.Linq;
+using Serf.Cluster.Persistence;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Kept;
@@ -13,9 +12,10 @@ internal sealed class KeptTable
     /// <summary>Names, with the deleted ones. Each side of a partition may have kept eight.</summary>
     public const int EntryCountMax = 64;
 
-    public const int FileSizeMax = EntryCountMax * 3 * Limits.UserEventSizeMax;
+    public const string FileName = "kept";
 
-    private const byte Version = 1;
+    public static FileFormat Format { get; } = new ChecksumFormat(
+        version: 1, sizeMax: EntryCountMax * 3 * Limits.UserEventSizeMax, "Members will replace it");
 
     /// <summary>Ordered by name.</summary>
     public List<KeptEntry> Entries { get; } = [];
@@ -114,10 +114,10 @@ internal sealed class KeptTable
         }
     }
 
-    public byte[] ToFile()
+    /// <returns>The body of the file.</returns>
+    public byte[] Encode()
     {
         using ByteBuffer output = new();
-        output.WriteByte(Version);
         WriteRecords(output);
         foreach (KeptEntry entry in Entries)
         {
@@ -128,33 +128,17 @@ internal sealed class KeptTable
             Varint.WriteText(ByteString.FromText(entry.Label).Span, output);
         }
 
-        Varint.WriteFixed(Crc32.HashToUInt32(output.Written), sizeof(uint), output);
         return output.Written.ToArray();
     }
 
-    /// <returns>False if the file is damaged.</returns>
-    /// <exception cref="SerfException">A later release has written it.</exception>
-    public bool TryLoad(ReadOnlySpan<byte> file)
+    public void Load(ReadOnlySpan<byte> body)
     {
-        int size = file.Length - sizeof(uint);
-        if (size <= 0 || BinaryPrimitives.ReadUInt32LittleEndian(file[size..]) != Crc32.HashToUInt32(file[..size]))
-        {
-            return false;
-        }
-
-        if (file[0] != Version)
-        {
-            throw new SerfException("the file 'kept' of the event store is from a later release. Upgrade Serf");
-        }
-
-        VarintReader parts = new(file[1..size]);
+        VarintReader parts = new(body);
         ReadRecords(ref parts).ForEach(record => Use(record.Name)?.Add(record));
         while (!parts.Rest.IsEmpty && Use(ByteString.Copy(parts.Text())) is { } entry)
         {
             (entry.BegunSerial, entry.BegunContent, entry.Content) = (parts.Number(), parts.Number(), parts.Number());
             entry.Label = ByteString.Copy(parts.Text()).ToString();
         }
-
-        return true;
     }
 }

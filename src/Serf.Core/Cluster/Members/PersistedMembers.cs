@@ -1,13 +1,12 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Persistence;
 using Serf.Primitives;
-using Serf.Wire.Messages;
+using Serf.Primitives.Diagnostics;
+using Entry = Serf.Cluster.Members.StoredMembers.Entry;
 
 namespace Serf.Cluster.Members;
-
-/// <summary>Replaces the file of members, on another thread.</summary>
-/// <param name="onCompleted">Runs on the node's thread afterwards.</param>
-internal delegate void MemberFileWrite(byte[] content, Action onCompleted);
 
 /// <summary>
 /// Keeps the members that are present or expected back, the removals, and this node's former tags, across restarts
@@ -18,15 +17,6 @@ internal sealed class PersistedMembers(
     NodeContext node, ClusterMemberTable members, AbsentMembers absent, LamportClock clock, UserEventState eventState)
     : NodePart(node)
 {
-    private const byte Version = 1;
-
-    // Release 1.19 appends a part with a version of its own, after an empty entry at which 1.18 stops.
-    private const byte AppendixVersion = 1;
-
-    // Flags in the appendix.
-    private const ulong NamesLastPeers = 1;
-    private const ulong WasInCluster = 2;
-
     // Changes in a large cluster are frequent, and its file is long.
     private static readonly TimeSpan _delayPerMember = TimeSpan.FromMilliseconds(2);
 
@@ -34,9 +24,9 @@ internal sealed class PersistedMembers(
     private static readonly TimeSpan _refreshInterval = TimeSpan.FromMinutes(30);
 
     private List<FormerTags> _ownTags = [];
-    private MemberFileWrite? _write;
+    private Action<byte[]>? _write;
+    private string? _writeError;
     private ulong _place;
-
     private LastRun? _elsewhere;
     private Instant _delayEnd;
     private bool _isWriting;
@@ -72,82 +62,30 @@ internal sealed class PersistedMembers(
 
     private ByteString OwnAddress => ByteString.FromText(Node.Swim.Address.ToString());
 
+    /// <param name="file">See <see cref="MemberFormat"/>.</param>
     /// <returns>The name of the last run, if the data is in its place and lists a member of the given name.</returns>
-    public static ByteString OwnerBeside(ByteString member, ReadOnlySpan<byte> content, ulong place)
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
+    public static ByteString OwnerBeside(ByteString member, StateFile file, ulong place)
     {
-        VarintReader parts = new(content is [Version, ..] ? content[1..] : default);
-        _ = parts.Number();
-        _ = FormerTags.ReadAll(ref parts);
-        List<Entry> entries = [];
-        if (!ReadEntries(ref parts, entries) || !entries.Exists(entry => entry.Name == member))
+        if (StoredMembers.Decode(file.Read().Body) is not { } stored || stored.Place != place)
         {
             return default;
         }
 
-        // Two numbers for each entry, the lost peers, the flags and the status time come first.
-        Skip(ref parts, 2 * entries.Count);
-        for (ulong left = parts.Number(LostPeers.LostPeerCountMax); left > 0; left--)
-        {
-            _ = parts.Text();
-            Skip(ref parts, 2);
-        }
-
-        Skip(ref parts, 2);
-        List<ByteString> names = ReadNames(ref parts);
-        return parts.Number() == place && !parts.IsDamaged && names is [{ } last, ..] && !names.Contains(member)
-            ? last
-            : default;
-
-        static void Skip(ref VarintReader parts, int count)
-        {
-            for (; count > 0; count--)
-            {
-                _ = parts.Number();
-            }
-        }
+        bool isOtherMember = stored.Entries.Exists(entry => entry.Name == member) && !stored.OwnNames.Contains(member);
+        return isOtherMember ? stored.OwnNames.FirstOrDefault() : default;
     }
 
-    /// <summary>Reads up to the first damaged entry, and treats each member as if a peer listed it.</summary>
-    public void Load(ReadOnlySpan<byte> content, MemberFileWrite write, ulong place, Instant now)
+    /// <inheritdoc cref="SerfNode.KeepMembers"/>
+    public void Open(IStateDirectory directory, string name, DiskRunner disk, ulong place, Instant now)
     {
-        (_write, _place) = (write, place);
-        VarintReader parts = new(content is [Version, ..] ? content[1..] : default);
-        ulong writtenAt = parts.Number();
-        _ownTags = FormerTags.ReadAll(ref parts);
-        List<Entry> entries = [];
-        bool hasAppendix = ReadEntries(ref parts, entries);
-        foreach (Entry stored in entries)
+        StateFile file = new(directory, name, new MemberFormat());
+        FileContent content = file.Open(Node.Log);
+        _place = place;
+        _write = body => disk(() => file.Replace(body), (error, _) => EndWrite(error));
+        if (StoredMembers.Decode(content.Body) is { } stored)
         {
-            ulong time = hasAppendix ? parts.Number() : 0;
-            bool isLastPeer = (hasAppendix && parts.Number(1) == 1) || stored.At == 0;
-            TimeSpan absence = AgeOf(stored.At == 0 ? writtenAt : (ulong)stored.At);
-            time = TryWitness(time, now) ? time : 0;
-            Recall(stored with { StatusTime = time, IsLastPeer = isLastPeer }, absence, now);
-        }
-
-        for (ulong left = hasAppendix ? parts.Number(LostPeers.LostPeerCountMax) : 0; left > 0; left--)
-        {
-            ByteString name = ByteString.Copy(parts.Text());
-            Instant since = now + -AgeOf(parts.Number());
-            absent.RecallAbsence(name, (NodeLifetime)parts.Number((ulong)NodeLifetime.Ephemeral), since);
-        }
-
-        ulong flags = hasAppendix ? parts.Number(NamesLastPeers | WasInCluster) : 0;
-        absent.AreLastPeersStored = (flags & NamesLastPeers) != 0;
-        absent.HasBeenInCluster = (flags & WasInCluster) != 0;
-        if (hasAppendix)
-        {
-            _ = TryWitness(parts.Number(), now);
-            ReadOwnNames(ref parts);
-        }
-
-        bool hasRemovals = hasAppendix && !parts.IsDamaged;
-        foreach (Removal removal in absent.Removals.Read(hasRemovals ? parts.Rest : default, AgeOf(writtenAt), now))
-        {
-            if (removal.Name != Node.Name && TryWitness(removal.Time, now))
-            {
-                absent.Removals.Add(removal);
-            }
+            Load(stored, now);
         }
     }
 
@@ -160,60 +98,56 @@ internal sealed class PersistedMembers(
         DueAt = now + _refreshInterval;
         _delayEnd = now + (_delayPerMember * members.Count);
         _isWriting = true;
-        _write!(Encode(now), () => _isWriting = false);
+        _write!(Collect(now).Encode());
 
         // Only the snapshot has the members' addresses, which must survive a power failure as well.
         Node.Snapshot?.Secure(now);
     }
 
-    /// <returns>Whether the appendix follows.</returns>
-    private static bool ReadEntries(ref VarintReader parts, List<Entry> entries)
+    private void EndWrite(string? error)
     {
-        while (!parts.Rest.IsEmpty)
+        if (error is not null && error != _writeError)
         {
-            ulong failedAt = parts.Number();
-            ByteString name = ByteString.Copy(parts.Text());
-            if (GoneMember.ReadAfterName(ref parts) is not { } gone || name.Length > Limits.NameSizeMax)
-            {
-                return false;
-            }
-
-            if (name.IsEmpty)
-            {
-                return parts.Fixed(1) == AppendixVersion;
-            }
-
-            if (entries.Count == Limits.PersistedMemberCountMax)
-            {
-                return false;
-            }
-
-            entries.Add(new Entry(name, gone, (long)ulong.Min(failedAt, long.MaxValue)));
+            Node.Log.Write(LogLevel.Warn, "serf: Cannot save the members: " + error);
         }
 
-        return false;
+        _writeError = error;
+        _isWriting = false;
     }
 
-    /// <returns>The name of the last run, and the names before it.</returns>
-    private static List<ByteString> ReadNames(ref VarintReader parts)
+    // Each member is treated as if a peer listed it.
+    private void Load(StoredMembers stored, Instant now)
     {
-        List<ByteString> names = [];
-        for (ulong left = parts.Number(AbsentMembers.FormerNameCountMax + 1); left > 0; left--)
+        _ownTags = stored.OwnTags;
+        foreach (Entry entry in stored.Entries)
         {
-            names.Add(ByteString.Copy(parts.Text()));
+            bool wasAlive = entry.At == 0;
+            TimeSpan absence = AgeOf(wasAlive ? stored.WrittenAt : (ulong)entry.At);
+            ulong time = TryWitness(entry.StatusTime, now) ? entry.StatusTime : 0;
+            Recall(entry with { StatusTime = time, IsLastPeer = entry.IsLastPeer || wasAlive }, absence, now);
         }
 
-        return names;
-    }
+        foreach (StoredMembers.LostPeer peer in stored.Lost)
+        {
+            absent.RecallAbsence(peer.Name, peer.Lifetime, now + -AgeOf(peer.At));
+        }
 
-    private void ReadOwnNames(ref VarintReader parts)
-    {
-        List<ByteString> names = ReadNames(ref parts);
-        names.ForEach(absent.RecallOwnName);
-        ByteString last = names.Count > 0 ? names[0] : default;
-        ulong place = parts.Number();
-        ByteString address = ByteString.Copy(parts.Text());
-        _elsewhere = !parts.IsDamaged && place != 0 && _place != 0 && place != _place ? new(last, address) : null;
+        absent.AreLastPeersStored = stored.NamesLastPeers;
+        absent.HasBeenInCluster = stored.WasInCluster;
+        _ = TryWitness(stored.StatusTime, now);
+        stored.OwnNames.ForEach(absent.RecallOwnName);
+        if (stored.Place != 0 && _place != 0 && stored.Place != _place)
+        {
+            _elsewhere = new LastRun(stored.OwnNames.FirstOrDefault(), stored.Address);
+        }
+
+        foreach (Removal removal in absent.Removals.Read(stored.Removals, AgeOf(stored.WrittenAt), now))
+        {
+            if (removal.Name != Node.Name && TryWitness(removal.Time, now))
+            {
+                absent.Removals.Add(removal);
+            }
+        }
     }
 
     // The node's next intent must be later than all that it remembers, also without a snapshot.
@@ -287,64 +221,46 @@ internal sealed class PersistedMembers(
             }
         }
 
-        entries.RemoveAll(entry => absent.IsRetired(entry.Name));
+        // In the file, an empty name ends the list.
+        entries.RemoveAll(entry => entry.Name.Length is 0 or > Limits.NameSizeMax || absent.IsRetired(entry.Name));
         return entries.GetRange(0, Math.Min(entries.Count, Limits.PersistedMemberCountMax));
     }
 
-    private byte[] Encode(Instant now)
+    private StoredMembers Collect(Instant now)
     {
         ClusterMember self = members.Find(Node.Name.Span)!;
         bool stays = Node.State == LifecycleState.Alive || self.HasStopped;
-        List<Entry> entries = Entries(now);
-        using ByteBuffer content = new();
-        content.WriteByte(Version);
-        Varint.Write((ulong)Node.Effects.WallTime, content);
-        FormerTags.WriteAll(
-            [.. OwnTags, new(self.Tags, self.TaggedAt, stays ? ulong.MaxValue : self.GoneAt)], content);
-        foreach (Entry entry in entries)
+        using ByteBuffer removals = new();
+        absent.Removals.Write(removals, now);
+        return new StoredMembers
         {
-            Varint.Write((ulong)entry.At, content);
-            entry.Gone.Write(entry.Name, content);
-        }
+            WrittenAt = (ulong)Node.Effects.WallTime,
+            OwnTags = [.. OwnTags, new(self.Tags, self.TaggedAt, stays ? ulong.MaxValue : self.GoneAt)],
+            Entries = Entries(now),
+            Lost = [.. absent.Lost.All.Select(peer => new StoredMembers.LostPeer(
+                peer.Name, (ulong)absent.WallTimeOf(peer.LeaveTime, now), peer.Lifetime))],
+            NamesLastPeers = NamesLastPeers(),
+            WasInCluster = KeepsPeers && absent.HasBeenInCluster,
+            StatusTime = self.StatusTime,
+            OwnNames = [Node.Name, .. absent.FormerNames],
+            Place = _place,
+            Address = OwnAddress,
+            Removals = removals.Written.ToArray(),
+        };
+    }
 
-        Varint.Write(0, content);
-        new GoneMember(Tags.Empty, 0).Write(default, content);
-        content.WriteByte(AppendixVersion);
-        foreach (Entry entry in entries)
+    private bool NamesLastPeers()
+    {
+        if (!KeepsPeers)
         {
-            Varint.Write(entry.StatusTime, content);
-            Varint.Write(entry.IsLastPeer ? 1UL : 0, content);
-        }
-
-        Varint.Write((ulong)absent.Lost.Count, content);
-        foreach (ClusterMember peer in absent.Lost.All)
-        {
-            Varint.WriteText(peer.Name.Span, content);
-            Varint.Write((ulong)absent.WallTimeOf(peer.LeaveTime, now), content);
-            Varint.Write((ulong)peer.Lifetime, content);
+            return Node.IsRetiring;
         }
 
         // A last peer that only the snapshot names has no entry.
-        bool hasLastPeers = !KeepsPeers ? Node.IsRetiring : absent.LastPeers.TrueForAll(
+        return absent.LastPeers.TrueForAll(
             name => absent.DescriptionOf(name) is not null || absent.FormerNames.Contains(name));
-        Varint.Write(
-            (hasLastPeers ? NamesLastPeers : 0) | (KeepsPeers && absent.HasBeenInCluster ? WasInCluster : 0), content);
-        Varint.Write(self.StatusTime, content);
-        Varint.Write((ulong)absent.FormerNames.Count + 1, content);
-        Varint.WriteText(Node.Name.Span, content);
-        absent.FormerNames.ForEach(name => Varint.WriteText(name.Span, content));
-        Varint.Write(_place, content);
-        Varint.WriteText(OwnAddress.Span, content);
-        absent.Removals.Write(content, now);
-        return content.Written.ToArray();
     }
 
     /// <summary>The name and address of a run that had the data in another place.</summary>
     private sealed record LastRun(ByteString Name, ByteString Address);
-
-    /// <param name="At">When the member failed or stopped, in milliseconds since 1970; 0 if it is alive.</param>
-    /// <param name="StatusTime">Tells a removal from before the member's last join from a later one.</param>
-    /// <param name="IsLastPeer">See <see cref="AbsentMembers.ExpectLastPeer"/>.</param>
-    private sealed record Entry(
-        ByteString Name, GoneMember Gone, long At, ulong StatusTime = 0, bool IsLastPeer = false);
 }

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Store.Format;
-using Serf.Cluster.Store.Repair;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -13,14 +13,14 @@ namespace Serf.Cluster.Once;
 /// </summary>
 internal sealed class VoteStore
 {
+    public const string FileName = "votes";
+
     /// <summary>Keys of a voter that has fetched the votes of all others. It refuses none of them.</summary>
     private const int ImportedKeyCountMax = Limits.VoterCountMax * Limits.OnceKeyReserveCountMax;
 
     /// <summary>Each piece of a transfer sorts all votes, so a fast link gets few and large ones.</summary>
     private const int FullPieceSize = 1 << 20;
 
-    private const byte Version = 1;
-    private const byte HeadKind = 1;
     private const byte VoteKind = 2;
     private const byte VoterKind = 3;
     private const byte NoVoterKind = 4;
@@ -32,40 +32,43 @@ internal sealed class VoteStore
     // Another voter's time limit is rounded. A smaller difference is not worth a write.
     private const int RoundingSeconds = 2;
 
+    // The limits on keys and voters keep the file smaller.
+    private static readonly RecordFormat _format = new(
+        version: 1, sizeMax: 512 << 20, "This node may have lost votes, so it takes a new voter ID");
+
     private readonly VoteTable _votes = new();
     private readonly HashSet<ByteString> _voters = new(ByteString.Comparer);
     private readonly HashSet<ByteString> _earlierVoters = new(ByteString.Comparer);
     private readonly Dictionary<ByteString, ulong> _ids = new(ByteString.Comparer);
-    private readonly VoteJournal _journal;
+    private readonly GroupCommit _journal;
     private readonly Func<long> _wallTime;
     private readonly Func<long> _steadyTime;
     private readonly long _clockOffset;
     private long _savedClock;
     private long _purgedAt;
 
-    /// <param name="content">The file; empty if there is none.</param>
     /// <param name="wallTime">Returns the milliseconds since 1970.</param>
     /// <param name="steadyTime">Returns the milliseconds of a monotonic clock.</param>
-    /// <exception cref="SerfException">A later version has written the file.</exception>
-    public VoteStore(
-        ReadOnlySpan<byte> content, VoteWrite write, Func<long> wallTime, Func<long> steadyTime, ILog log)
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
+    public VoteStore(IStateDirectory directory, DiskRunner disk, Func<long> wallTime, Func<long> steadyTime, ILog log)
     {
-        (_wallTime, _steadyTime, _journal) = (wallTime, steadyTime, new VoteJournal(write, WriteAll));
-        int damagedSize = 0;
-        for (int size = content.Length; StoreSalvage.TryFind(ref content, out StoreRecord record);)
+        _wallTime = wallTime;
+        _steadyTime = steadyTime;
+        Journal file = new(directory, FileName, _format);
+        _journal = new GroupCommit(
+            file, disk, WriteAll, error => log.Write(LogLevel.Err, "serf: Once: cannot vote: " + error));
+        FileContent content = file.Open(log);
+        for (ReadOnlySpan<byte> records = content.Body; StoreRecord.TryRead(ref records, out StoreRecord record);)
         {
-            damagedSize += size - content.Length - record.Whole.Length;
-            size = content.Length;
             Load(record);
         }
 
         _clockOffset = _savedClock - (steadyTime() / 1000);
         IsInherited |= Id == 0 && _votes.Count + _voters.Count > 0;
-        if (damagedSize > 0)
+        if (content.IsDamaged)
         {
             // A voter that may have forgotten a promise must not vote again under its old identity.
             (Id, ReadyEpoch) = (0, 0);
-            log.Write(LogLevel.Err, $"serf: Event store: {damagedSize} bytes of the votes file are damaged");
         }
     }
 
@@ -93,7 +96,7 @@ internal sealed class VoteStore
     /// <summary>Why the last write has failed; null if it has not.</summary>
     public string? Error => _journal.Error;
 
-    /// <inheritdoc cref="VoteJournal.IsUntested"/>
+    /// <inheritdoc cref="GroupCommit.IsUntested"/>
     public bool IsUntested => _journal.IsUntested;
 
     public int Count => _votes.Count;
@@ -156,9 +159,15 @@ internal sealed class VoteStore
             _votes.Purge(_purgedAt = Now);
         }
 
-        if (!_votes.HasRoomFor(request.Key, nameSize) || _journal.IsOverloaded)
+        // The caller repeats a request that gets no answer.
+        if (_journal.WaitingCount >= OnceRunTracker.ResponseCountMax)
         {
-            return _journal.IsOverloaded;
+            return true;
+        }
+
+        if (!_votes.HasRoomFor(request.Key, nameSize))
+        {
+            return false;
         }
 
         (KeptVote old, Vote wanted) = (_votes.Find(request.Key, Now), request.Wanted);
@@ -359,7 +368,6 @@ internal sealed class VoteStore
     private void WriteAll(ByteBuffer output)
     {
         _votes.Purge(_purgedAt = Now);
-        WriteRecord(HeadKind, [Version], output);
         WriteClock(output, isForced: true);
         WriteStanding(output);
         foreach (ByteString name in _voters)
@@ -378,8 +386,6 @@ internal sealed class VoteStore
         VarintReader parts = new(record.Body);
         switch (record.Kind)
         {
-            case HeadKind when record.Body is not [Version]:
-                throw new SerfException("the votes file was written by a later version");
             case VoteKind:
                 (ByteString key, Vote vote) = (ByteString.Copy(parts.Text()), Vote.Read(ref parts));
                 long left = (long)parts.Number(long.MaxValue / 2) - (_wallTime() / 1000);

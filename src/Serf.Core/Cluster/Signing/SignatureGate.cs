@@ -29,6 +29,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 {
     public const string NoCommands = "run_signers is not set";
     public const string Replayed = "the signature was used before";
+    public const string BelowFloor = "the signature is older than those that this node remembers";
 
     /// <summary>How far a signer's clock may be ahead.</summary>
     public const long LeadMillisecondsMax = 10 * 60 * 1000;
@@ -213,7 +214,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             ? "the signer's clock is more than 10 minutes ahead of this node's"
         : signature.SignedAt >= used.Floor ? null
         : file is null ? "it was signed before the start of this agent, which has no event store or snapshot"
-        : "the signature is older than those that this node remembers";
+        : BelowFloor;
 
     private Admission Verify(
         List<Signer> signers, Signature? signature, in SignedContent content,

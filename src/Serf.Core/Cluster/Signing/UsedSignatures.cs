@@ -1,5 +1,7 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Persistence;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Signing;
@@ -10,8 +12,8 @@ internal interface ISignatureFile
     /// <summary>The number of the last <see cref="Add"/> that has reached the disk.</summary>
     long SavedCount { get; }
 
-    /// <summary>Queues bytes for the end of the file, without waiting for the disk.</summary>
-    /// <param name="replaces">The bytes are the whole file.</param>
+    /// <summary>Queues records for the end of the journal, without waiting for the disk.</summary>
+    /// <param name="replaces">The bytes are its whole body.</param>
     /// <returns>The number of this call: 1 for the first.</returns>
     long Add(ReadOnlySpan<byte> bytes, bool replaces);
 
@@ -36,29 +38,16 @@ internal sealed class UsedSignatures
     private readonly ISignatureFile? _file;
     private readonly int _countMax;
 
-    // The first new signature rewrites the file, which removes a record that a crash has truncated.
+    // The first new signature rewrites the file, so that the host knows the whole body.
     private int _tidyCount;
 
-    /// <param name="content">The file; empty if there is none yet.</param>
+    /// <param name="content">See <see cref="SignatureFormat"/>.</param>
     /// <param name="file">Null if the node has no disk. Earlier signatures are then unknown.</param>
-    /// <exception cref="SerfException">The content has another format.</exception>
     public UsedSignatures(
-        ReadOnlySpan<byte> content, ISignatureFile? file, long wallTime,
-        int countMax = Limits.UsedSignatureCountMax)
+        FileContent content, ISignatureFile? file, long wallTime, int countMax = Limits.UsedSignatureCountMax)
     {
         (_file, _countMax, OpenedAt) = (file, countMax, wallTime);
-        Floor = file is null ? wallTime : 0;
-        if (content.IsEmpty)
-        {
-            return;
-        }
-
-        if (!content.StartsWith(Magic) || content.Length < Magic.Length + sizeof(ulong))
-        {
-            throw new SerfException("it is damaged or was written by a later version");
-        }
-
-        VarintReader parts = new(content[Magic.Length..]);
+        VarintReader parts = new(content.Body);
         Floor = (long)parts.Fixed(sizeof(ulong));
         while (parts.Rest.Length >= RecordSize)
         {
@@ -66,6 +55,17 @@ internal sealed class UsedSignatures
             _uses.TryAdd(fingerprint, new(
                 fingerprint, parts.Fixed(sizeof(ulong)), (long)parts.Fixed(sizeof(ulong)),
                 (long)parts.Fixed(sizeof(ulong))));
+        }
+
+        if (file is null)
+        {
+            Floor = wallTime;
+        }
+        else if (content.IsDamaged)
+        {
+            // A lost signature may be from a signer whose clock is ahead.
+            Floor = wallTime + SignatureGate.LeadMillisecondsMax;
+            Rewrite(wallTime);
         }
     }
 
@@ -78,8 +78,6 @@ internal sealed class UsedSignatures
     /// <summary>The number that the file has given to the last signature; 0 for none.</summary>
     public long AddedCount { get; private set; }
 
-    private static ReadOnlySpan<byte> Magic => "serf-signatures 1\n"u8;
-
     /// <returns>
     /// The position of the event that first carried the signature; null if the signature is new.
     /// </returns>
@@ -91,24 +89,20 @@ internal sealed class UsedSignatures
     {
         Use use = new(signature.Fingerprint, position, signature.SignedAt, signature.ExpiresAt);
         _uses.Add(use.Fingerprint, use);
-        bool replaces = _uses.Count > _tidyCount;
-        using ByteBuffer output = new();
-        if (replaces)
+        if (_uses.Count > _tidyCount)
         {
-            Tidy(wallTime, output);
-        }
-        else
-        {
-            use.Write(output);
+            Rewrite(wallTime);
+            return;
         }
 
-        AddedCount = _file?.Add(output.Written, replaces) ?? 0;
+        using ByteBuffer output = new();
+        use.Write(output);
+        AddedCount = _file?.Add(output.Written, replaces: false) ?? 0;
     }
 
-    private void Tidy(long wallTime, ByteBuffer output)
+    private void Rewrite(long wallTime)
     {
-        List<Use> kept = new List<Use>(_uses.Values).FindAll(
-            use => use.ExpiresAt + GraceMilliseconds > wallTime);
+        List<Use> kept = _uses.Values.Where(use => use.ExpiresAt + GraceMilliseconds > wallTime).ToList();
         kept.Sort(static (one, other) => one.SignedAt != other.SignedAt
             ? one.SignedAt.CompareTo(other.SignedAt)
             : one.Fingerprint.CompareTo(other.Fingerprint));
@@ -121,13 +115,15 @@ internal sealed class UsedSignatures
 
         _tidyCount = Math.Min(Math.Max(2 * kept.Count, CountMin), _countMax);
         _uses.Clear();
-        output.Write(Magic);
+        using ByteBuffer output = new();
         Varint.WriteFixed((ulong)Floor, sizeof(ulong), output);
         foreach (Use use in kept)
         {
             _uses.Add(use.Fingerprint, use);
             use.Write(output);
         }
+
+        AddedCount = _file?.Add(output.Written, replaces: true) ?? 0;
     }
 
     private sealed class Use(ulong fingerprint, ulong position, long signedAt, long expiresAt)

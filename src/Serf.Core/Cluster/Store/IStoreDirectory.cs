@@ -1,5 +1,7 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Persistence;
+using Serf.Cluster.Store.Repair;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Store;
@@ -8,9 +10,9 @@ namespace Serf.Cluster.Store;
 /// The files of an <see cref="EventStore"/>. Calls may wait for the disk. They return null, or the reason why
 /// they failed, such as <c>write /var/lib/serf/events/5.log: no space left on device</c>.
 /// </summary>
-internal interface IStoreDirectory
+internal interface IStoreDirectory : IStateDirectory
 {
-    /// <summary>The disk had no room for the last <see cref="Append"/> or <see cref="Replace"/>.</summary>
+    /// <summary>The disk had no room for the last <see cref="Append"/> or replacement.</summary>
     bool IsFull => false;
 
     IReadOnlyList<StoreFile> List();
@@ -24,9 +26,6 @@ internal interface IStoreDirectory
     /// <summary>Reads up to <paramref name="size"/> bytes, and fewer at the end of the file.</summary>
     string? Read(string file, long offset, int size, ByteBuffer output);
 
-    /// <summary>Atomically replaces the file with the content, and syncs it.</summary>
-    string? Replace(string file, ReadOnlySpan<byte> content);
-
     string? Truncate(string file, long size);
 
     string? Move(string file, string newName);
@@ -35,6 +34,25 @@ internal interface IStoreDirectory
 
     /// <summary>Makes everything written to the file so far survive a power failure.</summary>
     string? Sync(string file);
+
+    byte[]? IStateDirectory.ReadAll(string file, int sizeMax)
+    {
+        if (StoreSalvage.Find(this, file) is not { } found)
+        {
+            return null;
+        }
+
+        using ByteBuffer content = new();
+        string? error = Read(file, 0, (int)Math.Min(found.Size, sizeMax), content);
+        return error is null ? content.Written.ToArray() : throw new SerfException(error);
+    }
+
+    // The read fails if the file is missing, which an append would create.
+    string? IStateDirectory.AppendSynced(string file, ReadOnlySpan<byte> bytes)
+    {
+        using ByteBuffer nothing = new();
+        return Read(file, 0, 0, nothing) ?? Append(file, bytes) ?? Sync(file);
+    }
 }
 
 /// <summary>A file and its size in bytes.</summary>

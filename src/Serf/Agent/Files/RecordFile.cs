@@ -4,9 +4,7 @@ using Serf.Primitives;
 
 namespace Serf.Agent.Files;
 
-/// <summary>
-/// A file that is read once, and then has records appended. <see cref="AtomicFile"/> rewrites it.
-/// </summary>
+/// <summary>Reads a file that may be missing, such as one that <see cref="AtomicFile"/> writes.</summary>
 internal static class RecordFile
 {
     /// <returns>Empty if there is no such file.</returns>
@@ -27,17 +25,5 @@ internal static class RecordFile
         return AtomicFile.Error(path, error) is { } failure
             ? throw new SerfException(failure)
             : content.AsSpan(0, count);
-    }
-
-    /// <summary>Appends and syncs. A deleted file is an error: the caller must write all of it
-    /// again.</summary>
-    /// <returns>0, or the error number.</returns>
-    public static int Append(string path, ReadOnlySpan<byte> bytes)
-    {
-        int descriptor = Libc.OpenFile(path, Libc.OpenWriteOnly | Libc.OpenAppend);
-        int error = descriptor < 0 ? -descriptor : Libc.WriteAll(descriptor, bytes, out _);
-        error = error != 0 ? error : Libc.SyncFile(descriptor);
-        Descriptors.Close(ref descriptor);
-        return error;
     }
 }

@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Files;
+using Serf.Cluster.Persistence;
 using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Primitives;
@@ -17,12 +19,12 @@ internal static class RemovedKeys
     /// <summary>Appended to the path of the keyring file.</summary>
     public const string Suffix = ".removed";
 
-    private const string Magic = "serf-removed-keys-1";
     private const int CountMax = 1024;
-    private const int SizeMax = 256 * 1024;
+    private const int KeyringSizeMax = 256 * 1024;
 
-    /// <exception cref="SerfException">The file cannot be read.</exception>
-    public static bool Has(string keyringPath, ReadOnlySpan<byte> key) => Read(keyringPath).Contains(HashOf(key));
+    /// <exception cref="SerfException">The file is damaged, is of a later version, or cannot be read.</exception>
+    public static bool Has(string keyringPath, ReadOnlySpan<byte> key) =>
+        Read(FileOf(keyringPath)).Has(Sodium.Hash(key));
 
     /// <summary>
     /// Records the keys that the keyring file is about to lose. A failure must not keep a node from saving its new
@@ -35,22 +37,20 @@ internal static class RemovedKeys
         const string Failure = "Cannot record a removed key: ";
         try
         {
-            List<string> kept = HashesOf(ByteText.ToBytes(text));
-            List<string> before = Read(keyringPath);
-            List<string> after = [.. before];
+            StateFile file = FileOf(keyringPath);
+            KeyList removed = Read(file);
+            byte[] before = removed.Body!;
+            List<byte[]> kept = HashesOf(ByteText.ToBytes(text));
+            kept.ForEach(removed.Remove);
             if (Libc.TryStat(keyringPath, out FileStat keyring) && keyring.IsRegular)
             {
-                after.AddRange(HashesOf(RecordFile.Read(keyringPath, SizeMax)).FindAll(one => !before.Contains(one)));
+                List<byte[]> lost = HashesOf(RecordFile.Read(keyringPath, KeyringSizeMax));
+                lost.RemoveAll(hash => kept.Exists(other => other.SequenceEqual(hash)));
+                lost.ForEach(removed.Add);
             }
 
-            after.RemoveAll(kept.Contains);
-            after.RemoveRange(0, Math.Max(after.Count - CountMax, 0));
-            string path = keyringPath + Suffix;
-            string lines = string.Join('\n', after);
-            int error = lines == string.Join('\n', before)
-                ? 0
-                : AtomicFile.WriteOrErrno(path, ByteText.ToBytes(Magic + "\n" + lines + "\n"));
-            return error == 0 ? null : Failure + AtomicFile.Error(path, error);
+            byte[] after = removed.Body!;
+            return !after.SequenceEqual(before) && file.Replace(after) is { } error ? Failure + error : null;
         }
         catch (SerfException exception)
         {
@@ -58,14 +58,26 @@ internal static class RemovedKeys
         }
     }
 
-    private static string HashOf(ReadOnlySpan<byte> key) => Convert.ToHexStringLower(Sodium.Hash(key));
+    private static StateFile FileOf(string keyringPath) =>
+        new(StateDirectory.Working, keyringPath + Suffix, new KeyListFormat("serf-removed-keys-"));
 
-    private static List<string> HashesOf(ReadOnlySpan<byte> json) => GossipKeys.Decode(json).ConvertAll(
-        static entry => Base64Text.Decode(TextFile.Bare(entry), out byte[] key) is null ? HashOf(key) : "");
-
-    private static List<string> Read(string keyringPath)
+    private static KeyList Read(StateFile file)
     {
-        List<string> lines = [.. ByteText.FromBytes(RecordFile.Read(keyringPath + Suffix, SizeMax)).Split('\n')];
-        return lines.Remove(Magic) ? lines.FindAll(static line => line.Length > 0) : [];
+        FileContent content = file.Read();
+        return content.IsDamaged ? throw new SerfException(file.DamageText) : new KeyList(content, CountMax);
+    }
+
+    private static List<byte[]> HashesOf(ReadOnlySpan<byte> json)
+    {
+        List<byte[]> hashes = [];
+        foreach (string entry in GossipKeys.Decode(json))
+        {
+            if (Base64Text.Decode(TextFile.Bare(entry), out byte[] key) is null)
+            {
+                hashes.Add(Sodium.Hash(key));
+            }
+        }
+
+        return hashes;
     }
 }

@@ -3,6 +3,7 @@ using System.IO;
 using System.Threading;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Linux.Interop;
 using Serf.Primitives;
@@ -14,10 +15,9 @@ namespace Serf.Agent.Signing;
 /// The file of <see cref="UsedSignatures"/>: in the event store, or else next to the snapshot.
 /// </summary>
 /// <param name="schedule">Calls <see cref="Save"/> soon, on a thread that may wait for the disk.</param>
-internal sealed class SignatureFile(string path, Action<Action> schedule, ILog log) : ISignatureFile
+internal sealed class SignatureFile(Journal journal, Action<Action> schedule, ILog log) : ISignatureFile
 {
     public const string Suffix = ".signatures";
-    private const int SizeMax = 2 * Limits.UsedSignatureCountMax * UsedSignatures.RecordSize;
 
     // Guards the queue. Another lock guards the disk, so that the node's thread never waits for I/O.
     private readonly Lock _queueLock = new();
@@ -26,7 +26,7 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
     private bool _isQueuedWhole;
     private long _addedCount;
 
-    // The whole file as it should be, so that a failed write can be repeated from the beginning.
+    // The whole body as it should be, so that a failed write can be repeated from the beginning.
     private readonly ByteBuffer _content = new();
     private int _savedSize;
     private long _savedCount;
@@ -41,7 +41,7 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
         : "";
 
     /// <inheritdoc cref="SignatureFile" path="/param"/>
-    /// <exception cref="SerfException">The file cannot be read.</exception>
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
     public static SignatureGate OpenGate(AgentOptions options, Action<Action> schedule, ILog log)
     {
         if (!options.Signers.IsEmpty || options.Signers.OfCommands.Count > 0)
@@ -51,23 +51,23 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
         }
 
         string path = PathOf(options.Config);
-        SignatureFile? file = path.Length == 0 ? null : new(path, schedule, log);
-        ReadOnlySpan<byte> content = file is null ? default : RecordFile.Read(path, SizeMax);
-        if (content.IsEmpty && options.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot)
+        SignatureFile? file = null;
+        FileContent content = FileContent.Missing;
+        if (path.Length > 0)
         {
-            // The event store may be new.
-            content = RecordFile.Read(snapshot + Suffix, SizeMax);
+            Journal journal = JournalAt(path);
+            content = journal.Open(log);
+            file = new SignatureFile(journal, schedule, log);
         }
 
-        try
+        if (content.IsMissing && options.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot)
         {
-            UsedSignatures used = new(content, file, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-            return new SignatureGate(Sodium.Verify, used, file) { Signers = options.Signers };
+            // The event store may be new.
+            content = JournalAt(snapshot + Suffix).Open(log);
         }
-        catch (SerfException exception)
-        {
-            throw new SerfException($"read {path}: {exception.Message}");
-        }
+
+        UsedSignatures used = new(content, file, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        return new SignatureGate(Sodium.Verify, used, file) { Signers = options.Signers };
     }
 
     public long Add(ReadOnlySpan<byte> bytes, bool replaces)
@@ -76,9 +76,13 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
         lock (_queueLock)
         {
             isFirst = _queued.Length == 0;
-            _queued.Truncate(replaces ? 0 : _queued.Length);
+            if (replaces)
+            {
+                _queued.Clear();
+                _isQueuedWhole = true;
+            }
+
             _queued.Write(bytes);
-            _isQueuedWhole |= replaces;
             _addedCount++;
         }
 
@@ -100,20 +104,25 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
                 return null;
             }
 
-            int error = _savedSize == 0
-                ? AtomicFile.WriteOrErrno(path, _content.Written)
-                : RecordFile.Append(path, _content.Written[_savedSize..]);
-            _savedSize = error == 0 ? _content.Length : 0;
-            Volatile.Write(ref _savedCount, error == 0 ? count : _savedCount);
-            string? failure = error == 0 ? null : $"write {path}: {Errno.Text(error)}";
-            if (failure is not null && failure != _lastError)
+            string? error = _savedSize > 0 && journal.CanAppend
+                ? journal.Append(_content.Written[_savedSize..])
+                : journal.Rewrite(_content.Written);
+            if (error is null)
             {
-                log.Write(LogLevel.Err, "agent: Handlers for signed events cannot run: " + failure);
+                _savedSize = _content.Length;
+                Volatile.Write(ref _savedCount, count);
+            }
+            else if (error != _lastError)
+            {
+                log.Write(LogLevel.Err, "agent: Handlers for signed events cannot run: " + error);
             }
 
-            return _lastError = failure;
+            _lastError = error;
+            return error;
         }
     }
+
+    private static Journal JournalAt(string path) => new(StateDirectory.Working, path, new SignatureFormat());
 
     private long TakeQueued()
     {

@@ -5,60 +5,35 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster;
 using Serf.Cluster.Members;
+using Serf.Cluster.Persistence;
 using Serf.Host;
 using Serf.Linux.Interop;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.State;
 
-/// <summary>
-/// The file of members: in the event store, or else next to the snapshot. The agent also runs if it
-/// cannot read or write the file.
-/// </summary>
+/// <summary>The file of members: in the event store, or else next to the snapshot.</summary>
 internal static class MemberFile
 {
     public const string Suffix = ".members";
 
-    /// <summary>Bytes of their file: enough for the longest names and tags.</summary>
-    private const int SizeMax =
-        (Limits.PersistedMemberCountMax + Limits.FormerTagsCountMax) * (Limits.NameSizeMax + (3 * Limits.MetaSizeMax));
-
     private const int MachineIdSize = 32;
 
-    /// <param name="schedule">Does work soon, on a thread that may wait for the disk.</param>
-    public static void Open(
-        AgentConfig config, SerfNode node, NodeLoop loop, Action<Action> schedule, ILog log)
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
+    public static void Open(AgentConfig config, SerfNode node, DiskRunner disk)
     {
         string path = PathOf(config);
-        int lastError = 0;
         if (path.Length > 0)
         {
-            node.KeepMembers(Read(path, log), Write, MonotonicClock.Now, PlaceOf(path));
+            node.KeepMembers(StateDirectory.Working, path, disk, MonotonicClock.Now, PlaceOf(path));
         }
-
-        void Write(byte[] content, Action onCompleted) => schedule(() =>
-        {
-            int error = AtomicFile.WriteOrErrno(path, content);
-            if (error != 0 && error != lastError)
-            {
-                log.Write(
-                    LogLevel.Warn,
-                    $"agent: Cannot save the members: write {path}: {Errno.Text(error)}");
-            }
-
-            lastError = error;
-            loop.Mailbox.PostAtOnce(_ => onCompleted());
-        });
     }
 
     /// <summary>The hostname, unless the node knows another member of that name. It then keeps its own.</summary>
     public static string NameFor(string hostName, AgentConfig config, ConfigWarnings warnings)
     {
         string path = PathOf(config);
-        ByteString last = path.Length == 0
-            ? default
-            : PersistedMembers.OwnerBeside(ByteString.FromText(hostName), Read(path, log: null), PlaceOf(path));
+        ByteString last = path.Length == 0 ? default : OwnerBeside(hostName, path);
         if (last.IsEmpty)
         {
             return hostName;
@@ -97,15 +72,16 @@ internal static class MemberFile
         }
     }
 
-    private static ReadOnlySpan<byte> Read(string path, ILog? log)
+    private static ByteString OwnerBeside(string member, string path)
     {
         try
         {
-            return RecordFile.Read(path, SizeMax);
+            StateFile file = new(StateDirectory.Working, path, new MemberFormat());
+            return PersistedMembers.OwnerBeside(ByteString.FromText(member), file, PlaceOf(path));
         }
-        catch (SerfException exception)
+        catch (SerfException)
         {
-            log?.Write(LogLevel.Warn, "agent: Cannot load the members: " + exception.Message);
+            // The start fails with this error, when it opens the file.
             return default;
         }
     }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
+using Serf.Agent.Files;
 using Serf.Agent.Handlers;
 using Serf.Cluster;
 using Serf.Cluster.History;
@@ -42,7 +43,12 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         Events = store;
         _thread = new WorkerThread<StoreWork>("events", Handle);
         Checkpoints = checkpoints;
-        Votes = VoteFile.Open(directory.PathOf("votes"), this, log);
+        Votes = new VoteStore(
+            new StateDirectory(directory.PathOf("")),
+            WriteVotes,
+            static () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+            static () => Environment.TickCount64,
+            log);
     }
 
     /// <summary>Used by the thread only, once <see cref="Start"/> was called.</summary>
@@ -185,6 +191,13 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     /// <param name="millisecondsMax">The longest wait.</param>
     public void Close(int millisecondsMax = Limits.SnapshotCloseMillisecondsMax) =>
         _ = _thread.Stop(TimeSpan.FromMilliseconds(millisecondsMax));
+
+    // A vote does not wait for a sync of the events.
+    private void WriteVotes(Func<string?> work, Action<string?, Instant> onCompleted) => Run((_, _) =>
+    {
+        string? error = work();
+        return now => onCompleted(error, now);
+    });
 
     // A method of its own, so that the other entries allocate no closure.
     private void Record(HistoryEntry entry) => Record(record => AuxiliaryRecords.Write(entry, record));

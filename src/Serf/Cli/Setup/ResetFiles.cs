@@ -6,6 +6,7 @@ using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
+using Serf.Cluster.Persistence;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using static Serf.Cli.Setup.Service.ServiceFiles;
@@ -20,7 +21,8 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
     private static readonly string[] _snapshotSuffixes =
     [
         "", SnapshotDisk.FreshSuffix, MemberFile.Suffix, ProtectedNamesFile.Suffix, RetirementFile.Suffix,
-        SignatureFile.Suffix, ChangedTagsFile.Suffix,
+        SignatureFile.Suffix, ChangedTagsFile.Suffix, MemberFile.Suffix + StateFile.DamagedSuffix,
+        SignatureFile.Suffix + StateFile.DamagedSuffix,
     ];
 
     private string DefaultStore => place.StateDirectory + "/events";

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -23,7 +24,7 @@ public sealed class DeliveryKindTests
     public DeliveryKindTests()
     {
         _host = _world.Add("n0", ClusterWorld.Plain);
-        _host.Gate = new(static (_, _, _) => true, new UsedSignatures([], null, _host.WallTime), null)
+        _host.Gate = new(static (_, _, _) => true, new UsedSignatures(FileContent.Missing, null, _host.WallTime), null)
         {
             Signers = new([new("guarded", ["anna:" + Convert.ToBase64String(_key)])]) { OfCommands = [new("anna", new(_key))] },
         };

@@ -1,8 +1,6 @@
 using System;
-using System.Buffers.Binary;
 using System.Collections.Generic;
 using System.IO;
-using System.IO.Hashing;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
@@ -33,7 +31,7 @@ public sealed class KeptTableTests
         Assert.Equal((1798565833693UL, "role=^web$"), (deploy.Serial, deploy.Record!.Target!.ToString()));
         Assert.NotNull(deploy.Record.Files);
         Assert.Equal(KeptVersion.ContentOf(deploy.Record), deploy.Content);
-        Assert.Equal(Version1("kept"), table.ToFile());
+        Assert.Equal(Version1("kept"), KeptTable.Format.Wrap(table.Encode()));
     }
 
     [Fact]
@@ -74,34 +72,6 @@ public sealed class KeptTableTests
         Assert.True(again.TryRead(stored));
         Assert.Equal(kept, names.Where(name => again.Kept.Find(name)?.Serial == 7));
         Assert.Equal(progress.Open, again.Open);
-    }
-
-    [Fact]
-    public void A_table_that_is_damaged_or_cut_short_yields_nothing()
-    {
-        byte[] file = Version1("kept");
-        KeptTable table = new();
-        for (int index = 0; index < file.Length; index++)
-        {
-            Assert.False(table.TryLoad(file.AsSpan(..index)));
-            file[index] ^= 3;
-            Assert.False(table.TryLoad(file));
-            file[index] ^= 3;
-        }
-
-        Assert.Empty(table.Entries);
-    }
-
-    [Fact]
-    public void A_table_of_a_later_version_is_refused()
-    {
-        byte[] file = Version1("kept");
-        file[0] = 2;
-        BinaryPrimitives.WriteUInt32LittleEndian(file.AsSpan(^4..), Crc32.HashToUInt32(file.AsSpan(..^4)));
-
-        SerfException refusal = Assert.Throws<SerfException>(() => new KeptTable().TryLoad(file));
-
-        Assert.Contains("from a later release", refusal.Message, StringComparison.Ordinal);
     }
 
     // The payloads of records in the order of their serials; a dash is a deletion.
@@ -158,7 +128,7 @@ public sealed class KeptTableTests
     private static KeptTable Loaded()
     {
         KeptTable table = new();
-        Assert.True(table.TryLoad(Version1("kept")));
+        table.Load(KeptTable.Format.Unwrap(Version1("kept")).Body);
         return table;
     }
 

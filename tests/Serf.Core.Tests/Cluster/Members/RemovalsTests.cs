@@ -5,6 +5,7 @@ using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Simulation.Nodes;
+using Serf.Simulation.Stores;
 using Serf.Swim;
 using Serf.Swim.PushPull;
 using Serf.Wire.Codec;
@@ -30,7 +31,7 @@ public sealed class RemovalsTests
     private static readonly ByteString _old = SimHost.NameOf(Old);
     private static readonly TimeSpan _memory = TimeSpan.FromMinutes(30);
 
-    private readonly byte[][] _files = [[], [], [], []];
+    private readonly MemoryDirectory _folder = new();
     private readonly SimWorld _world = new(1, new SimOptions
     {
         NodeCount = NodeCount,
@@ -42,6 +43,9 @@ public sealed class RemovalsTests
     });
 
     public RemovalsTests() => _world.Chaos.Skip();
+
+    // Each node's file is named by its slot.
+    private byte[] FirstFile { get => _folder.Files["0"]; set => _folder.Files["0"] = value; }
 
     [Fact]
     public void A_node_that_was_down_learns_of_a_prune_from_nodes_that_have_restarted_since()
@@ -194,12 +198,12 @@ public sealed class RemovalsTests
     {
         FormAndLoseOld();
         Prune();
-        Assert.True(_files[0].AsSpan().IndexOf(_old.Span) >= 0);
+        Assert.True(FirstFile.AsSpan().IndexOf(_old.Span) >= 0);
 
         Run(_memory.TotalSeconds + 60);
         Restart(0, through: 1);
 
-        Assert.Equal(-1, _files[0].AsSpan().IndexOf(_old.Span));
+        Assert.Equal(-1, FirstFile.AsSpan().IndexOf(_old.Span));
     }
 
     [Theory]
@@ -207,34 +211,35 @@ public sealed class RemovalsTests
     [InlineData(FileOf119, true)]
     public void The_files_of_all_releases_are_read(string file, bool hasAppendix)
     {
-        _files[0] = Convert.FromHexString(file);
+        FirstFile = Convert.FromHexString(file);
 
         SimHost host = Start(0);
         Run(1);
 
         Assert.Equal(["n0", "n2"], host.Serf.MembersOfCluster(_world.Now).Select(member => $"{member.Name}"));
-        Assert.Contains(OwnNames, Convert.ToHexString(_files[0]), StringComparison.Ordinal);
-        Assert.Equal(hasAppendix, Convert.ToHexString(_files[0]).Contains("026E3309", StringComparison.Ordinal));
+        Assert.Contains(OwnNames, Convert.ToHexString(FirstFile), StringComparison.Ordinal);
+        Assert.Equal(hasAppendix, Convert.ToHexString(FirstFile).Contains("026E3309", StringComparison.Ordinal));
     }
 
     [Fact]
     public void Without_a_snapshot_the_intents_of_a_node_are_later_than_those_of_its_last_run()
     {
-        _files[0] = Convert.FromHexString(FileOf119);
+        FirstFile = Convert.FromHexString(FileOf119);
 
         Assert.Contains(new("member_time", "101"), Start(0).Serf.Stats());
     }
 
     [Fact]
-    public void A_file_that_is_cut_anywhere_is_read_up_to_there()
+    public void A_node_takes_nothing_from_a_damaged_file_and_replaces_it()
     {
-        byte[] whole = Convert.FromHexString(FileOf119);
-        for (int size = 0; size < whole.Length; size++)
-        {
-            _files[0] = whole[..size];
-            Assert.Equal(size < FileOf118.Length / 2 ? 1 : 2, Start(0).Serf.MembersOfCluster(_world.Now).Count);
-            Kill(0);
-        }
+        byte[] damaged = Convert.FromHexString(FileOf119)[..^1];
+        FirstFile = damaged;
+
+        Assert.Single(Start(0).Serf.MembersOfCluster(_world.Now));
+        Run(1);
+
+        Assert.Equal(damaged, _folder.Files["0.damaged"]);
+        Assert.False(new MemberFormat().Unwrap(FirstFile).IsDamaged);
     }
 
     private static NodeAddress AddressOf(int slot) => NodeAddress.FromIPv4(0x0A000001 + (uint)slot, 7946);
@@ -273,16 +278,13 @@ public sealed class RemovalsTests
     private SimHost Start(int slot)
     {
         SimHost host = new(_world, slot, AddressOf(slot), Tags.Empty, _world.Random.Seed());
-        host.Serf.KeepMembers(_files[slot], Write, _world.Now, place: 5);
+        host.Serf.KeepMembers(_folder, $"{slot}", Write, _world.Now, place: 5);
         _world.Put(host);
         host.Start();
         return host;
 
-        void Write(byte[] content, Action written) => _world.Schedule(TimeSpan.Zero, () => host.Enter(() =>
-        {
-            _files[slot] = content;
-            written();
-        }));
+        void Write(Func<string?> work, Action<string?, Instant> written) =>
+            _world.Schedule(TimeSpan.Zero, () => host.Enter(() => written(work(), _world.Now)));
     }
 
     private void Join(int slot, int through)

@@ -438,7 +438,7 @@ public sealed class OnceTests
         Array.ForEach(machines, machine => machine.Kill());
 
         // Only their votes tell them of the others.
-        Array.ForEach(machines, machine => machine.Members = []);
+        Array.ForEach(machines, machine => machine.StateFiles.Remove(Machine.MembersFile));
         Array.ForEach(machines[..2], machine => machine.Start());
         machines[0].Join(machines[..2]);
         Machine fresh = _cluster.Add(OnceMachineKind.LegacyVoter);

@@ -2,9 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using Serf.Cluster.Once;
-using Serf.Cluster.Store.Format;
+using Serf.Core.Tests.Cluster.Persistence;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Simulation.Stores;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Once;
@@ -14,16 +15,18 @@ public sealed class VoteStoreTests : ILog
     private readonly Queue<Action<string?>> _writes = new();
     private readonly List<string> _lines = [];
     private readonly List<Vote> _given = [];
-    private byte[] _file = [];
+    private readonly MemoryDirectory _folder = new();
     private long _seconds = 1_800_000_000;
     private long _jumpSeconds;
 
     private static byte[] Kept => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes"));
 
+    private byte[] Stored { get => _folder.Files[VoteStore.FileName]; set => _folder.Files[VoteStore.FileName] = value; }
+
     [Fact]
     public void A_file_of_version_1_is_read()
     {
-        _file = Kept;
+        Stored = Kept;
         VoteStore book = Open();
 
         Assert.Equal([Text("n1")], book.Voters);
@@ -36,7 +39,7 @@ public sealed class VoteStoreTests : ILog
     [Fact]
     public void A_file_with_agreed_voters_is_read()
     {
-        _file = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes-agreed"));
+        Stored = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes-agreed"));
         VoteStore book = Open();
 
         Assert.Equal([new Voter(Text("web1"), book.Id)], book.Set!.Voters);
@@ -50,7 +53,7 @@ public sealed class VoteStoreTests : ILog
     [Fact]
     public void A_file_with_the_IDs_of_lasting_servers_is_read()
     {
-        _file = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes-lasting"));
+        Stored = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes-lasting"));
         VoteStore book = Open();
 
         Assert.Equal(
@@ -74,23 +77,40 @@ public sealed class VoteStoreTests : ILog
         Assert.All([book, Open()], one => Assert.NotEqual(default, one.Find(Text("key"))));
     }
 
+    // An agent of release 1.20 wrote this file, as the only voter.
     [Fact]
-    public void A_later_version_is_refused()
+    public void A_file_with_the_size_of_its_rewrite_is_read()
     {
-        using ByteBuffer head = new();
-        int start = StoreRecord.Begin(1, head);
-        head.WriteByte(2);
-        StoreRecord.End(start, head);
-        _file = head.Written.ToArray();
+        Stored = Samples.Of("votes", "1.20");
+        VoteStore book = Open();
 
-        Assert.Contains("later version", Assert.Throws<SerfException>(Open).Message, StringComparison.Ordinal);
+        Assert.True(book.Set!.Has(new Voter(Text("web1"), book.Id)));
+        Assert.Equal(WinnerState.Ended, book.StateOf(Text("done")));
+        Assert.Empty(_lines);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_voter_takes_a_new_ID_if_its_last_vote_is_damaged_but_not_if_it_is_torn(bool isTorn)
+    {
+        VoteStore book = Open();
+        book.ChangeId(7);
+        Cast(book, "key");
+        Sync();
+
+        Stored = isTorn ? Stored[..^1] : [.. Stored[..^1], 1];
+        book = Open();
+
+        Assert.Equal((isTorn ? 7UL : 0, default(Vote)), (book.Id, book.Find(Text("key"))));
+        Assert.Equal(isTorn, _lines.Count == 0);
     }
 
     [Fact]
     public void A_damaged_record_is_logged_and_costs_no_other()
     {
-        _file = Kept;
-        _file[_file.AsSpan().IndexOf("open"u8)] ^= 1;
+        Stored = Kept;
+        Stored[Stored.AsSpan().IndexOf("open"u8)] ^= 1;
         VoteStore book = Open();
 
         Assert.Equal(default, book.Find(Text("open")));
@@ -125,7 +145,7 @@ public sealed class VoteStoreTests : ILog
             Sync();
         }
 
-        Assert.InRange(_file.Length, 1, 70 * 1024);
+        Assert.InRange(Stored.Length, 1, 70 * 1024);
         Assert.Equal(9u, Open().Find(Text("again")).Promised.Round);
         Assert.NotEqual(default, Open().Find(Text("job@9999")));
         Assert.Equal(default, book.Find(Text("job@9998")));
@@ -175,11 +195,11 @@ public sealed class VoteStoreTests : ILog
     }
 
     private VoteStore Open() => new(
-        _file,
-        (bytes, replaces, ended) => _writes.Enqueue(fault =>
+        _folder,
+        (work, ended) => _writes.Enqueue(fault =>
         {
-            _file = fault is not null ? _file : replaces ? bytes : [.. _file, .. bytes];
-            ended(fault);
+            _folder.Fault = fault;
+            ended(work(), default);
         }),
         () => (_seconds + _jumpSeconds) * 1000,
         () => _seconds * 1000,

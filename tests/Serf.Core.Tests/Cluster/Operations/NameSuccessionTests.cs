@@ -109,7 +109,8 @@ public sealed class NameSuccessionTests
     {
         Machine[] all = Form(3);
         End([all[0]], Ending.Kill);
-        (all[0].Name, all[0].Members) = ("new", []);
+        all[0].Name = "new";
+        all[0].StateFiles.Remove(Machine.MembersFile);
 
         all[0].Start(expectsPeers: false);
         _cluster.Run(30);

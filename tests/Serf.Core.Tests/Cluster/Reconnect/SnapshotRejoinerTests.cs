@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Core.Tests.Cluster.Snapshot;
 using Serf.Primitives;
+using Serf.Simulation.Stores;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Reconnect;
@@ -12,7 +13,7 @@ public sealed class SnapshotRejoinerTests
 {
     private const string Attempt = "Attempting re-join to previously known node: ";
 
-    private byte[] _membersFile = [];
+    private readonly MemoryDirectory _folder = new();
 
     [Theory]
     [InlineData(0)]
@@ -93,7 +94,7 @@ public sealed class SnapshotRejoinerTests
             ClusterWorld world = new(seed);
             for (int index = 0; index < Count; index++)
             {
-                _membersFile = [];
+                _folder.Files.Clear();
                 Start(world, $"n{index}", snapshot, addresses[index]);
                 world.Run(seed % 4 * 0.07);
             }
@@ -121,12 +122,6 @@ public sealed class SnapshotRejoinerTests
             name,
             address: address,
             snapshot: new MemorySnapshot(snapshot).Open(),
-            prepare: node => node.KeepMembers(_membersFile, Write, world.Now));
-
-        void Write(byte[] content, Action written)
-        {
-            _membersFile = content;
-            written();
-        }
+            prepare: node => node.KeepMembers(_folder, "members", (work, written) => written(work(), world.Now), world.Now));
     }
 }

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -143,6 +144,14 @@ public sealed class CommandSignatureTests : ISignatureFile
     }
 
     [Fact]
+    public void After_damage_a_command_that_may_have_run_is_refused()
+    {
+        SignatureGate gate = new(SimSigner.Verify, new(FileContent.Lost, this, SignedAt - 120_000), this) { Signers = _gate.Signers };
+
+        Assert.Equal(SignatureGate.BelowFloor, CommandAdmission.UseSignature(gate, Event(), SignedAt).Rejection);
+    }
+
+    [Fact]
     public void A_stop_needs_its_own_signature_for_that_command()
     {
         EventId id = Event().Id;
@@ -169,5 +178,5 @@ public sealed class CommandSignatureTests : ISignatureFile
 
     private static UserEvent Event(ByteString? wireName = null) => new(1, wireName ?? _command.WireName, _command.Payload, false) { Position = 5 };
 
-    private SignatureGate Open(long wallTime) => new(SimSigner.Verify, new(_file, this, wallTime), this) { Signers = new([]) { OfCommands = _anna } };
+    private SignatureGate Open(long wallTime) => new(SimSigner.Verify, new(new FileContent(_file), this, wallTime), this) { Signers = new([]) { OfCommands = _anna } };
 }

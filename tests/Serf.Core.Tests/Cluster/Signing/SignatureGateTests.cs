@@ -5,6 +5,7 @@ using System.Linq;
 using System.Security.Cryptography;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Primitives;
@@ -133,8 +134,6 @@ public sealed class SignatureGateTests : ISignatureFile
         UserEvent live = Event("deploy");
         Assert.All([stored, live], userEvent => Assert.Null(_gate.Admit(userEvent, Start)!.Rejection));
 
-        // A crash has cut the next record.
-        _file = [.. _file, 1, 2, 3];
         _gate = Open();
         Assert.Null(_gate.Admit(Event("deploy"), Start)!.Rejection);
         _gate = Open();
@@ -173,14 +172,36 @@ public sealed class SignatureGateTests : ISignatureFile
     }
 
     [Fact]
-    public void A_file_of_version_1_opens_and_one_of_a_later_version_does_not()
+    public void A_file_of_version_1_opens()
     {
         byte[] content = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Signatures/version1/signatures"));
-        UsedSignatures used = new(content, this, Start);
+        UsedSignatures used = new(new SignatureFormat().Unwrap(content), this, Start);
 
         Assert.Equal((1000L, 7UL), (used.Floor, used.Find(Signature.Read([.. Enumerable.Repeat((byte)1, Signature.Size)])!)));
-        content["serf-signatures ".Length] = (byte)'2';
-        Assert.Throws<SerfException>(() => new UsedSignatures(content, this, Start));
+    }
+
+    [Fact]
+    public void No_flipped_bit_lets_a_signature_be_used_again_even_after_another_restart()
+    {
+        // The signer's clock is ahead.
+        _microseconds = 9 * Minute * 1000;
+        UserEvent used = Event("deploy");
+        Assert.Null(_gate.Admit(used, Start)!.Rejection);
+        SignatureFormat format = new();
+        byte[] whole = format.Wrap(_file);
+
+        for (int bit = 0; bit < 8 * whole.Length; bit++)
+        {
+            byte[] flipped = [.. whole];
+            flipped[bit / 8] ^= (byte)(1 << (bit % 8));
+            _file = [];
+            _ = new UsedSignatures(format.Unwrap(flipped), this, Start);
+
+            Assert.NotNull(Open().Admit(used, Start)!.Rejection);
+        }
+
+        _microseconds = 10 * Minute * 1000;
+        Assert.Null(Open().Admit(Event("deploy"), Start + (10 * Minute))!.Rejection);
     }
 
     [Theory]
@@ -233,7 +254,7 @@ public sealed class SignatureGateTests : ISignatureFile
 
     private SignatureGate Open(int countMax = 1000) => new(
         (key, message, proof) => proof.SequenceEqual(HMACSHA512.HashData(key, message)),
-        new UsedSignatures(_file, this, Start, countMax),
+        new UsedSignatures(new FileContent(_file), this, Start, countMax),
         this)
     {
         Signers = Of(("deploy", _anna)),

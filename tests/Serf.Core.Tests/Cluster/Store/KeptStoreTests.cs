@@ -9,6 +9,7 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Once;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
@@ -133,7 +134,8 @@ public class KeptStoreTests
             MarksOf(store).Select(mark => (mark.Id, mark.Outcome, mark.At)));
 
         Assert.Equal(3UL, ProgressOf(folder, "user:deploy\nsh deploy.sh").First);
-        Assert.Equal(2UL, new UsedSignatures(folder.Files["signatures"], null, 0).Find(events[2].Signature!));
+        FileContent signatures = new Journal(folder, "signatures", new SignatureFormat()).Open(new ListLog(lines));
+        Assert.Equal(2UL, new UsedSignatures(signatures, null, 0).Find(events[2].Signature!));
         Assert.Equal(["web2"], VotersOf(folder, lines));
         Assert.Empty(lines);
     }
@@ -299,7 +301,7 @@ public class KeptStoreTests
     }
 
     private static IEnumerable<string> VotersOf(MemoryDirectory folder, List<string> lines) =>
-        new VoteStore(folder.Files["votes"], (_, _, _) => { }, () => 0, () => 0, new ListLog(lines)).Voters.Select(name => name.ToString());
+        new VoteStore(folder, (_, _) => { }, () => 0, () => 0, new ListLog(lines)).Voters.Select(name => name.ToString());
 
     private static string Describe(UserEvent one) => $"{one.Name} {Encoding.UTF8.GetString(one.Payload!)}";
 
