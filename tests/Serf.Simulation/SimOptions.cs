@@ -140,11 +140,6 @@ internal sealed class SimOptions
     /// </summary>
     public double Ticking { get; init; }
 
-    /// <summary>
-    /// Probability that a node, in one of its lives, runs an earlier release, which exchanges whole states.
-    /// </summary>
-    public double Earlier { get; init; }
-
     /// <summary>Probability that a node which left comes back at another address.</summary>
     public double Moves { get; init; }
 
@@ -220,7 +215,6 @@ internal sealed class SimOptions
             IgnoresOld = late.Below(3) == 0,
             HealingLoss = late.Swarm(0.02, 0.2),
             Ticking = late.Below(3) == 0 ? late.Between(0.1, 1.1) : 0,
-            Earlier = stores is null && late.Below(3) == 0 ? late.Between(0.1, 1.1) : 0,
             LongPartition = isDuel ? null : partition,
             Swim = swim with
             {
@@ -274,7 +268,7 @@ internal sealed class SimOptions
         + $"force-leaves={ForceLeaves:F3} key-operations={KeyOperations:F3} moves={Moves:F3} "
         + $"snapshots={HasSnapshots} seeds={Serf.HasSeeds} ignore-old={IgnoresOld} "
         + $"healing-loss={HealingLoss:F3} duel={DuelFirstCount} ticking={Ticking:F3} "
-        + $"earlier={Earlier:F3} sends-fail={SendsFail} "
+        + $"sends-fail={SendsFail} "
         + $"rejoin={RejoinAfterLeave} power-failures={PowerFailures:F3} full-disks={FullDisks:F3} "
         + $"stores={Stores?.ToString() ?? "none"} "
         + $"partition={LongPartition?.ToString() ?? "none"} bound={AgreementBound.TotalSeconds:F0}s");

@@ -9,7 +9,7 @@ public sealed class ProgramVersionTests
     [Fact]
     public void The_program_announces_the_release_that_it_prints()
     {
-        Assert.Equal(ProgramRelease.Parse(ProgramVersion.Text), new SerfOptions().Release);
-        Assert.True(ProgramRelease.Current.IsAtLeast119, ProgramVersion.Text);
+        Assert.Equal(ProgramRelease.Parse(ProgramVersion.Text), new SerfOptions().AnnouncedRelease);
+        Assert.True(ProgramRelease.Current.IsSupported, ProgramVersion.Text);
     }
 }

@@ -10,19 +10,17 @@ using Serf.Simulation.Stores;
 namespace Serf.Fuzz.Targets;
 
 /// <summary>
-/// The messages and the file of <c>serf once</c>. The first byte chooses a request, an answer, the file with
-/// repaired checksums, a message of agreed voters, or the file as it is. A message reads the same after it was written,
+/// The messages and the file of <c>serf once</c>. The first byte chooses the file with
+/// repaired checksums, a message, or the file as it is. A message reads the same after it was written,
 /// a vote that was given is in the file, and a voter with a damaged file has no ID.
 /// </summary>
 internal sealed class VoteTarget : FuzzTarget, ILog
 {
     private static readonly Vote _vote = new(new Ballot(2, 300), new Ballot(2, 300), new Winner(300, Text("a")));
-    private static readonly VoteRequest _request = new(Text("key"), _vote, 60, Text("a"));
+    private static readonly VoteRequest _request = new(Text("key"), _vote, 60);
 
     public override IEnumerable<byte[]> Seeds()
     {
-        yield return [0, .. Bytes(_request.Write)];
-        yield return [1, .. Bytes(new VoteResponse(300, _vote, 5, Text("b")).Write)];
         yield return [2, .. Cast(null, _request).Files[VoteStore.FileName]];
         yield return [4, .. Cast(null, _request).Files[VoteStore.FileName]];
         VoterSet set = new VoterSet(7, 1, [new(Text("a"), 1)]).Next(new(Text("b"), 3));
@@ -53,13 +51,6 @@ internal sealed class VoteTarget : FuzzTarget, ILog
         byte[] content = input[1..].ToArray();
         switch (input[0] % 5)
         {
-            case 0 when VoteRequest.Read(content) is { } request:
-                FuzzException.Check(VoteRequest.Read(Bytes(request.Write)) == request, "a request reads otherwise");
-                _ = Cast(null, request);
-                break;
-            case 1 when VoteResponse.Read(content) is { } answer:
-                FuzzException.Check(VoteResponse.Read(Bytes(answer.Write)) == answer, "an answer reads otherwise");
-                break;
             case 4:
                 _ = Cast(content, _request);
                 break;
@@ -67,11 +58,16 @@ internal sealed class VoteTarget : FuzzTarget, ILog
                 StoreTarget.RepairRecords(content);
                 _ = Cast(content, _request);
                 break;
-            case 3 when OnceMessage.Read(content, out _) is { } message:
+            case 0 or 1 or 3 when OnceMessage.Read(content, out _) is { } message:
                 byte[] body = Body(message);
                 FuzzException.Check(
                     OnceMessage.Read(body, out _) is { } again && Body(again).AsSpan().SequenceEqual(body), "a message reads otherwise");
                 Open(new MemoryDirectory()).Import((message as VotePullResponse)?.Votes, wantsOpen: true);
+                if (message is BallotRequest { Key.IsEmpty: false } ballot)
+                {
+                    _ = Cast(null, new VoteRequest(ballot.Key, ballot.Wanted, ballot.KeepSeconds));
+                }
+
                 break;
         }
     }

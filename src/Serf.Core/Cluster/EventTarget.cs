@@ -241,7 +241,7 @@ internal sealed class EventTarget
 
         // Nothing is known about the program of a member that failed before this node's start.
         List<MemberInfo> others = known.FindAll(static member =>
-            !member.Release.IsAtLeast112 && member.Versions != default && member.Status != MemberStatus.Left);
+            !member.Release.IsSupported && member.Versions != default && member.Status != MemberStatus.Left);
         if ((Files is not null || Keep is not null) && FilesError(known, others) is { } unable)
         {
             return unable;
@@ -254,7 +254,7 @@ internal sealed class EventTarget
                 + "disable_eager_gossip. Upgrade it, or send from another member";
         }
 
-        if (IsPacked && known.FindAll(member => member.Release is { IsKnown: true, IsAtLeast119: false }
+        if (IsPacked && known.FindAll(member => member.Release is { IsKnown: true, KnowsFormatsOf119: false }
             && Selects(member.Name, member.Tags)) is [{ } old, ..])
         {
             return "two filters on one tag, or a list of nodes this long, need Serf.Native 1.19 on the selected "
@@ -266,7 +266,7 @@ internal sealed class EventTarget
         string more = others.Count > 1 ? $" and {others.Count - 1} more do" : " does";
         return Error ?? (others.Count > 0
             ? (Command is null ? "an event for some nodes only" : "a command")
-                + " needs Serf.Native 1.12 or later on all members, and "
+                + " needs Serf.Native 1.18 or later on all members, and "
                 + $"'{others[0].Name}'{more} not show that version"
                 + (Command is null ? ". A query has no such limit" : "")
             : lacksMember ? $"no member matches {this}" : null);
@@ -289,7 +289,7 @@ internal sealed class EventTarget
     {
         const int NameCountMax = 10;
         List<MemberInfo> unable = known.FindAll(member => foreign.Contains(member)
-            || (member.Release.IsKnown && !(Keep is null ? member.Release.IsAtLeast118 : member.Release.IsAtLeast119)
+            || (member.Release.IsKnown && !(Keep is null ? member.Release.IsSupported : member.Release.KeepsRollouts)
                 && Keep?.Step != KeepStep.Deletion && (Keep is null || member.Status == MemberStatus.Alive)
                 && (IsEverybody || Selects(member.Name, member.Tags))));
         List<string> names = unable[..Math.Min(unable.Count, NameCountMax)].ConvertAll(static member =>

@@ -131,7 +131,8 @@ internal sealed partial class SerfNode : ISwimObserver
         GossipTarget target, int overhead, int limit, IBroadcastSink sink) =>
         _broadcasts.Fill(target, overhead, limit, sink);
 
-    bool ISwimObserver.ReadsTrees(SwimMember member) => member.IsEager && ProgramRelease.In(member.Meta).IsAtLeast119;
+    bool ISwimObserver.ReadsTrees(SwimMember member) =>
+        member.IsEager && ProgramRelease.In(member.Meta).TakesCallsAndTrees;
 
     void ISwimObserver.WriteLocalState(bool join, ByteBuffer destination) =>
         _pushPull.Exchange.WriteWhole(join, destination);
@@ -161,7 +162,7 @@ internal sealed partial class SerfNode : ISwimObserver
             if (!view.Store.IsEmpty)
             {
                 _workQueue.OnStoreSeen(now);
-                OnStoreDigest(view.Store);
+                OnStoreDigest(view.Store, now);
             }
 
             // A node receives every event sent since it joined the cluster. An event that is still in flight
@@ -229,8 +230,11 @@ internal sealed partial class SerfNode : ISwimObserver
                 return TryHandleResults(message, relay: null, now);
             case SerfMessageType type when JobMessage.HasType(type):
                 return _workQueue.HandleMessage(type, body, now);
-            case SerfMessageType.VoteRequest or SerfMessageType.VoteResponse or SerfMessageType.Once:
-                return TryHandleVote((SerfMessageType)message[0], body, now);
+            case SerfMessageType.Once:
+                return _once.HandleMessage(body, now);
+            case SerfMessageType.RetiredVoteRequest or SerfMessageType.RetiredVoteResponse:
+                // Earlier releases ask all members beside a voter with 1.12, which OutdatedMembers has logged.
+                return true;
             case SerfMessageType.Relay:
                 return _queries.Responder.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query

@@ -47,11 +47,17 @@ internal sealed partial class SerfNode
     private Admission? AdmissionOf(UserEvent? record) =>
         record is null ? null : _node.Effects.Gate?.Admit(record, _node.WallTime);
 
-    private void OnStoreDigest(ReadOnlySpan<byte> bytes)
+    private void OnStoreDigest(ReadOnlySpan<byte> bytes, Instant now)
     {
-        if (Kept.IsOpen && StoreDigest.Read(bytes) is { KeptSum: not 0 } digest)
+        if (StoreDigest.Read(bytes) is not { } digest)
         {
-            _node.Later(now => Kept.Exchange.OnSum(digest.Node, digest.KeptSum, now));
+            return;
+        }
+
+        _membership.Outdated.OnStoreSeen(digest.Node, now);
+        if (Kept.IsOpen && digest.KeptSum != 0)
+        {
+            _node.Later(at => Kept.Exchange.OnSum(digest.Node, digest.KeptSum, at));
         }
     }
 

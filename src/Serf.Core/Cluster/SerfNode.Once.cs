@@ -2,11 +2,10 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Once;
 using Serf.Primitives;
-using Serf.Wire.Messages;
 
 namespace Serf.Cluster;
 
-// The calls and messages of `serf once`.
+// The calls of `serf once`.
 internal sealed partial class SerfNode
 {
     /// <summary>Asks the voters which call may start the command of a key.</summary>
@@ -29,20 +28,4 @@ internal sealed partial class SerfNode
 
     /// <inheritdoc cref="OnceCoordinator.Stats"/>
     public IReadOnlyList<KeyValuePair<string, string>> OnceStats() => _once.Stats();
-
-    /// <returns>False if the message cannot be decoded.</returns>
-    private bool TryHandleVote(SerfMessageType type, ReadOnlySpan<byte> body, Instant now)
-    {
-        switch (type)
-        {
-            case SerfMessageType.VoteRequest when VoteRequest.Read(body) is { } request:
-                _once.HandleVoteRequest(request);
-                return true;
-            case SerfMessageType.VoteResponse when VoteResponse.Read(body) is { } response:
-                _once.HandleVoteResponse(response);
-                return true;
-            default:
-                return type == SerfMessageType.Once && _once.HandleMessage(body, now);
-        }
-    }
 }

@@ -13,6 +13,7 @@ internal sealed partial class SerfNode : IPartObserver
 
     void IPartObserver.OnMemberEvent(SerfEventKind kind, ClusterMember member, Instant now)
     {
+        _membership.Outdated.OnMemberEvent(kind, member, now);
         _once.OnMemberChanged(kind, member, now);
         _membership.Persisted.Record();
         _results.Selection.OnMemberEvent(kind, member, now);
@@ -24,8 +25,11 @@ internal sealed partial class SerfNode : IPartObserver
         }
     }
 
-    void IPartObserver.OnLeaveIntent(ReadOnlySpan<byte> name, bool isMember, Instant now) =>
+    void IPartObserver.OnLeaveIntent(ReadOnlySpan<byte> name, bool isMember, Instant now)
+    {
+        _membership.Outdated.Wake(now);
         _once.OnLeave(name, isMember, now);
+    }
 
     EventRejection? IPartObserver.RejectionOf(ReadOnlySpan<byte> wireName, byte[]? payload) =>
         RejectionOfKept(wireName, payload) ?? _workQueue.RejectionOf(wireName);

@@ -36,7 +36,8 @@ internal sealed partial class SerfNode
     private MemberInfo InfoForEvents(ClusterMember member) => member.Info with
     {
         IsExpected = Absent.Of(member) == Presence.Expected,
-        MistakesThisNode = !Swim.Options.EagerGossip && member.Release is { IsKnown: true, IsAtLeast119: false },
+        MistakesThisNode = !Swim.Options.EagerGossip
+            && member.Release is { IsKnown: true, KnowsFormatsOf119: false },
     };
 
     private MemberInfo InfoOfLeft(ByteString name, string reason, Instant now) =>

@@ -97,7 +97,8 @@ internal sealed partial class SerfNode
             _node, _members, Absent, _membership.Persisted, gossip.Peers, _operations,
             store?.Store.FormerNode ?? default);
         _workQueue = new WorkQueueCoordinator(
-            _node, _eventState, _members, gossip.Peers, store?.Store, _events.Stored, _dispatcher.CutOff);
+            _node, _eventState, _members, _membership.Outdated, gossip.Peers, store?.Store, _events.Stored,
+            _dispatcher.CutOff);
         Kept = new KeptEvents(_node, _members, Absent, gossip.Peers, _workQueue.MayHaveStore, SendKept)
         {
             OnSaved = OnResultsChanged,
@@ -108,7 +109,7 @@ internal sealed partial class SerfNode
         _outputs = new OutputExchange(_node, _members, gossip.Peers, _router);
         _results = new(_node, _members, _membership, _eventState, gossip.Peers, _router, _workQueue, Files, _outputs);
         Commands = new CommandShutdown(_node, _members, _results);
-        _once = new OnceCoordinator(_node, _members, Absent, gossip.Peers);
+        _once = new OnceCoordinator(_node, _members, Absent, _membership.Outdated, gossip.Peers);
         _coordinates = options.DisableCoordinates ? null : new CoordinateTracker(_node, _members);
 
         _parts =
@@ -117,7 +118,7 @@ internal sealed partial class SerfNode
             .. _events.Parts, _dispatcher, gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
             .. _queries.Parts, _results, _once, _workQueue, _membership.Persisted, .. _events.Stored?.Parts ?? [],
             Files, _outputs, _succession, gossip.Peers.Transfers, _broadcasts.Bursts, Commands, Kept, Kept.Exchange,
-            Kept.Requests,
+            Kept.Requests, _membership.Outdated,
         ];
         SetClocks(memberClock, snapshot);
     }

@@ -16,9 +16,9 @@ internal sealed record SerfOptions
     public int ProtocolVersion { get; init; } = ProtocolVersionMax;
 
     /// <summary>
-    /// The release that the node announces. Only tests change it, for a node that stands for an earlier release.
+    /// The release in the node's metadata. Tests of the gates about a peer change it. It has no other effect.
     /// </summary>
-    public ProgramRelease Release { get; init; } = ProgramRelease.Current;
+    public ProgramRelease AnnouncedRelease { get; init; } = ProgramRelease.Current;
 
     /// <summary>Longest wait for leave, force-leave and tag announcements.</summary>
     public TimeSpan BroadcastTimeout { get; init; } = TimeSpan.FromSeconds(5);

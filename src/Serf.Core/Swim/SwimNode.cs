@@ -446,6 +446,19 @@ internal sealed class SwimNode : IGossipNode
         return drawn.Count;
     }
 
+    /// <summary>Exchanges states with one member, by difference if both can.</summary>
+    /// <returns>False if the exchange has not begun; <paramref name="onCompleted"/> is not called then.</returns>
+    internal bool ExchangeWith(ReadOnlySpan<byte> name, Instant now, Action<PeerOutcome> onCompleted)
+    {
+        if (!IsRunningAt(now) || !_exchanges.CanBegin || Find(name) is not { } member)
+        {
+            return false;
+        }
+
+        _exchanges.BeginRegular(member, now, onCompleted);
+        return true;
+    }
+
     /// <summary>Messages that are queued from now on also go to the sender of the packet being
     /// handled.</summary>
     internal void ForgetSource() => _node.Packet.ForgetSource();

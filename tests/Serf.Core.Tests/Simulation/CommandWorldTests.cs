@@ -18,7 +18,7 @@ public sealed class CommandWorldTests
         Assert.All(
             [
                 "altered command", "client without room", "connections blocked", "faulty piece", "gap of known size", "gap of unknown size",
-                "long piece", "refused by an earlier release", "refused: expired", "refused: it was signed before this agent started",
+                "long piece", "refused: expired", "refused: it was signed before this agent started",
                 "refused: stopped before its start", "refused: the signature was used before",
                 "refused: this node was down when the command was signed", "stopped by anna", "the agent ended during the run",
                 "stopped through a relay", "stop waits for a command",

@@ -85,7 +85,7 @@ public sealed class EqualJobTests
     [Fact]
     public void Beside_a_member_without_targets_one_sender_resends_and_both_name_that_member()
     {
-        JobScript script = new JobScript([JobRole.Worker, JobRole.Store, JobRole.Store, JobRole.FirstRelease]).Found(4);
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Store, JobRole.Store, JobRole.WithoutRelease]).Found(4);
         SimJob job = script.Send(1);
         script.Host(2).BeginUserEvent(ByteString.FromText(SimJob.Name), job.Payload, coalesce: false, static _ => { });
         job.CopyCount = 2;

@@ -29,7 +29,6 @@ public sealed class FullWorldTests
                 "agent left", "agent stopped", "machine replaced", "disk filled", "crash in a disk step",
                 "machine rebooted", "all machines shut down", "machine retired", "machine renamed",
                 "wait on a node that is alone",
-                "member of release 1.12.33", "member of release 1.18.0",
                 "event for some nodes", "forged event refused", "report of a replaced event", "retry succeeded",
                 "success of an earlier agent reported", "equal jobs", "once: Won", "once: Taken", "once: NoMajority",
                 "deploy succeeded", "encode succeeded", "prefetch", "command with files: None", "stopped by anna",

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Jobs;
 using Serf.Simulation.Nodes;
@@ -55,28 +54,6 @@ public sealed class JobScriptTests
     }
 
     [Fact]
-    public void A_worker_whose_journal_has_lost_a_failure_takes_it_from_an_earlier_release()
-    {
-        JobScript script = new JobScript([JobRole.Release112, JobRole.Worker]).Found(2);
-        SimJob job = script.Send(0);
-        job.Fails = true;
-        script.RunUntil(() => job.Ends.Exists(static end => end.News.Agent.Slot == 0));
-
-        // An event of its own syncs the worker's event store, but not its journal.
-        bool isSynced = false;
-        script.Agent(1).Send(ByteString.FromText("other"), [], coalesce: false, (_, _) => isSynced = true);
-        script.RunUntil(() => isSynced);
-        script.Agent(1).Kill(isPowerLost: true);
-        script.Start(1);
-        Assert.Equal(JobPhase.Waiting, script.Host(1).Serf.Jobs.Find(job.Ids.Single())!.State.Phase);
-        script.Run(70);
-
-        Assert.Null(script.Finish());
-        Assert.Single(job.Turns);
-        Assert.Equal(JobPhase.Failed, script.Host(1).Serf.Jobs.Find(job.Ids.Single())!.State.Phase);
-    }
-
-    [Fact]
     public void A_worker_that_dies_before_its_handler_has_the_job_counts_as_a_crash()
     {
         JobScript script = new JobScript([JobRole.Store, JobRole.Worker]).Found(2);
@@ -103,7 +80,7 @@ public sealed class JobScriptTests
     [Fact]
     public void A_restarted_worker_takes_the_completions_of_a_member_that_has_just_left()
     {
-        JobScript script = new JobScript([JobRole.Worker, JobRole.Worker, JobRole.FirstRelease]).Found(3);
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Worker, JobRole.WithoutRelease]).Found(3);
         List<SimJob> jobs = SendSlow(script, 0, count: 4, seconds: 3);
         script.Run(2.5);
         script.Agent(1).Kill(isPowerLost: false);
@@ -114,7 +91,8 @@ public sealed class JobScriptTests
 
         // The third member knows no completions. It only tells of the leaver, and then of its leave.
         script.World.Network.Cut(0, 1, Instant.Never);
-        script.Start(1);
+        script.Start(1, joins: false);
+        script.Machine(1).Join([script.Machine(2)]);
         script.RunUntil(() => script.Host(1).StatusOf(leaver.Name) == MemberStatus.Left);
         Assert.DoesNotContain(jobs.SelectMany(static job => job.Ends), static end => end.News.Agent.Slot == 1);
         script.World.Network.Heal();
@@ -259,34 +237,10 @@ public sealed class JobScriptTests
         Assert.Null(script.Finish());
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_first_job_that_fails_on_an_earlier_release_is_listed(bool isEarly)
-    {
-        JobScript script = new JobScript([JobRole.Worker112, JobRole.Store]).Found(1);
-        for (int count = 0; count < 3; count++)
-        {
-            script.Agent(0).Send(ByteString.FromText("other"), [], coalesce: false, static (_, _) => { });
-        }
-
-        script.Start(1, joins: !isEarly);
-        script.Run(3);
-        SimJob job = script.Send(1);
-        job.Fails = true;
-        script.RunUntil(() => job.AcceptedAt != Instant.Never);
-        script.Join(1);
-        script.RunUntil(() => job.Turns is [{ IsDone: true }]);
-        script.Run(2);
-
-        Assert.Single(script.Host(1).Serf.Jobs.List(ByteString.FromText(SimJob.Name), JobPhase.Failed, 10));
-        Assert.Null(script.Finish());
-    }
-
     [Fact]
     public void No_key_starts_twice_when_all_voters_are_lost_beside_a_store_that_cannot_vote()
     {
-        JobScript script = new JobScript([JobRole.Worker, JobRole.Store, JobRole.Store, JobRole.FirstRelease, JobRole.Store, JobRole.Store])
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Store, JobRole.Store, JobRole.WithoutRelease, JobRole.Store, JobRole.Store])
             .Found(4);
         CallKeys(script, 0);
         script.Agent(2).Terminate(leaves: true, static () => { });

@@ -4,7 +4,6 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Primitives;
-using Serf.Simulation;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
 using Serf.Simulation.Network;
@@ -160,7 +159,7 @@ public sealed class ThinLinkFileTests
         _world = new FileWorld(seed, []);
         _world.Found(1 + count, machine =>
         {
-            machine.Release = machine.Slot == earlierSlot ? Releases.V1_18 : machine.Release;
+            machine.AnnouncedRelease = machine.Slot == earlierSlot ? new(1, 18, 0) : machine.AnnouncedRelease;
             return machine.Slot == 0 ? 0 : 1;
         });
     }

@@ -38,6 +38,17 @@ public sealed class TidyTests
     [Fact]
     public void Nothing_is_left_for_later() => AssertTidy(_sources.Concat(_checks).SelectMany(Rules.ForbiddenWords));
 
+    // Gates are about a peer. A node that asked for its own release would carry imitations of earlier ones.
+    [Theory]
+    [InlineData("AnnouncedRelease", "Cluster/Operations/LocalTags.cs Cluster/SerfOptions.cs")]
+    [InlineData("ProgramRelease.Current", "Cluster/SerfOptions.cs")]
+    public void The_core_uses_its_own_release_only_for_its_metadata(string name, string users) => Assert.Equal(
+        users.Split(' ').Select(user => "src/Serf.Core/" + user),
+        _sources
+            .Where(file => file.Path.StartsWith("src/Serf.Core/", StringComparison.Ordinal))
+            .Where(file => file.Code.Contains(name, StringComparison.Ordinal))
+            .Select(file => file.Path));
+
     [Fact]
     public void No_object_is_spread_over_many_files() => AssertTidy(Rules.ScatteredState(_sources));
 

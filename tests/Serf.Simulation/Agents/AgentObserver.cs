@@ -74,10 +74,6 @@ internal abstract class AgentObserver
     {
     }
 
-    public virtual void OnOutputRead(SimAgent agent)
-    {
-    }
-
     /// <summary>The work queue gives a job to a handler.</summary>
     public virtual void OnJobGiven(SimAgent agent, HandlerInvocation invocation)
     {

@@ -45,11 +45,7 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
         Events.Synced = () => _agent.Handlers.Do(static scheduler => scheduler.Table.SaveCheckpoints());
         Events.FirstNeeded = () => _agent.Handlers.FirstNeeded;
         _agent.Host.Serf.KeepMembers(machine.StateFiles, Machine.MembersFile, WriteState, _agent.Now, machine.Place);
-        if (machine.Release.IsAtLeast119)
-        {
-            _agent.Host.Serf.Kept.Open(machine.StateFiles, WriteState, this, _agent.Now);
-        }
-
+        _agent.Host.Serf.Kept.Open(machine.StateFiles, WriteState, this, _agent.Now);
         machine.RecordedCommands.ForEach(
             run => Add(run.Event.Id, RunResults.OfInterruptedCommand(run.Handler, _agent.WallTime)));
         machine.RecordedCommands.Clear();

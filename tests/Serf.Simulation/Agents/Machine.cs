@@ -43,17 +43,10 @@ internal sealed class Machine
         set;
     }
 
-    public ProgramRelease Release { get; set; } = ProgramRelease.Current;
+    /// <inheritdoc cref="SerfOptions.AnnouncedRelease"/>
+    public ProgramRelease AnnouncedRelease { get; set; } = ProgramRelease.Current;
 
-    /// <summary>Its release knows neither files, commands nor live output.</summary>
-    public bool IsBefore118 => !Release.IsAtLeast118;
-
-    /// <summary>Earlier releases have no such setting.</summary>
-    public NodeLifetime Lifetime
-    {
-        get => Release.IsAtLeast119 ? field : NodeLifetime.Unspecified;
-        set;
-    } = NodeLifetime.Lasting;
+    public NodeLifetime Lifetime { get; set; } = NodeLifetime.Lasting;
 
     public Tags Tags { get; set; } = Tags.Empty;
 
@@ -168,7 +161,7 @@ internal sealed class Machine
         {
             LifeCount++;
             SimAgent agent = Agent = new SimAgent(this, expectsPeers);
-            agent.Note($"starts, store={Store is not null} release={Release} expects-peers={expectsPeers}");
+            agent.Note($"starts, store={Store is not null} expects-peers={expectsPeers}");
             Cluster.World.Put(agent.Host);
             Cluster.Tell(observer => observer.OnAgentStarted(agent));
             agent.Host.Start();

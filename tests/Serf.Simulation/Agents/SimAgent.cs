@@ -126,7 +126,7 @@ internal sealed class SimAgent : IHandlerLinkHost
             lifetime: 0,
             (id, rejection) => Cluster.After(0, () => ended(id, rejection?.Text)),
             Now,
-            isAwaited ?? (coalesce && Machine.Release.IsAtLeast119 && World.Random.Below(2) == 0)));
+            isAwaited ?? (coalesce && World.Random.Below(2) == 0)));
 
     /// <summary>Applies the machine's signers and handlers, as a reload does.</summary>
     public void Reload() => Host.Enter(() =>
@@ -226,14 +226,14 @@ internal sealed class SimAgent : IHandlerLinkHost
 
     public SerfOptions Adjust(SerfOptions options) => options with
     {
-        Release = Machine.Release,
+        AnnouncedRelease = Machine.AnnouncedRelease,
         ExpectsPeers = _expectsPeers,
         ReconnectTimeout = Machine.ReapTime,
         TombstoneTimeout = Machine.MemoryTime ?? options.TombstoneTimeout,
         LostPeerTimeout = Machine.MemoryTime ?? options.LostPeerTimeout,
         UserEventSizeMax = Machine.EventSizeMax ?? options.UserEventSizeMax,
         Lifetime = Machine.Lifetime,
-        RejoinsAfterLeave = Machine.Release.IsAtLeast119,
+        RejoinsAfterLeave = true,
     };
 
     /// <returns>Null for a node without an event store.</returns>
@@ -252,11 +252,6 @@ internal sealed class SimAgent : IHandlerLinkHost
         if (isMerging)
         {
             Link.Merging(userEvent);
-        }
-        else if (userEvent.Command is not null && Machine.IsBefore118)
-        {
-            // To these releases, a command is an event for other nodes.
-            Handlers.TryPass(new HandlerInvocation(userEvent, Host.Name, Machine.Tags), isMerging: false);
         }
         else
         {

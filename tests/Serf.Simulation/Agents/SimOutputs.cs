@@ -68,7 +68,6 @@ internal sealed class SimOutputs(Machine machine) : IOutputStore
     public void Read(EventId id, long offset, int sizeMax, Action<OutputPiece, Instant> found)
     {
         SimAgent agent = machine.Agent!;
-        machine.Cluster.Tell(observer => observer.OnOutputRead(agent));
         agent.Handlers.Post(() =>
         {
             OutputPiece piece = IsFaulty ? Invent(offset, sizeMax) : Find(id, offset, sizeMax);

@@ -70,7 +70,7 @@ internal sealed class AgreementChecker
 
         foreach (int slot in pruned)
         {
-            if (hosts[slot] is null && observer.KeepsRemovals && observer.StatusOf(SimHost.NameOf(slot)) != MemberStatus.None)
+            if (hosts[slot] is null && observer.StatusOf(SimHost.NameOf(slot)) != MemberStatus.None)
             {
                 return $"n{slot} is listed, and was pruned";
             }

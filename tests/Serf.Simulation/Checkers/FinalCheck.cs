@@ -67,15 +67,9 @@ internal sealed class FinalCheck(SimWorld world)
             Judge(_queries[_judged++]);
         }
 
-        string? remaining = _judged < _queries.Count
+        return _judged < _queries.Count
             ? $"query {_queries[_judged].Number} is open"
             : _rotation?.Remaining ?? Listed() ?? world.Events.Missing();
-        if (remaining is null)
-        {
-            ExcuseEarlierReleases();
-        }
-
-        return remaining;
     }
 
     private void PruneGone()
@@ -92,24 +86,8 @@ internal sealed class FinalCheck(SimWorld world)
         }
     }
 
-    // Earlier releases hear of a prune only by gossip, which may miss them.
-    private void ExcuseEarlierReleases()
-    {
-        foreach (SimHost host in world.Hosts.OfType<SimHost>().Where(static host => !host.KeepsRemovals))
-        {
-            foreach (int slot in _pruned)
-            {
-                world.Report.Excuses.Count(NodeExcuses.PrunedAtEarlierRelease);
-                if (host.StatusOf(SimHost.NameOf(slot)) != MemberStatus.None)
-                {
-                    world.Report.Excuses.Use(NodeExcuses.PruneMissed);
-                }
-            }
-        }
-    }
-
     private SimHost? Lister(int slot) => world.Hosts.FirstOrDefault(
-        host => host is { KeepsRemovals: true } && host.StatusOf(SimHost.NameOf(slot)) != MemberStatus.None);
+        host => host is not null && host.StatusOf(SimHost.NameOf(slot)) != MemberStatus.None);
 
     private string? Listed()
     {

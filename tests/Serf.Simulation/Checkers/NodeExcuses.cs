@@ -9,7 +9,6 @@ internal static class NodeExcuses
     public const string AskedLocally = "nodes asked in calm with the local profile";
     public const string Steps = "steps of key rotations";
     public const string WorldsWithForcedLeaves = "worlds with forced leaves";
-    public const string PrunedAtEarlierRelease = "prunes for nodes of earlier releases";
     public const string Comparisons = "comparisons at rest";
     public const string Arrivals = "events that reached a store";
     public const string Copies = "pairs of a store and an event";
@@ -35,10 +34,6 @@ internal static class NodeExcuses
     public static readonly Excuse JoinByHand = new(
         nameof(JoinByHand), "docs/commands.md", "the cluster stops counting it and trying to reconnect to it",
         WorldsWithForcedLeaves, 0.02);
-
-    public static readonly Excuse PruneMissed = new(
-        nameof(PruneMissed), Extensions, "HashiCorp Serf and earlier releases learn of a prune only by gossip",
-        PrunedAtEarlierRelease, 0.05);
 
     public static readonly Excuse SharedBucket = new(
         nameof(SharedBucket), Extensions, "they exchange that bucket's status times without effect", Comparisons, 0.02);

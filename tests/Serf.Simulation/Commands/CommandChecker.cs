@@ -22,25 +22,10 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
 
     public List<SentCommand> Sends { get; } = [];
 
-    /// <summary>The machines that have known live output, or on which a client has followed an event.</summary>
-    public HashSet<Machine> MayBeAskedForOutput { get; } = [];
-
     /// <returns>Null if the event differs from all that were planned.</returns>
     public SentCommand? Find(UserEvent userEvent) => Sends.Find(send =>
         send.Payload.AsSpan().SequenceEqual(userEvent.Payload) && send.Name == userEvent.Name.ToString()
         && (send.IsBuild || send.WireName.Equals(SenderMark.RemoveFrom(userEvent.WireName.Span))));
-
-    public override void OnAgentStarted(SimAgent agent)
-    {
-        if (!agent.Machine.IsBefore118)
-        {
-            MayBeAskedForOutput.Add(agent.Machine);
-        }
-    }
-
-    public override void OnOutputRead(SimAgent agent) =>
-        agent.Host.Require(
-            MayBeAskedForOutput.Contains(agent.Machine) ? null : "an earlier release is asked for output");
 
     public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
     {

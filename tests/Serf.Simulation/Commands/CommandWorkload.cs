@@ -50,7 +50,7 @@ internal sealed class CommandWorkload : Workload
 
     public override void SendAny(SimAgent agent)
     {
-        if (Random.Below(6) > 0 || agent.Machine.IsBefore118)
+        if (Random.Below(6) > 0)
         {
             SendOne(agent, files: null, isFetchOnly: false);
             return;
@@ -94,7 +94,6 @@ internal sealed class CommandWorkload : Workload
         Follow follow = new(Cluster, agent, id, bytesPerSecond) { WantsOutput = stop is null, TailSize = tailSize };
         int outputSizeMax = IsChaotic && Random.Below(8) == 0 ? 0 : Limits.RunOutputSizeMax;
         TimeSpan limit = TimeSpan.FromSeconds(FollowSeconds);
-        _checker.MayBeAskedForOutput.Add(agent.Machine);
         agent.Enter(node => follow.IsAbandoned = node.BeginRunWatch(
             id, follows: true, new(0, stop), outputSizeMax, limit, follow, agent.Now,
                 unknownLimit: limit / 2) is not null);
@@ -167,7 +166,7 @@ internal sealed class CommandWorkload : Workload
         Send(agent, send, id =>
         {
             Follow(agent, id, AnySpeed());
-            if (!isFetchOnly && !agent.Machine.IsBefore118)
+            if (!isFetchOnly)
             {
                 Accepted?.Invoke(agent, send, id);
             }

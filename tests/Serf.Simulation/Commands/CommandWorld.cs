@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -70,7 +69,7 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         Follow follow = SendAndFollow(send, bytesPerSecond, sender);
         Require(follow.IsEnded ? null : $"{follow} is refused");
         Require(_cluster.Machines.Find(machine => follow.Reports.GetValueOrDefault(machine.Slot) is not { State: RunState.Ended } report
-            || report.IsSuccess != (machine is { AllowsCommands: true, IsBefore118: false })) is { } failed ? $"{follow} has the wrong report of {failed}" : null);
+            || report.IsSuccess != machine.AllowsCommands) is { } failed ? $"{follow} has the wrong report of {failed}" : null);
         Require(follow.GapCount == 0 ? null : $"{follow} has gaps");
     }
 
@@ -164,7 +163,6 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
             _cluster.RunUntil(_commands.Unfinished);
         }
 
-        RollBack();
     }
 
     // The sender has not excluded the node, as if it had pruned it, and the command is still valid at its return.
@@ -182,30 +180,6 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         Require(follow!.Reports[machine.Slot].Results is [{ } only] && only.Failure.Contains("was cut off", StringComparison.Ordinal)
             ? null
             : $"{machine} has not refused {send}");
-    }
-
-    // The command has begun, so the client must not be told that it was refused.
-    private void RollBack()
-    {
-        _cluster.Run(61);
-        (SimAgent sender, Machine machine) = (_cluster.Machines[0].Agent!, _cluster.Machines[1]);
-        Follow? follow = null;
-        EventId sent = default;
-
-        // The length of a run is random.
-        while (follow?.Reports.GetValueOrDefault(machine.Slot) is not { State: RunState.Waiting } || machine.Outputs.Of(sent).HasResult)
-        {
-            _cluster.RunUntil(_commands.Unfinished);
-            _commands.Send(sender, Plan(1000, 30), id => (sent, follow) = (id, _commands.Follow(sender, id, 1e9)));
-            _cluster.Run(3);
-        }
-
-        _cluster.Restart(machine.Agent!, isOrderly: false, 0.5);
-        machine.Release = Releases.V1_12;
-        _cluster.RunUntil(() => follow!.IsOpen ? $"{follow} is open" : null, seconds: 200);
-        Require(follow!.Reports[machine.Slot].Results is [{ Failure: "rolled back to release 1.12.33; no result" }]
-            ? null
-            : $"{follow} does not say that {machine} was rolled back");
     }
 
     // One node starts a copy with another Lamport time before the original reaches it.
@@ -229,7 +203,6 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         Found(3 + _random.Below(6), machine =>
         {
             (machine.Outputs.RingSize, machine.AllowsCommands) = (ringSize, _random.Below(10) > 0);
-            machine.Release = _random.Below(10) == 0 ? Releases.V1_12 : machine.Release;
             machine.Skew = (long)_random.Between(-skew, skew);
         });
         List<Machine> machines = _cluster.Machines;
@@ -247,8 +220,8 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
 
         machines.ForEach(static machine => (machine.Skew, machine.Outputs.RingSize) = (0, 16 << 20));
         _cluster.Run(30);
-        RequireWhole(Plan(machines.Exists(static machine => machine.IsBefore118) ? 1000 : 400_000, 1));
-        if (machines.TrueForAll(static machine => machine is { IsBefore118: false, AllowsCommands: true }))
+        RequireWhole(Plan(400_000, 1));
+        if (machines.TrueForAll(static machine => machine.AllowsCommands))
         {
             RunOverBrokenLink();
         }

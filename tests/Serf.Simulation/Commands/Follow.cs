@@ -90,7 +90,6 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
         }
 
         Reports[machine.Slot] = report;
-        cluster.See("refused by an earlier release", report.Results is [{ Failure: ['r', ..] }] && machine.IsBefore118);
         if (WantsOutput && !machine.Outputs.IsFaulty && report is { State: RunState.Ended, Results: [.., { } last] })
         {
             // What a killed agent has not kept is beyond any promise, but its result says that.

@@ -32,19 +32,11 @@ internal sealed class FullWorld(
     /// <returns>Null, or what went wrong.</returns>
     public string? Run() => Scenarios.Run("-all", seed, Play);
 
-    private static void Configure(Machine machine, int earlierSlot)
+    private static void Configure(Machine machine, bool keepsName)
     {
         SimRandom random = machine.Cluster.Random;
-        if (machine.Slot == earlierSlot)
-        {
-            machine.Release = random.Below(2) == 0 ? Releases.V1_12 : Releases.V1_18;
-            machine.Cluster.See($"member of release {machine.Release}");
-        }
-
         machine.Lifetime = random.Below(5) == 0 ? NodeLifetime.Ephemeral : NodeLifetime.Lasting;
-
-        // An earlier release that misses the prune of a former name keeps it.
-        machine.ChangesName = machine.Slot > 1 && earlierSlot < 0 && random.Below(3) == 0;
+        machine.ChangesName = machine.Slot > 1 && !keepsName && random.Below(3) == 0;
         machine.Retries = new HandlerRetryPolicy(random.Below(3), KeepsOrder: random.Below(2) == 0, TimeSpan.Zero);
         machine.ProcessCountMax = 2 + random.Below(7);
         machine.Skew = (long)random.Between(-300, 300);
@@ -54,7 +46,7 @@ internal sealed class FullWorld(
     {
         SimRandom random = new(seed);
         int count = 3 + random.Below(3);
-        int earlierSlot = random.Below(3) == 0 ? random.Below(count) : -1;
+        bool keepsNames = random.Below(3) == 0;
         SimCluster cluster = new(SimCluster.NewWorld(random.Seed(), count + SpareCount, drawsFaults: true, logs))
         {
             Sights = sights,
@@ -65,8 +57,7 @@ internal sealed class FullWorld(
             new EventWorkload(cluster),
             new JobWorkload(cluster),
             new OnceWorkload(cluster),
-            new FileWorkload(
-                cluster) { IsSigned = random.Below(2) == 0, HasJobs = earlierSlot < 0 && random.Below(2) == 0 },
+            new FileWorkload(cluster) { IsSigned = random.Below(2) == 0, HasJobs = random.Below(2) == 0 },
             new CommandWorkload(cluster) { SkewMax = random.Swarm(1000, 10_000), OutputSizeMax = 20_000 },
             new KeptWorkload(cluster) { IsSigned = random.Below(2) == 0 },
         ];
@@ -77,7 +68,7 @@ internal sealed class FullWorld(
         while (cluster.Machines.Count < count + SpareCount)
         {
             Machine machine = cluster.Add();
-            Configure(machine, earlierSlot);
+            Configure(machine, keepsNames);
             workloads.ForEach(workload => workload.Equip(machine));
         }
 

@@ -44,11 +44,9 @@ internal static class MachineFaults
     /// </summary>
     public static void End(SimCluster cluster)
     {
-        bool hasEarlier = cluster.Present.Any(static machine => !machine.Release.IsAtLeast119);
-        List<Machine> gone = cluster.Machines.FindAll(machine => machine.IsRetired && (hasEarlier
-            || (machine.Lifetime != NodeLifetime.Ephemeral
-                && !cluster.Agents.Any(agent => agent.Host.Serf.Absent.IsRetired(ByteString.FromText(machine.Name))))));
-        SimAgent? down = gone.Count > 0 && !hasEarlier && cluster.Random.Below(2) == 0 ? cluster.AnyAgent() : null;
+        List<Machine> gone = cluster.Machines.FindAll(machine => machine.IsRetired && machine.Lifetime != NodeLifetime.Ephemeral
+            && !cluster.Agents.Any(agent => agent.Host.Serf.Absent.IsRetired(ByteString.FromText(machine.Name))));
+        SimAgent? down = gone.Count > 0 && cluster.Random.Below(2) == 0 ? cluster.AnyAgent() : null;
         down?.Stop();
         gone.ForEach(machine => Remove(cluster, machine, isCalm: true));
         if (down is not null)
@@ -61,10 +59,9 @@ internal static class MachineFaults
         }
     }
 
-    // An earlier release that misses a prune never learns of it.
     private static void Remove(SimCluster cluster, Machine machine, bool isCalm)
     {
-        bool prune = cluster.Present.All(static one => one.Release.IsAtLeast119) && cluster.Random.Below(2) == 0;
+        bool prune = cluster.Random.Below(2) == 0;
         ByteString name = ByteString.FromText(machine.Name);
 
         // On a node that has not joined yet, the command says that there is no such member.

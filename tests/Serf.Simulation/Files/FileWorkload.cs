@@ -32,11 +32,8 @@ internal sealed class FileWorkload : Workload
 
     public override void Equip(Machine machine)
     {
-        if (!machine.IsBefore118)
-        {
-            machine.Files.IsAlteredByHandler = !HasJobs && Random.Below(6) == 0;
-            Equip(machine, handlerCount: machine.Files.IsAlteredByHandler ? 1 : (Random.Below(5) + 2) / 3);
-        }
+        machine.Files.IsAlteredByHandler = !HasJobs && Random.Below(6) == 0;
+        Equip(machine, handlerCount: machine.Files.IsAlteredByHandler ? 1 : (Random.Below(5) + 2) / 3);
     }
 
     /// <param name="handlerCount">Its handlers for deploys.</param>
@@ -57,11 +54,10 @@ internal sealed class FileWorkload : Workload
             ? earlier[Random.Below(earlier.Count)].Files
             : SentFiles.Draw(Random);
 
-        // An agent refuses files for a member that cannot receive them.
-        bool isForAll = Random.Below(3) > 0 && !Cluster.Machines.Exists(static machine => machine.IsBefore118);
+        bool isForAll = Random.Below(3) > 0;
         int[] nodes = isForAll
             ? []
-            : [.. Cluster.Present.Where(one => !one.IsBefore118 && Random.Below(3) > 0 && !one.ChangesName)
+            : [.. Cluster.Present.Where(one => Random.Below(3) > 0 && !one.ChangesName)
                 .Select(static one => one.Slot)];
         FileSend send = HasJobs && Random.Below(2) == 0 ? Plan(files, FileSend.Job) : Plan(files, nodes: nodes) with
         {
@@ -69,7 +65,7 @@ internal sealed class FileWorkload : Workload
             IsFetchOnly = Random.Below(8) == 0,
             IsForged = IsSigned && Random.Below(5) == 0,
         };
-        if (!agent.Machine.IsBefore118 && agent.Accepts(send.Target))
+        if (agent.Accepts(send.Target))
         {
             Send(agent, send, (id, error) =>
             {

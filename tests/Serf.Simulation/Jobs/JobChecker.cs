@@ -102,7 +102,7 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
 
         Links.Look();
         Instant calmFrom = since + -JobDisks.SyncTime;
-        List<JobLife> others = [.. record.Agents.Where(other => other != agent && other.SharesWork)];
+        List<JobLife> others = [.. record.Agents.Where(other => other != agent && other.Host.Serf.LocalMember.Release.IsKnown)];
         bool hasPeer = others.Exists(other => !other.Host.IsLeaving && other.StartedAt < calmFrom
             && !Links.AreApart(agent.Slot, other.Slot) && !Links.WereTroubled(agent.Slot, other.Slot, calmFrom));
         foreach (JobTurn turn in record.Jobs.SelectMany(static job => job.Turns).Where(turn => turn.Agent == agent))
@@ -129,7 +129,7 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
     /// <param name="counts">The excuses go into the report.</param>
     public string? Unrun(bool counts)
     {
-        List<HashSet<SimJob>> lists = [.. record.Agents.Where(static agent => agent.Release.IsAtLeast118).Select(agent =>
+        List<HashSet<SimJob>> lists = [.. record.Agents.Select(agent =>
             agent.Host.Serf.Jobs.List(ByteString.FromText(SimJob.Name), JobPhase.Failed, int.MaxValue).Select(info => record.Find(info.Event)).ToHashSet())];
         HashSet<JobLife> excusedSenders = [];
         foreach (SimJob job in record.Jobs)

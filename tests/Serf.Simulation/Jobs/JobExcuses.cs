@@ -56,7 +56,7 @@ internal static class JobExcuses
     /// <summary>No machine that must have it on its disk runs any more.</summary>
     public static readonly Excuse UnrunWithItsMachines = new(nameof(UnrunWithItsMachines), Manual, Survival, Ends, 0.15);
 
-    /// <summary>Its sender keeps no jobs, for lack of a store or of a job table, and no node that does has received it.</summary>
+    /// <summary>Its sender keeps no jobs, for lack of a store, and no node that does has received it.</summary>
     public static readonly Excuse UnrunWithoutStore = new(
         nameof(UnrunWithoutStore), Manual, "a sender needs an event store to keep its jobs until then", Ends, 0.01);
 }

@@ -1,22 +1,17 @@
-using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Jobs;
 
 /// <summary>What the simulator has done to one agent, from its start to its end.</summary>
-internal sealed class JobLife(SimHost host, ProgramRelease release, bool hasStore, Instant startedAt)
+internal sealed class JobLife(SimHost host, bool hasStore, Instant startedAt)
 {
     public SimHost Host { get; } = host;
 
     public int Slot => Host.Slot;
 
-    public ProgramRelease Release { get; } = release;
-
-    public bool SharesWork => Release.IsAtLeast112;
-
-    /// <summary>It has a job table, and writes it to its disk.</summary>
-    public bool KeepsJobs { get; } = hasStore && release.IsAtLeast118;
+    /// <summary>It writes its job table to its disk.</summary>
+    public bool KeepsJobs { get; } = hasStore;
 
     public Instant StartedAt { get; } = startedAt;
 

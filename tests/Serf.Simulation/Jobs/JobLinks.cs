@@ -92,7 +92,7 @@ internal sealed class JobLinks(SimWorld world, JobLife?[] agents)
 
         List<JobLife> away = [];
         List<JobLife> here = [];
-        foreach (JobLife other in _last.OfType<JobLife>().Where(one => one.SharesWork && noticedFrom < one.EndedAt))
+        foreach (JobLife other in _last.OfType<JobLife>().Where(one => noticedFrom < one.EndedAt))
         {
             Instant parted = other == agent ? Instant.Never : Between(agent.Slot, other.Slot).PartedSince;
             bool isAway = parted < noticedFrom && world.Now < parted + _waitTime && other is { IsRunning: true, IsEnding: false }

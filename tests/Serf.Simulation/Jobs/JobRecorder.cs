@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
-using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation.Nodes;
 
@@ -56,9 +55,9 @@ internal sealed class JobRecorder
 
     public JobLife Of(SimHost host) => _lives.FindLast(life => life.Host == host)!;
 
-    public void NoteStart(SimHost host, ProgramRelease release, bool hasStore)
+    public void NoteStart(SimHost host, bool hasStore)
     {
-        _lives.Add(_agents[host.Slot] = new JobLife(host, release, hasStore, _world.Now));
+        _lives.Add(_agents[host.Slot] = new JobLife(host, hasStore, _world.Now));
         Links.Look();
     }
 

@@ -9,7 +9,7 @@ using Serf.Swim;
 
 namespace Serf.Simulation.Jobs;
 
-/// <summary>What a machine of a <see cref="JobScript"/> is. All run the current release, except the last three kinds.</summary>
+/// <summary>What a machine of a <see cref="JobScript"/> is.</summary>
 internal enum JobRole
 {
     /// <summary>It runs one job at a time, and gives it up at its first failure.</summary>
@@ -17,14 +17,8 @@ internal enum JobRole
     Store,
     WithoutStore,
 
-    /// <summary>It has a store, but knows neither targets nor the work queue.</summary>
-    FirstRelease,
-
-    /// <summary>It has a store and knows completions, but exchanges no states of jobs.</summary>
-    Release112,
-
-    /// <summary>The same with a handler, of which it tells nobody.</summary>
-    Worker112,
+    /// <summary>It has a store, but shows no release, as if its tags left no room. So it shares no work.</summary>
+    WithoutRelease,
 }
 
 /// <summary>

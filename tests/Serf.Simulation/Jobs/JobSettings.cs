@@ -12,8 +12,6 @@ namespace Serf.Simulation.Jobs;
 /// </summary>
 internal sealed class JobSettings
 {
-    private static readonly ProgramRelease[] _earlier = [Releases.V1_1, Releases.V1_12, Releases.V1_18];
-
     private readonly Machine _machine;
 
     // How often the command of each handler was edited.
@@ -26,15 +24,10 @@ internal sealed class JobSettings
         (_machine, machine.ProcessCountMax) = (machine, 2);
         if (options.Roles?[machine.Slot] is { } role)
         {
-            machine.Release = role switch
-            {
-                JobRole.FirstRelease => Releases.V1_1,
-                JobRole.Release112 or JobRole.Worker112 => Releases.V1_12,
-                _ => ProgramRelease.Current,
-            };
+            machine.AnnouncedRelease = role == JobRole.WithoutRelease ? default : ProgramRelease.Current;
             machine.Store = role == JobRole.WithoutStore ? null : machine.Store;
             machine.Retries = new HandlerRetryPolicy(0, KeepsOrder: false, TimeSpan.Zero);
-            (_versions, _concurrency) = (new int[role is JobRole.Worker or JobRole.Worker112 ? 1 : 0], 1);
+            (_versions, _concurrency) = (new int[role == JobRole.Worker ? 1 : 0], 1);
         }
         else
         {
@@ -81,12 +74,10 @@ internal sealed class JobSettings
         SimRandom random = machine.Cluster.Random;
         bool isReplacement = machine.Slot >= options.OriginalCount;
         bool isLate = machine.Slot >= options.FounderCount && !isReplacement;
-        int kind = isLate ? random.Below(options.HasLateWorkers ? 9 : 10) : random.Below(6);
-        machine.Release = kind == 9 ? _earlier[random.Below(_earlier.Length)] : ProgramRelease.Current;
+        int kind = random.Below(isLate ? 9 : 6);
         machine.Retries = new HandlerRetryPolicy(random.Below(3), KeepsOrder: random.Below(2) == 0, TimeSpan.Zero);
-        bool sharesWork = machine.Release.IsAtLeast112;
-        machine.Store = kind == 8 || (!sharesWork && random.Below(2) == 0) ? null : machine.Store;
-        if (kind == 8 || !sharesWork || (kind == 0 && machine.Slot > 0 && !isReplacement))
+        machine.Store = kind == 8 ? null : machine.Store;
+        if (kind == 8 || (kind == 0 && machine.Slot > 0 && !isReplacement))
         {
             return 0;
         }

@@ -73,9 +73,8 @@ internal sealed class JobWorkload : Workload
         return job;
     }
 
-    // Release 1.12 has no job table that members would repair.
     public override string? Unfinished() => Cluster.Agents
-        .Where(static agent => !agent.Machine.IsBefore118 && agent.Host.Serf.JobTables != default)
+        .Where(static agent => agent.Host.Serf.JobTables != default)
         .Select(static agent => $"{agent} keeps {agent.Host.Serf.JobTables}").FirstOrDefault()
             ?? Checker.Unrun(counts: false);
 
@@ -83,7 +82,7 @@ internal sealed class JobWorkload : Workload
 
     public override void OnAgentStarted(SimAgent agent)
     {
-        Record.NoteStart(agent.Host, agent.Machine.Release, hasStore: agent.Store is not null);
+        Record.NoteStart(agent.Host, hasStore: agent.Store is not null);
         OnReloaded(agent);
     }
 
@@ -169,8 +168,7 @@ internal sealed class JobWorkload : Workload
     // Equal jobs stay apart only among members that can mark them.
     private void SendTwins(SimAgent first)
     {
-        if (Cluster.AnyAgent() is { } second && second != first && first.Host.Serf.Swim.AliveCount > 1
-            && Cluster.Machines.TrueForAll(static machine => machine.Release.IsAtLeast119))
+        if (Cluster.AnyAgent() is { } second && second != first && first.Host.Serf.Swim.AliveCount > 1)
         {
             Cluster.See("equal jobs");
             Send(second, twin: Send(first));

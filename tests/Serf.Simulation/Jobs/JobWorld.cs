@@ -373,8 +373,7 @@ internal sealed class JobWorld
     private void SendTwins()
     {
         if (Draw() is { } first && DrawApartFrom(first) is { } second && first != second
-            && Record.Of(first.Host) is { Release.IsAtLeast119: true, KeepsJobs: true }
-            && _settled.Contains(first.Machine) && Array.TrueForAll(_machines, static machine => machine.Release.IsAtLeast112))
+            && Record.Of(first.Host).KeepsJobs && _settled.Contains(first.Machine))
         {
             See(JobCoveragePoint.JobSentByTwo);
             See(JobCoveragePoint.JobSentByTwoApart, Record.Links.WereTroubled(first.Machine.Slot, second.Machine.Slot, _world.Now));

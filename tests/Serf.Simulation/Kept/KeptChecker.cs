@@ -37,12 +37,7 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
 
     public override void OnAgentStarted(SimAgent agent)
     {
-        if (!agent.Machine.Release.IsAtLeast119)
-        {
-            return;
-        }
-
-        List<SimAgent> others = [.. cluster.Agents.Where(one => one != agent && one.Machine.Release.IsAtLeast119)];
+        List<SimAgent> others = [.. cluster.Agents.Where(one => one != agent)];
         others.ForEach(other => _floors[other] = Math.Min(_floors[other], SerialOn(agent.Machine)));
         _floors[agent] = others.Count == 0 ? 0 : others.Min(static other => SerialOn(other.Machine));
     }
@@ -91,7 +86,7 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
     /// <returns>Null if all nodes have the same record, and their handlers and tags are up to date.</returns>
     public string? Unfinished(bool counts)
     {
-        List<Machine> machines = [.. cluster.Present.Where(static one => one.Release.IsAtLeast119)];
+        List<Machine> machines = [.. cluster.Present];
         ulong serial = machines.Select(SerialOn).DefaultIfEmpty().Max();
         if (machines.Find(machine => SerialOn(machine) != serial) is { } behind)
         {

@@ -34,14 +34,11 @@ internal sealed class KeptWorkload : Workload
 
     public override void Equip(Machine machine)
     {
-        if (machine.Release.IsAtLeast119)
+        machine.Tags = Random.Below(6) == 0 ? machine.Tags : Tags.From([.. machine.Tags.Entries, KeptRelease.Tag]);
+        machine.SignedNames.AddRange(IsSigned ? [KeptRelease.Name] : []);
+        for (int count = (Random.Below(6) + 3) / 4; count > 0; count--)
         {
-            machine.Tags = Random.Below(6) == 0 ? machine.Tags : Tags.From([.. machine.Tags.Entries, KeptRelease.Tag]);
-            machine.SignedNames.AddRange(IsSigned ? [KeptRelease.Name] : []);
-            for (int count = (Random.Below(6) + 3) / 4; count > 0; count--)
-            {
-                AddHandler(machine);
-            }
+            AddHandler(machine);
         }
     }
 
@@ -51,7 +48,7 @@ internal sealed class KeptWorkload : Workload
         Cluster.Repeat(0.05, Replay);
         Cluster.Repeat(0.05, agent =>
         {
-            if (agent.Machine.Release.IsAtLeast119 && agent.Machine.HandlersOf(KeptRelease.Name).Count == 0)
+            if (agent.Machine.HandlersOf(KeptRelease.Name).Count == 0)
             {
                 Cluster.See("kept: handler added");
                 AddHandler(agent.Machine);
@@ -63,7 +60,7 @@ internal sealed class KeptWorkload : Workload
     public override void SendAny(SimAgent agent)
     {
         // In the last rounds, a new rollout would hide the nodes that have not caught up by themselves.
-        if (!agent.Machine.Release.IsAtLeast119 || !Cluster.World.Chaos.IsOn)
+        if (!Cluster.World.Chaos.IsOn)
         {
             return;
         }

@@ -26,9 +26,6 @@ internal enum LinkWork
     /// <summary>A catch-up during which the link fails for a while.</summary>
     CutCatchUp,
 
-    /// <summary>A catch-up from members of release 1.18, which need two connections for each piece, also of their own.</summary>
-    EarlierCatchUp,
-
     /// <summary>A burst of events that no packet can carry.</summary>
     LongBurst,
 
@@ -132,7 +129,6 @@ internal sealed class LinkWorld : AgentObserver, IResultSink
         files.Equip(Distant, handlerCount: 1);
         Distant.Handlers.Add($"one:{_job}=work");
         Distant.Handlers.Add($"user:{_awaited}=true");
-        machines[0].Release = machines[1].Release = _work == LinkWork.EarlierCatchUp ? Releases.V1_18 : Distant.Release;
         Array.ForEach(machines, one => one.EventSizeMax = _work == LinkWork.LongBurst ? Limits.UserEventSizeMax : null);
         _cluster.Form(_work == LinkWork.ResultsWithoutPackets ? 1 : 2);
 
@@ -163,7 +159,7 @@ internal sealed class LinkWorld : AgentObserver, IResultSink
             case LinkWork.Burst or LinkWork.LongBurst:
                 Measure(LimitFor(size), () => Send(_note, _count), HasAllEvents);
                 break;
-            case LinkWork.CatchUp or LinkWork.CutCatchUp or LinkWork.EarlierCatchUp:
+            case LinkWork.CatchUp or LinkWork.CutCatchUp:
                 StopDistant();
                 Send(_note, _count);
                 _cluster.Run(5);

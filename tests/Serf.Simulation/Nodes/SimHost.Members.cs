@@ -24,9 +24,6 @@ internal sealed partial class SimHost
     private int _callCount;
     private bool _isTold;
 
-    /// <summary>Its release learns of a prune that it has missed.</summary>
-    public bool KeepsRemovals => Serf.Options.Release.IsAtLeast119;
-
     /// <summary>The last such event has said that the member is there.</summary>
     public bool WasToldAlive(ByteString name) =>
         _lastEvents.TryGetValue(name, out SerfEventKind kind) && kind is SerfEventKind.MemberJoin or SerfEventKind.MemberUpdate;

@@ -23,8 +23,6 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
 
     private const int JobCallCountMax = 16;
 
-    private const ulong EarlierSalt = 0xEA11_1E12_EA11_1E12;
-
     private readonly SimWorld _world;
     private readonly SimAgent? _agent;
     private readonly Queue<Action> _backlog = new();
@@ -66,7 +64,6 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             Tags = tags,
             ExpectsPeers = slot != 0 || world.Now > SimWorld.Origin,
             ReplaysOnJoin = !options.IgnoresOld,
-            Release = new SimRandom(seed ^ EarlierSalt).Happens(options.Earlier) ? Releases.First : options.Serf.Release,
         };
         Serf = new SerfNode(
             agent?.Adjust(serf) ?? serf,

@@ -26,11 +26,6 @@ internal sealed class OnceChecker
         nameof(OnceAgainAfterReset), "docs/commands.md", "A command that only the lost ones voted for can run again",
         Starts, 0.02);
 
-    public static readonly Excuse OnceAgainAfterRemoval = new(
-        nameof(OnceAgainAfterRemoval), "docs/protocol/once.md",
-        "a removal needs no majority, so it acts like a reset: a key that only the removed members have can start again",
-        Starts, 0.0005);
-
     public static readonly Excuse OnceVotersReset = new(
         nameof(OnceVotersReset), "docs/commands.md", "Make the live members the voters, when most are gone for good.",
         Examinations, 0.15);
@@ -95,29 +90,24 @@ internal sealed class OnceChecker
 
     /// <summary>A call has won its key.</summary>
     /// <param name="ticket">Names the call in the votes.</param>
-    /// <param name="isForgotten">Tells later whether an operator's removals have taken all votes for this start.</param>
     /// <returns>The reason why it must not, or null.</returns>
-    public string? Begin(string key, SimHost host, OnceTicket? ticket = null, Func<bool>? isForgotten = null)
+    public string? Begin(string key, SimHost host, OnceTicket? ticket = null)
     {
         Cluster cluster = ClusterOf(host) ?? Oldest(_voters().Where(other => Sees(host, other))) ?? Found();
         _clusters[host.Slot] = cluster;
         cluster.HasKeys = true;
         List<Start> earlier = _starts.GetValueOrDefault(key, []);
-        _starts[key] = [.. earlier, new Start(host.Name, cluster, ticket, isForgotten)];
+        _starts[key] = [.. earlier, new Start(host.Name, cluster, ticket)];
         _world.Report.Excuses.Count(Starts);
         List<Start> own = earlier.FindAll(start => start.Cluster.Merged == cluster);
-        List<Start> current = own.FindAll(static start => !start.IsLost);
-        if (current.Find(static start => start.IsForgotten?.Invoke() != true) is { } first)
+        if (own.Find(static start => !start.IsLost) is { } first)
         {
             return $"{key} has started twice: on {first.Node} and on {host.Name}";
         }
 
         if (earlier.Count > 0)
         {
-            _world.Report.Excuses.Use(
-                current.Count > 0 ? OnceAgainAfterRemoval
-                : own.Count > 0 ? OnceAgainAfterReset
-                : OnceAgainInOtherCluster);
+            _world.Report.Excuses.Use(own.Count > 0 ? OnceAgainAfterReset : OnceAgainInOtherCluster);
         }
 
         return null;
@@ -175,7 +165,7 @@ internal sealed class OnceChecker
         }
     }
 
-    private sealed record Start(ByteString Node, Cluster Cluster, OnceTicket? Ticket, Func<bool>? IsForgotten)
+    private sealed record Start(ByteString Node, Cluster Cluster, OnceTicket? Ticket)
     {
         /// <summary>At some reset, no living machine had voted for it.</summary>
         public bool IsLost { get; set; }

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -15,12 +14,6 @@ internal enum OnceMachineKind
 {
     Voter,
     WithoutStore,
-
-    /// <summary>It does not know <c>serf once</c>.</summary>
-    EarlierRelease,
-
-    /// <summary>It votes, but knows no agreed set of voters.</summary>
-    LegacyVoter,
 }
 
 /// <summary>What the scenarios of <c>serf once</c> do with machines. These have no snapshots.</summary>
@@ -102,24 +95,9 @@ internal static class OnceMachines
         /// <summary>Takes effect at the next start.</summary>
         public OnceMachineKind Kind
         {
-            get => machine switch
-            {
-                { Release.IsAtLeast112: false } => OnceMachineKind.EarlierRelease,
-                { Store: null } => OnceMachineKind.WithoutStore,
-                { IsBefore118: true } => OnceMachineKind.LegacyVoter,
-                _ => OnceMachineKind.Voter,
-            };
-            set
-            {
-                bool hasStore = value is OnceMachineKind.Voter or OnceMachineKind.LegacyVoter;
-                machine.Store = hasStore ? machine.Store ?? new StoreDisk(machine.Cluster.Random) : null;
-                machine.Release = value switch
-                {
-                    OnceMachineKind.EarlierRelease => Releases.V1_1,
-                    OnceMachineKind.LegacyVoter => Releases.V1_12,
-                    _ => ProgramRelease.Current,
-                };
-            }
+            get => machine.Store is null ? OnceMachineKind.WithoutStore : OnceMachineKind.Voter;
+            set => machine.Store =
+                value == OnceMachineKind.Voter ? machine.Store ?? new StoreDisk(machine.Cluster.Random) : null;
         }
 
         public VoterSet? Set => machine.Agent?.Votes?.Set;

@@ -69,12 +69,7 @@ internal sealed class OnceWorkload : Workload
             return null;
         }
 
-        RemoveDeadVoters(agents);
-
-        // Beside a member of release 1.12, no first set is made. One that exists already needs its majority.
-        List<SimAgent> agreeing = agents.FindAll(static agent => !agent.Machine.IsBefore118);
-        bool needsSet = agreeing.Count == agents.Count || agreeing.Exists(static agent => agent.Votes!.Set is not null);
-        if (needsSet && EnsureMajority(agreeing) is { } error)
+        if (EnsureMajority(agents) is { } error)
         {
             return error;
         }
@@ -102,19 +97,7 @@ internal sealed class OnceWorkload : Workload
         }
     }
 
-    private static bool CanVote(SimAgent agent) => agent is { Votes: not null, Machine.Release.IsAtLeast112: true };
-
-    // With release 1.12, all members vote. If most of them are gone, the error tells the operator to remove them.
-    private void RemoveDeadVoters(List<SimAgent> agents)
-    {
-        List<Machine> dead = Cluster.Machines.FindAll(static machine => machine is { IsRetired: true, HasLeft: false });
-        if (dead.Count >= agents.Count && agents.Exists(static agent => agent.Votes!.HasEarlierVoters))
-        {
-            dead.ForEach(static machine => (machine.HasLeft, machine.IsDismissed) = (true, true));
-            dead.ForEach(machine => agents[0].Host.ForceLeave(ByteString.FromText(machine.Name), prune: false));
-            Cluster.Run(_timeout.TotalSeconds);
-        }
-    }
+    private static bool CanVote(SimAgent agent) => agent is { Votes: not null, Machine.AnnouncedRelease.IsKnown: true };
 
     private Machine MachineOf(Voter voter) => Cluster.Machines.First(machine => machine.HasHad(voter.Name.ToString()));
 
@@ -168,17 +151,6 @@ internal sealed class OnceWorkload : Workload
         }
     }
 
-    // Only beside release 1.12 may an operator remove the voters of a key without a reset, or all that hand it over.
-    private Func<bool>? RemovalOfVotesFor(string key)
-    {
-        List<SimAgent> holders = Voters.FindAll(one => one.Votes!.Find(ByteString.FromText(key)).Accepted != default);
-        return holders.Exists(static one => one.Machine.IsBefore118)
-            ? () => holders.Exists(IsRemoved) && holders.TrueForAll(static one => IsRemoved(one) || one.Machine.IsBefore118)
-            : null;
-
-        static bool IsRemoved(SimAgent agent) => agent.Machine is { IsRetired: true, IsDismissed: true };
-    }
-
     private void Check(SimAgent agent, string key, OnceResult result)
     {
         VoterSet? set = agent.Votes!.Set;
@@ -190,7 +162,7 @@ internal sealed class OnceWorkload : Workload
         }
         else if (result.Outcome == OnceOutcome.Won)
         {
-            agent.Host.Require(_checker.Begin(key, agent.Host, result.Ticket, RemovalOfVotesFor(key)));
+            agent.Host.Require(_checker.Begin(key, agent.Host, result.Ticket));
             Report.See(JobCoveragePoint.OnceStarted);
             if (set is not null)
             {

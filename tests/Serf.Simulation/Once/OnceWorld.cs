@@ -14,9 +14,8 @@ namespace Serf.Simulation.Once;
 /// period of faults a minority is cut off or killed, and the majority must start exactly one command.
 /// </summary>
 /// <remarks>
-/// Machines join, leave, lose their disks and are replaced. A quarter of the worlds begin with release 1.12 and fixed
-/// voters instead, and are upgraded at each restart. Most worlds have lasting servers, some with ephemeral nodes beside
-/// them, and end with an <see cref="OnceMaintenance"/>.
+/// Machines join, leave, lose their disks and are replaced. Most worlds have lasting servers, some with ephemeral nodes
+/// beside them, and end with an <see cref="OnceMaintenance"/>.
 /// </remarks>
 internal sealed class OnceWorld
 {
@@ -30,7 +29,6 @@ internal sealed class OnceWorld
     private readonly OnceChecker _checker;
     private readonly List<Machine> _members = [];
     private readonly int _of;
-    private readonly bool _isUpgrade;
     private readonly bool _reapsSoon;
 
     // Of the servers. Null if each has its own.
@@ -49,8 +47,7 @@ internal sealed class OnceWorld
             .Where(static machine => machine is { Store: not null, Agent: not null, Votes.IsFull: false })
             .Select(static machine => machine.Agent!.Host));
         int voterCount = 3 + _random.Below(5);
-        _isUpgrade = _random.Happens(0.25);
-        _of = _isUpgrade || _random.Happens(0.25) ? voterCount : 0;
+        _of = _random.Happens(0.25) ? voterCount : 0;
         _reapsSoon = _random.Happens(0.3);
         _lifetime = _random.Below(10) switch
         {
@@ -59,12 +56,10 @@ internal sealed class OnceWorld
             2 or 3 => NodeLifetime.Unspecified,
             _ => NodeLifetime.Lasting,
         };
-        OnceMachineKind voter = _isUpgrade ? OnceMachineKind.LegacyVoter : OnceMachineKind.Voter;
         double diskSecondsMax = _random.Happens(0.5) ? 0.005 : 0.2;
         for (int index = voterCount + _random.Below(3); index > 0; index--)
         {
-            Machine machine = _cluster.Add(
-                _members.Count < voterCount ? voter : (OnceMachineKind)(1 + _random.Below(2)));
+            Machine machine = _cluster.Add(_members.Count < voterCount ? OnceMachineKind.Voter : OnceMachineKind.WithoutStore);
             machine.Skew = (long)_random.Between(-30_000, 30_000);
             (machine.Votes.WriteSecondsMax, machine.Votes.Lies) = (diskSecondsMax, disksLie);
             machine.RefusesWhenDown = _random.Happens(0.5);
@@ -73,7 +68,7 @@ internal sealed class OnceWorld
             _members.Add(machine);
         }
 
-        for (int count = _isUpgrade || _random.Happens(0.5) ? 0 : 1 + _random.Below(3); count > 0; count--)
+        for (int count = _random.Happens(0.5) ? 0 : 1 + _random.Below(3); count > 0; count--)
         {
             _members.Add(_cluster.Add());
             _members[^1].Lifetime = NodeLifetime.Ephemeral;
@@ -92,8 +87,6 @@ internal sealed class OnceWorld
         Voters.FindAll(static machine => machine.Lifetime != NodeLifetime.Ephemeral) is [_, ..] servers
             ? servers
             : Voters;
-
-    private bool IsLegacy => _members.Exists(machine => machine.Kind == OnceMachineKind.LegacyVoter);
 
     private double Seconds => (_world.Now - SimWorld.Origin).TotalSeconds;
 
@@ -136,12 +129,6 @@ internal sealed class OnceWorld
                 Disturb(period);
                 Calm();
                 Examine($"exam{period}");
-                if (period == PeriodCount - 2 && IsLegacy)
-                {
-                    Calm();
-                    Voters.ForEach(Upgrade);
-                }
-
                 Calm();
             }
 
@@ -173,14 +160,6 @@ internal sealed class OnceWorld
             throw new SimFailureException(complaint);
         }
     });
-
-    private void Upgrade(Machine machine)
-    {
-        machine.Kill();
-        machine.Kind = OnceMachineKind.Voter;
-        Restart(machine);
-        _cluster.Run(_random.Between(0, 5));
-    }
 
     private void Calm()
     {
@@ -217,13 +196,13 @@ internal sealed class OnceWorld
             _cluster.After(_random.Between(0, PeriodSeconds - 10), Fault);
         }
 
-        for (int count = IsLegacy ? 0 : _random.Below(4); count > 0; count--)
+        for (int count = _random.Below(4); count > 0; count--)
         {
             _cluster.After(_random.Between(0, PeriodSeconds - 10), ChangeMembers);
         }
 
         _cluster.Run(PeriodSeconds + 15);
-        if (!IsLegacy && _random.Happens(0.3))
+        if (_random.Happens(0.3))
         {
             ReplaceAll(period);
         }
@@ -261,7 +240,7 @@ internal sealed class OnceWorld
     {
         Excuses.Count(OnceChecker.Examinations);
         List<VoteStore> books = Voters.ConvertAll(machine => machine.Agent!.Votes!);
-        if (IsLegacy || VoterMajority.Exists(books))
+        if (VoterMajority.Exists(books))
         {
             return false;
         }
@@ -348,8 +327,6 @@ internal sealed class OnceWorld
     {
         if (_members.Contains(machine))
         {
-            bool upgrades = machine is { Kind: OnceMachineKind.LegacyVoter, Agent: null } && _random.Happens(0.2);
-            machine.Kind = upgrades ? OnceMachineKind.Voter : machine.Kind;
             machine.Start();
             _cluster.After(_random.Between(0, _random.Happens(0.7) ? 0.05 : 5), () => machine.Join(_members));
         }
@@ -360,23 +337,15 @@ internal sealed class OnceWorld
         _cluster.Run(15);
         EnsureMajority();
         Machine[] voters = _random.Shuffled([.. Voters]);
-        Machine[] agreed = [.. voters.Where(machine => IsLegacy || machine.Set?.Has(ByteString.FromText(machine.Name)) == true)];
-        if (!IsLegacy && (agreed.Length != Math.Min(Eligible.Count, Limits.VoterCountMax)
-            || agreed[0].Set!.Voters.Length != agreed.Length || agreed.Except(Eligible).Any()))
+        Machine[] agreed = [.. voters.Where(machine => machine.Set?.Has(ByteString.FromText(machine.Name)) == true)];
+        if (agreed.Length != Math.Min(Eligible.Count, Limits.VoterCountMax)
+            || agreed[0].Set!.Voters.Length != agreed.Length || agreed.Except(Eligible).Any())
         {
             throw new SimFailureException($"the voters are {voters[0].Set} among {string.Join(", ", voters.Select(one => one.Name))}");
         }
 
         _world.Network.CalmLoss = _random.Swarm(0.05, 0.2);
         Machine[] minority = agreed[..((agreed.Length - 1) / 2)];
-
-        // Beside an earlier release, a set that exists needs its majority too (docs/protocol/once.md#earlier-releases).
-        while (IsLegacy && minority.Length > 0 && Array.Exists(voters, static machine => machine.Set is not null)
-            && !VoterMajority.Exists([.. voters.Except(minority).Select(static machine => machine.Agent!.Votes!)]))
-        {
-            minority = minority[1..];
-        }
-
         if (_random.Happens(0.5))
         {
             _cluster.Isolate(minority);

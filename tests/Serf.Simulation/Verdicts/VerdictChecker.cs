@@ -147,12 +147,10 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     private static bool IsExpected(Machine machine, SimAgent agent)
     {
         MemberStatus status = agent.Host.StatusOf(ByteString.FromText(machine.Name));
-        bool isEarlier = !agent.Machine.Release.IsAtLeast119;
         return status switch
         {
             MemberStatus.Alive => true,
             _ when machine.Lifetime == NodeLifetime.Ephemeral => false,
-            _ when isEarlier => status == MemberStatus.Failed && !machine.HasLeft,
             MemberStatus.None => machine.IsFounder && agent.Machine is { IsFounder: true, IsDismissed: false }
                 && !machine.IsDismissed,
             _ => !machine.IsDismissed && (status == MemberStatus.Failed || machine.Lifetime == NodeLifetime.Lasting),
@@ -207,9 +205,6 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     {
         RunState.Ended => false,
         RunState.Waiting => !wait.IsTimedOut,
-
-        // A release before 1.18 cannot read the result of the event that has replaced this one.
-        RunState.Merged => !wait.Agent.Machine.IsBefore118,
         _ => true,
     };
 
@@ -218,12 +213,6 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     {
         EventReport? report = ReportOf(wait, machine);
         if (wait.Sent.IsRefusedBy(machine))
-        {
-            return true;
-        }
-
-        // A release before 1.18 knows neither commands nor the results of newer events.
-        if ((machine.IsBefore118 && wait.Sent.Name == CommandName) || report?.State == RunState.Merged)
         {
             return true;
         }

@@ -72,7 +72,7 @@ internal sealed class EventHandover(
     }
 
     private List<ClusterMember> FindTakers() =>
-        members.FindOthers(member => member.Status == MemberStatus.Alive && gossip.Peers.TakesCalls(member));
+        members.FindOthers(member => member.Status == MemberStatus.Alive && member.Release.TakesCallsAndTrees);
 
     private void DropConfirmed()
     {

@@ -185,7 +185,7 @@ internal sealed class FileFetch : TimedPart
             return;
         }
 
-        int partSize = _hasRoom && _peers.TakesCalls(source.Member) ? _sources.PartSizeOf(source) : 0;
+        int partSize = _hasRoom && source.Member.Release.TakesCallsAndTrees ? _sources.PartSizeOf(source) : 0;
         PieceRequest request = begun is not null && partSize > 0
             ? new(Set.Id, lane.Insists, lane.Number, PieceRequest.Only(begun.Number), partSize, begun.Size)
             : new(Set.Id, lane.Insists, lane.Number, wanted, partSize);
@@ -331,7 +331,7 @@ internal sealed class FileFetch : TimedPart
         const byte EvenBits = 0x55;
         TimeSpan roundTrip = _node.Requests.RoundTripTo(source.Member.Address);
         int laneLength = Set.Manifest!.PieceCount / PieceRequest.LaneCount;
-        if (lane.Mask == byte.MaxValue && laneLength > RoundTripsPerPiece && _peers.TakesCalls(source.Member)
+        if (lane.Mask == byte.MaxValue && laneLength > RoundTripsPerPiece && source.Member.Release.TakesCallsAndTrees
             && roundTrip >= _longRoundTrip && source.Duration <= roundTrip * RoundTripsPerPiece)
         {
             lane.Mask = EvenBits;

@@ -149,7 +149,7 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, Absent
 
         (_listedAt, _selected, _others) = (now, [], []);
         foreach (ClusterMember member in members.FindOthers(
-            static one => one is { Status: MemberStatus.Alive, Release.IsAtLeast118: true }))
+            static one => one is { Status: MemberStatus.Alive, Release.IsSupported: true }))
         {
             Source source = _known[member.Name] =
                 _known.GetValueOrDefault(member.Name) is { } known && known.Member == member ? known : new(member);

@@ -136,7 +136,7 @@ internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMembe
     private bool TrySend(Lane lane, List<LongEvent> batch, Instant now)
     {
         ClusterMember member = lane.Member;
-        if (peers.TakesCalls(member))
+        if (member.Release.TakesCallsAndTrees)
         {
             return TryCall(lane, batch, now);
         }

@@ -13,9 +13,6 @@ internal sealed class PeerClient(NodeContext node)
 {
     public PeerTransfers Transfers => field ??= new PeerTransfers(node, this);
 
-    /// <summary>The member and this node know the <see cref="CallHeader"/>.</summary>
-    public bool TakesCalls(ClusterMember member) => member.Release.IsAtLeast119 && node.Options.Release.IsAtLeast119;
-
     /// <param name="name">Only a node with this name answers.</param>
     /// <param name="isRelayed">As for <see cref="Swim.SwimNode.Ping"/>.</param>
     /// <param name="onCompleted">Called with whether the node answered in time.</param>
@@ -63,7 +60,8 @@ internal sealed class PeerClient(NodeContext node)
         CallHeader? header = null, TimeSpan workTime = default)
     {
         using ByteBuffer message = new();
-        if (TakesCalls(member))
+        bool hasHeader = member.Release.TakesCallsAndTrees;
+        if (hasHeader)
         {
             header = (header ?? CallHeader.Plain) with { RoundTrip = node.Requests.RoundTripTo(member.Address) };
             header.Write(message);
@@ -71,7 +69,7 @@ internal sealed class PeerClient(NodeContext node)
 
         message.Write(request);
         TimeSpan timeout = node.Requests.StallTimeoutOf(member.Address);
-        OutgoingCall call = new(message.Written.ToArray(), timeout, workTime, TakesCalls(member), Later(onCompleted));
+        OutgoingCall call = new(message.Written.ToArray(), timeout, workTime, hasHeader, Later(onCompleted));
         return node.Swim.Call(member.Address, call, now);
     }
 

@@ -72,7 +72,7 @@ internal sealed record KeptStatus(
             return KeptNode.Down;
         }
 
-        if (!member.Release.IsAtLeast119)
+        if (!member.Release.KeepsRollouts)
         {
             return KeptNode.Unsupported;
         }

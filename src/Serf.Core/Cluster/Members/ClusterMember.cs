@@ -32,13 +32,10 @@ internal sealed class ClusterMember(ByteString name)
     /// It takes part in the work queue and in the votes of <c>serf once</c>. All members must agree on that, or they
     /// would count different majorities and overlook each other's leases.
     /// </summary>
-    public bool SharesWork => IsReleaseSeenByAll && Release.IsAtLeast112;
+    public bool SharesWork => IsReleaseSeenByAll && Release.IsSupported;
 
-    /// <summary>It shares work, has a job table, and tells its handlers.</summary>
-    public bool HasJobTable => SharesWork && Release.IsAtLeast118;
-
-    /// <summary>It shares work, and knows an agreed set of voters.</summary>
-    public bool AgreesOnVoters => SharesWork && Release.IsAtLeast118;
+    /// <summary>It does both with the members of release 1.12 instead, if it has an event store.</summary>
+    public bool WorksApart => IsReleaseSeenByAll && Release.WorksApart;
 
     public MemberStatus Status { get; private set; }
 

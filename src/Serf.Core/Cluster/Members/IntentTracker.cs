@@ -82,7 +82,7 @@ internal sealed class IntentTracker(
         {
             LamportTime = clock.Increment(),
             Node = Node.Name.Span,
-            Retires = Node.IsRetiring && lifetime != NodeLifetime.Ephemeral && Node.Options.Release.IsAtLeast119,
+            Retires = Node.IsRetiring && lifetime != NodeLifetime.Ephemeral,
         };
         _ = HandleLeave(intent, now);
         persisted.Record();
@@ -168,7 +168,7 @@ internal sealed class IntentTracker(
             ulong time = Math.Max(intent.LamportTime, record?.StatusTime ?? Math.Max(leaveTime, stopTime));
             absent.Removals.Add(new Removal(name, time, at, intent.Prune));
             persisted.Record();
-            isNew |= record is not null && (intent.Prune || Node.Options.Release.IsAtLeast119);
+            isNew |= record is not null;
 
             // A member that is still heard may refute its removal. The snapshot follows its events.
             if (record is not { Status: MemberStatus.Alive or MemberStatus.Leaving })

@@ -101,7 +101,7 @@ internal sealed class MemberStateExchange(
     {
         _gone.Clear();
         _goneFor.Clear();
-        if (buckets == 0 || !node.Options.Release.IsKnown)
+        if (buckets == 0)
         {
             return;
         }
@@ -138,8 +138,7 @@ internal sealed class MemberStateExchange(
     // Tells a stop from other leaves. A release before 1.19 describes a stopped member as lasting and left.
     private GoneMember.Report Review(GoneMember.Report report)
     {
-        if (report.Gone.Lifetime != NodeLifetime.Lasting || !_leftTimes.TryGetValue(report.Name, out ulong time)
-            || !node.Options.Release.IsAtLeast119)
+        if (report.Gone.Lifetime != NodeLifetime.Lasting || !_leftTimes.TryGetValue(report.Name, out ulong time))
         {
             return report;
         }

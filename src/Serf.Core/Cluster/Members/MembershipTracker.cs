@@ -257,7 +257,7 @@ internal sealed class MembershipTracker(
     {
         // A damaged map still yields the tags before the damage.
         _ = TagsCodec.Read(member.Meta, out Tags tags);
-        record.Lifetime = Node.Options.Release.IsAtLeast119 ? LifetimeTag.TakeFrom(ref tags, out _) : default;
+        record.Lifetime = LifetimeTag.TakeFrom(ref tags, out _);
         if (!tags.IsSameAs(record.Tags))
         {
             if (until is { } end)

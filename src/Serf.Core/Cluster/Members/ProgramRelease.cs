@@ -10,6 +10,10 @@ namespace Serf.Cluster.Members;
 /// The release of Serf.Native that a node runs. It travels in the metadata, after the tags and before any
 /// eager flag, as a MessagePack array of three small numbers. The original reads neither and passes both on.
 /// </summary>
+/// <remarks>
+/// The gates say what a peer can do. A release shares work with the two before it, so each gate goes when the last
+/// release that lacks its subject is no longer <see cref="IsSupported"/>.
+/// </remarks>
 internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
 {
     private const int Size = 4;
@@ -25,20 +29,26 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>False for the original, and for a node whose tags leave no room.</summary>
     public bool IsKnown => this != default;
 
-    /// <summary>
-    /// The node knows targets, signatures, <c>one:</c> handlers and <c>serf once</c>. Release 1.12.33 announces
-    /// 1.11.68 if it was built without its Git history.
-    /// </summary>
-    public bool IsAtLeast112 => (Major, Minor) is ( > 1, _) or (1, >= 11);
+    /// <summary>The peer gets more than membership, plain events and queries.</summary>
+    public bool IsSupported => IsAtLeast(18);
 
     /// <summary>
-    /// The node knows job tables, agreed voters, files, commands, live output, indirect requests, and the results
-    /// of replaced events.
+    /// The peer decides keys and runs jobs by the protocols of release 1.12 (<see cref="OutdatedMembers"/>). That
+    /// release announces 1.11.68 if it was built without its Git history.
     /// </summary>
-    public bool IsAtLeast118 => (Major, Minor) is ( > 1, _) or (1, >= 18);
+    public bool WorksApart => IsAtLeast(11) && !IsSupported;
 
-    /// <summary>The node knows all that <c>docs/protocol</c> describes.</summary>
-    public bool IsAtLeast119 => (Major, Minor) is ( > 1, _) or (1, >= 19);
+    /// <summary>The peer takes calls, trees, and the credits and relayed updates of jobs.</summary>
+    public bool TakesCallsAndTrees => IsAtLeast(19);
+
+    /// <summary>The peer tells a stop from a retirement, and a server from an ephemeral node.</summary>
+    public bool KnowsLifetimes => IsAtLeast(19);
+
+    /// <summary>The peer has a table of kept events.</summary>
+    public bool KeepsRollouts => IsAtLeast(19);
+
+    /// <summary>The peer knows what release 1.19 has added to metadata, events, manifests and reports.</summary>
+    public bool KnowsFormatsOf119 => IsAtLeast(19);
 
     /// <param name="version">Such as <c>1.18.0.220617870</c>. Only the first three numbers count.</param>
     public static ProgramRelease Parse(string version)
@@ -75,4 +85,6 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     public override string ToString() => IsKnown
         ? $"{Major}.{Minor}.{Patch}"
         : "unknown";
+
+    private bool IsAtLeast(byte minor) => Major > 1 || (Major == 1 && Minor >= minor);
 }

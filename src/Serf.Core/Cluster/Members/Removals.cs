@@ -31,11 +31,6 @@ internal sealed class Removals(NodeContext node)
 
     public void Add(Removal removal)
     {
-        if (!node.Options.Release.IsAtLeast119)
-        {
-            return;
-        }
-
         removal = removal with { IsPruned = removal.IsPruned || IsPruned(removal.Name.Span) };
         _ = Forget(removal.Name.Span);
         int index = _all.FindLastIndex(
@@ -108,7 +103,7 @@ internal sealed class Removals(NodeContext node)
                 break;
             }
 
-            if (!IsExpired(age) && node.Options.Release.IsAtLeast119)
+            if (!IsExpired(age))
             {
                 removals.Add(new Removal(ByteString.Copy(name), time, now + -age, isPruned));
             }
@@ -117,22 +112,14 @@ internal sealed class Removals(NodeContext node)
         return removals;
     }
 
-    public void WriteSums(ByteBuffer output)
-    {
-        if (node.Options.Release.IsAtLeast119)
-        {
-            _sums.Write(output);
-        }
-    }
+    public void WriteSums(ByteBuffer output) => _sums.Write(output);
 
     /// <param name="source">A peer's sums. Earlier releases send none.</param>
     /// <returns>A bit for each bucket in which the peer has other removals.</returns>
     public ulong Differing(ReadOnlySpan<byte> source)
     {
         Span<ulong> sums = stackalloc ulong[BucketChecksums.Count];
-        return node.Options.Release.IsAtLeast119 && BucketChecksums.TryRead(ref source, sums)
-            ? _sums.Differing(sums)
-            : 0;
+        return BucketChecksums.TryRead(ref source, sums) ? _sums.Differing(sums) : 0;
     }
 
     // By then no peer lists the node any more, even one that was down all the time.

@@ -8,7 +8,7 @@ namespace Serf.Cluster.Once;
 
 /// <summary>Tells operators whose absence blocks <c>serf once</c>.</summary>
 internal sealed class MissingVoters(
-    NodeContext node, VoteStore store, OncePeers peers, LegacyVoters legacy, AbsentMembers absent)
+    NodeContext node, VoteStore store, OncePeers peers, KnownStores stores, AbsentMembers absent)
 {
     private const int ShownNameCountMax = 8;
 
@@ -23,24 +23,15 @@ internal sealed class MissingVoters(
     /// <returns>The voters that are absent or have lost their votes; none if the others are a majority.</returns>
     public List<ByteString> Blocking(Instant now)
     {
-        if (store.Set is { } set)
+        if (store.Set is not { } set)
         {
-            List<Voter> lost =
-                [.. Array.FindAll(set.Voters, voter => IsAbsent(voter.Name, now) || HasLostVotes(voter))];
-            if (set.Voters.Length - lost.Count < VoterSet.MajorityOf(set.Voters.Length))
-            {
-                return lost.ConvertAll(static voter => voter.Name);
-            }
+            return stores.Missing();
         }
 
-        if (!legacy.IsInUse)
-        {
-            return store.Set is null ? legacy.Missing() : [];
-        }
-
-        List<ByteString> others = [.. legacy.Others()];
-        List<ByteString> missing = others.FindAll(name => IsAbsent(name, now));
-        return others.Count + 1 - missing.Count < VoterSet.MajorityOf(others.Count + 1) ? missing : [];
+        List<Voter> lost = [.. Array.FindAll(set.Voters, voter => IsAbsent(voter.Name, now) || HasLostVotes(voter))];
+        return set.Voters.Length - lost.Count < VoterSet.MajorityOf(set.Voters.Length)
+            ? lost.ConvertAll(static voter => voter.Name)
+            : [];
     }
 
     /// <returns>Sentences that say since when the nodes are absent; empty if that is known of none.</returns>
@@ -66,10 +57,7 @@ internal sealed class MissingVoters(
 
         List<ByteString> startable = names.FindAll(name => IsAbsent(name, now) && !absent.IsRetired(name));
         return (facts.Count > 0 ? ". " + string.Join(", ", facts) : "")
-            + (mayReturn ? $". Start {(startable.Count == names.Count ? "them" : Names(startable))} again" : "")
-            + (mayReturn && legacy.IsInUse
-                ? ", or run 'serf force-leave NAME' for those that are gone; keys that only they have can run again"
-                : "");
+            + (mayReturn ? $". Start {(startable.Count == names.Count ? "them" : Names(startable))} again" : "");
     }
 
     private bool IsAbsent(ByteString name, Instant now) =>

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -28,7 +29,7 @@ internal sealed class OnceCoordinator : NodePart
     // Votes expire by the time that the agents have run. A restart loses at most this much of it.
     private static readonly TimeSpan _clockInterval = TimeSpan.FromMinutes(10);
 
-    private readonly MemberSender _sender;
+    private readonly OutdatedMembers _outdated;
     private readonly OncePeers _peers;
     private readonly OnceRunTracker _runs;
 
@@ -38,11 +39,12 @@ internal sealed class OnceCoordinator : NodePart
     private readonly NodePart[] _parts;
     private Instant _savedAt;
 
-    public OnceCoordinator(NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers)
+    public OnceCoordinator(
+        NodeContext node, IMemberView members, AbsentMembers absent, OutdatedMembers outdated, PeerClient peers)
         : base(node)
     {
-        _sender = new MemberSender(node, peers, Dispatch);
-        _peers = new OncePeers(node, members, _sender);
+        _outdated = outdated;
+        _peers = new OncePeers(node, members, new MemberSender(node, peers, Dispatch));
         VoteStore? store = node.Effects.Votes;
         _runs = new OnceRunTracker(node, members, store, _peers, token => _voting?.Proposer.Has(token) == true);
         _parts = [_runs];
@@ -51,33 +53,32 @@ internal sealed class OnceCoordinator : NodePart
             return;
         }
 
-        store.IsNew = node.Options.Release.IsAtLeast119
-            && store is { IsNew: true } or { Id: 0, IsInherited: false, Set: null };
+        store.IsNew |= store is { Id: 0, IsInherited: false, Set: null };
         store.Id = store.Id != 0 ? store.Id : node.Random.NextUInt64() | 1;
-        LegacyVoters legacy = new(node, store, members, absent, _sender);
-        VoterGossip gossip = new(node, store, _peers, legacy, OnVoterSetChanged);
-        MissingVoters missing = new(node, store, _peers, legacy, absent);
-        PaxosProposer proposer = new(node, store, _peers, gossip, legacy, missing, _runs);
-        VoteRelay relay = new(node, store, _peers);
+        KnownStores stores = new(node, store, members, absent, outdated);
+        store.Voters.Where(store.IsEarlier).ToList().ForEach(outdated.Recall);
+        outdated.OnChanged = OnOutdatedChanged;
+        VoterGossip gossip = new(node, store, _peers, stores, OnVoterSetChanged);
+        MissingVoters missing = new(node, store, _peers, stores, absent);
+        PaxosProposer proposer = new(node, store, _peers, gossip, stores, outdated, missing, _runs);
         VoterRoster roster = new(node, store, _peers, members, absent);
-        VoterBootstrap bootstrap = new(node, store, _peers, gossip, legacy, members);
+        VoterBootstrap bootstrap = new(node, store, _peers, gossip, stores, members);
         _succession = new VoterSuccession(node, store, _peers, gossip, bootstrap, absent);
         _voting = new Voting(
             store,
-            legacy,
+            stores,
             gossip,
             proposer,
-            new PaxosAcceptor(node, store, _peers, gossip, legacy, proposer, relay, _sender),
-            new VoteTransfer(node, store, _peers, gossip, legacy, absent, peers.Transfers, OnVoterSetChanged),
+            new PaxosAcceptor(node, store, _peers, gossip, proposer),
+            new VoteTransfer(node, store, _peers, gossip, stores, absent, peers.Transfers, OnVoterSetChanged),
             bootstrap,
             roster,
             new VoterReconfiguration(node, store, _peers, gossip, roster, proposer),
             new VoterHandover(node, store, _peers, gossip, roster),
-            missing,
-            relay);
+            missing);
         _parts =
         [
-            legacy, gossip, bootstrap, _succession, _voting.Transfer, _voting.Handover, _voting.Reconfiguration,
+            stores, gossip, bootstrap, _succession, _voting.Transfer, _voting.Handover, _voting.Reconfiguration,
             proposer, _runs,
         ];
     }
@@ -100,13 +101,13 @@ internal sealed class OnceCoordinator : NodePart
     }
 
     // Other members see the release only in this node's metadata.
-    private bool Agrees => _peers.Find(Node.Name) is { AgreesOnVoters: true };
+    private bool Agrees => _peers.Find(Node.Name) is { SharesWork: true };
 
     /// <summary>The section <c>once</c> of <c>serf info</c>; empty if there is nothing to say.</summary>
     public List<KeyValuePair<string, string>> Stats()
     {
         List<ByteString> missing = _voting?.Store is { Set: null } or { HasEarlierVoters: true }
-            ? _voting!.Legacy.Missing()
+            ? _voting!.Stores.Missing()
             : [];
         missing.Sort(static (left, right) => left.CompareTo(right));
         List<KeyValuePair<string, string>> stats = missing is [{ } first, ..]
@@ -132,16 +133,10 @@ internal sealed class OnceCoordinator : NodePart
             _peers.Forget(member.Name);
         }
 
-        bool wasLegacy = _voting?.Store.HasEarlierVoters == true;
-        _voting?.Legacy.Record(kind, member, now);
+        _voting?.Stores.Record(kind, member, now);
         if (_voting is null || !Agrees)
         {
             return;
-        }
-
-        if (wasLegacy && !_voting.Store.HasEarlierVoters)
-        {
-            _voting.Gossip.OfferVotes(now);
         }
 
         _voting.Transfer.Wake(now);
@@ -165,12 +160,11 @@ internal sealed class OnceCoordinator : NodePart
         ByteString leaver = ByteString.Copy(name);
         if (!isMember || _peers.Find(leaver) is { Status: MemberStatus.Left, IsExpected: false })
         {
-            _voting?.Store.SetVoter(leaver, isVoter: false);
+            _voting?.Stores.Forget(leaver);
         }
 
         if (Agrees)
         {
-            _voting?.Transfer.OnLeave(leaver, now);
             _voting?.Bootstrap.OnMemberChanged(now);
             _voting?.Reconfiguration.Reconsider(now);
         }
@@ -193,7 +187,7 @@ internal sealed class OnceCoordinator : NodePart
         EventRejection? error = EventRejection.Invalid(ErrorOf(parameters)) ?? Obstacle();
         if (error is null)
         {
-            _voting!.Legacy.Advance(now);
+            _voting!.Stores.Advance(now);
             if (Agrees)
             {
                 _voting.Bootstrap.OnCall(parameters, now);
@@ -231,6 +225,12 @@ internal sealed class OnceCoordinator : NodePart
         if (_voting is null || !Agrees)
         {
             onCompleted(_voting is null ? NoStore : "the agent cannot vote", "");
+            return;
+        }
+
+        if (_outdated.Obstacle is { } obstacle)
+        {
+            onCompleted($"the voters cannot be reset {obstacle}", "");
             return;
         }
 
@@ -280,29 +280,6 @@ internal sealed class OnceCoordinator : NodePart
         return true;
     }
 
-    public void HandleVoteRequest(VoteRequest request)
-    {
-        if (_peers.Find(request.Node) is not { } from)
-        {
-            return;
-        }
-
-        _voting?.Acceptor.HandleVoteRequest(request, from);
-        _voting?.Transfer.Wake(Node.Swim.Now);
-        if (_voting is null && !request.Wanted.IsFinal)
-        {
-            _sender.SendPacket(from, new VoteResponse(request.Wanted.Promised.Call, default, 0, Node.Name));
-        }
-    }
-
-    public void HandleVoteResponse(VoteResponse response)
-    {
-        if (_peers.Find(response.Node) is { } from)
-        {
-            _voting?.Acceptor.HandleVoteResponse(response, from);
-        }
-    }
-
     public override void Advance(Instant now)
     {
         if (_voting?.Store is { } store
@@ -330,7 +307,7 @@ internal sealed class OnceCoordinator : NodePart
     }
 
     private ClusterMember? SenderOf(ByteString name) =>
-        Agrees && name != Node.Name && _peers.Find(name) is { AgreesOnVoters: true } member ? member : null;
+        Agrees && name != Node.Name && _peers.Find(name) is { SharesWork: true } member ? member : null;
 
     private EventRejection? Obstacle()
     {
@@ -344,9 +321,7 @@ internal sealed class OnceCoordinator : NodePart
             return new(EventRejectionKind.Overload, "too many calls wait for votes");
         }
 
-        return _voting.Legacy.IsInUse && _voting.Store.Voters.Count >= Limits.OnceVoterCountMax
-            ? EventRejection.Invalid("there are too many voters")
-            : null;
+        return _outdated.Obstacle is { } obstacle ? EventRejection.Invalid($"'serf once' is paused {obstacle}") : null;
     }
 
     private string? ErrorOf(in OnceParameters parameters) => _voting is null ? NoStore
@@ -359,6 +334,24 @@ internal sealed class OnceCoordinator : NodePart
         : parameters.Keep <= TimeSpan.Zero || parameters.Keep.TotalSeconds > KeepSecondsMax
             ? "a key is kept for more than 0 and at most 87600h"
         : null;
+
+    private void OnOutdatedChanged(ByteString name, Instant now)
+    {
+        bool wasBlocked = _voting!.Store.HasEarlierVoters;
+        _voting.Stores.RecordOutdated(name);
+        if (!Agrees)
+        {
+            return;
+        }
+
+        _voting.Bootstrap.OnMemberChanged(now);
+
+        // Under an earlier release, this node may have voted with those members instead of the set.
+        if (wasBlocked && !_voting.Store.HasEarlierVoters)
+        {
+            _voting.Gossip.OfferVotes(now);
+        }
+    }
 
     private void OnVoterSetChanged(Instant now)
     {
@@ -379,7 +372,7 @@ internal sealed class OnceCoordinator : NodePart
                 break;
             case VoterStatus status when _voting is not null:
                 _voting.Gossip.HandleStatus(status, from, now);
-                _voting.Legacy.RecordVoter(from, isVoter: status.Id != 0);
+                _voting.Stores.RecordVoter(from, isVoter: status.Id != 0);
                 _voting.Transfer.HandleStatus(status, from.Name, now);
                 _voting.Bootstrap.HandleStatus(hasStore: status.Id != 0, now);
                 _voting.Handover.Wake(now);
@@ -389,15 +382,11 @@ internal sealed class OnceCoordinator : NodePart
             case BallotRequest request when _voting is not null:
                 _voting.Acceptor.HandleBallot(request, from, call: null, now);
                 break;
-            case VoteRequest request:
-                HandleVoteRequest(request);
-                break;
             case VotePull pull when _voting is not null:
                 _voting.Transfer.HandlePull(pull, from, call: null, now);
                 break;
             case BallotResponse response:
                 _voting?.Proposer.HandleResponse(response, from.Name);
-                _voting?.Relay.HandleResponse(response, from.Name);
                 break;
             case VotePullResponse piece:
                 _voting?.Transfer.HandleResponse(piece, from, now);
@@ -410,7 +399,7 @@ internal sealed class OnceCoordinator : NodePart
     }
 
     private sealed record Voting(
-        VoteStore Store, LegacyVoters Legacy, VoterGossip Gossip, PaxosProposer Proposer, PaxosAcceptor Acceptor,
+        VoteStore Store, KnownStores Stores, VoterGossip Gossip, PaxosProposer Proposer, PaxosAcceptor Acceptor,
         VoteTransfer Transfer, VoterBootstrap Bootstrap, VoterRoster Roster, VoterReconfiguration Reconfiguration,
-        VoterHandover Handover, MissingVoters Missing, VoteRelay Relay);
+        VoterHandover Handover, MissingVoters Missing);
 }

@@ -6,10 +6,7 @@ using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Once;
 
-/// <summary>
-/// A message of <c>serf once</c> between members of release 1.18 or later
-/// (<c>docs/protocol/once.md#messages</c>).
-/// </summary>
+/// <summary>A message of <c>serf once</c> (<c>docs/protocol/once.md#messages</c>).</summary>
 internal abstract record OnceMessage : IMemberMessage
 {
     /// <summary>A key with the number of its instance.</summary>

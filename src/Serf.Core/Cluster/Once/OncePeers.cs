@@ -31,7 +31,7 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
     public TimeSpan AskInterval => node.Requests.TimeoutOf(default);
 
     public static bool IsLive(ClusterMember? member) =>
-        member is { Status: MemberStatus.Alive or MemberStatus.Leaving, AgreesOnVoters: true };
+        member is { Status: MemberStatus.Alive or MemberStatus.Leaving, SharesWork: true };
 
     public ClusterMember? Find(ByteString name) => members.Find(name.Span);
 
@@ -115,7 +115,7 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
     /// <param name="attempt">How often it was sent without an answer.</param>
     public bool TryRequest(ByteString name, OnceMessage message, int attempt, Instant now)
     {
-        if (Find(name) is not { AgreesOnVoters: true } member || !sender.MaySend(member, attempt, now))
+        if (Find(name) is not { SharesWork: true } member || !sender.MaySend(member, attempt, now))
         {
             return false;
         }
@@ -146,7 +146,7 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
     /// <param name="isStreamed">Uses TCP even if the message fits into a packet.</param>
     public void Send(ByteString name, OnceMessage message, Instant now, bool isStreamed = false)
     {
-        if (Find(name) is { AgreesOnVoters: true } member)
+        if (Find(name) is { SharesWork: true } member)
         {
             sender.Send(member, message, now, isStreamed);
         }

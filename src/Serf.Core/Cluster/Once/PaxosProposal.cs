@@ -97,12 +97,6 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
     /// <summary>The last answer of each voter.</summary>
     public Dictionary<ByteString, BallotResponse> Responses { get; } = new(ByteString.Comparer);
 
-    /// <summary>Without an agreed set: the members that have answered that they are not voters.</summary>
-    public HashSet<ByteString> Abstainers { get; } = new(ByteString.Comparer);
-
-    /// <summary>Without an agreed set: the most voters that any answer has reported.</summary>
-    public int RememberedCount { get; set; }
-
     /// <summary>When the call outbids another call that has not finished.</summary>
     public Instant OutbidAt { get; set; } = Instant.Never;
 
@@ -132,11 +126,7 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
         SendAnew(now);
     }
 
-    /// <summary>Without an agreed set: until then, the call waits for all live members.</summary>
-    public Instant HearsAllUntil { get; set; }
-
-    public void Postpone(TimeSpan delay, Instant now) =>
-        ScheduleRepeat(Instant.Min(now + delay, now < HearsAllUntil ? HearsAllUntil : Instant.Never));
+    public void Postpone(TimeSpan delay, Instant now) => ScheduleRepeat(now + delay);
 
     /// <summary>How often a voter has left the request unanswered. Asking one that answers is no retry.</summary>
     public int AttemptAt(ByteString voter, in Vote wanted) =>

@@ -1,5 +1,7 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -10,8 +12,8 @@ namespace Serf.Cluster.Once;
 /// (<c>docs/protocol/once.md#calls</c>).
 /// </summary>
 internal sealed class PaxosProposer(
-    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy, MissingVoters missing,
-    OnceRunTracker runs)
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, KnownStores stores,
+    OutdatedMembers outdated, MissingVoters missing, OnceRunTracker runs)
     : NodePart(node)
 {
     private const string ResetAdvice = ". If they are gone for good, run 'serf once -reset-voters'. A command that "
@@ -39,8 +41,7 @@ internal sealed class PaxosProposer(
     public void Begin(PaxosProposal call, Instant now)
     {
         _calls.Add(call);
-        call.HearsAllUntil = legacy.IsInUse ? now + PaxosProposal.Timeout + TravelTime : now;
-        call.Restart(SetFor(call), NewToken(), now);
+        call.Restart(store.Set, NewToken(), now);
     }
 
     /// <summary>Proposes to add or remove a voter. The voters may choose another node's proposal.</summary>
@@ -72,14 +73,11 @@ internal sealed class PaxosProposer(
     /// <summary>A call has learned the final winner of a key.</summary>
     public void OnFinalWinner(ByteString key) => _calls.ForEach(call => call.HasUpdates |= call.Key == key);
 
-    public PaxosProposal? Find(ulong token) => _calls.Find(call => call.Token == token);
-
     public void HandleResponse(BallotResponse response, ByteString from)
     {
-        // An earlier answer may arrive later. A relayed one with a higher promise may have a lower accepted ballot.
-        if (Find(response.Token) is { } call && call.Set?.Has(from) != false
-            && (call.Responses.GetValueOrDefault(from)?.Vote is not { } last
-                || response.Vote.Promised.IsAbove(last.Promised) || !last.Accepted.IsAbove(response.Vote.Accepted)))
+        // An earlier answer may arrive later.
+        if (_calls.Find(one => one.Token == response.Token) is { Set: { } set } call && set.Has(from)
+            && call.Responses.GetValueOrDefault(from)?.Vote.Accepted.IsAbove(response.Vote.Accepted) != true)
         {
             (call.Responses[from], call.HasUpdates) = (response, true);
         }
@@ -96,9 +94,9 @@ internal sealed class PaxosProposer(
                 continue;
             }
 
-            if (call.Set?.Stamp != SetFor(call)?.Stamp)
+            if (call.Set?.Stamp != store.Set?.Stamp)
             {
-                call.Restart(SetFor(call), NewToken(), now);
+                call.Restart(store.Set, NewToken(), now);
             }
 
             // After a long pause of this process the votes may have expired, so the end of the call comes
@@ -131,19 +129,6 @@ internal sealed class PaxosProposer(
         return least ?? Node.Requests.RetryDelay(default, call.SendCount, isUrgent: true);
     }
 
-    // Earlier releases take no part in a change of the set, in later instances, or in the end of a call.
-    private bool NeedsAllMembers(PaxosProposal call) =>
-        legacy.IsInUse && call is { Decided: null, Instance: 0, Wanted.IsFinal: false };
-
-    private VoterSet? SetFor(PaxosProposal call) => NeedsAllMembers(call) ? null : store.Set;
-
-    // In a vote of all members, only this node's own answer is sure to speak for the set (see VoteRelay).
-    private bool LacksSet(PaxosProposal call, Predicate<BallotResponse> counts) =>
-        call.Set is null && store.Set is not null
-        && !(call.Responses.TryGetValue(Node.Name, out BallotResponse? own) && counts(own));
-
-    private int VoterCountOf(PaxosProposal call) => call.Set?.Voters.Length ?? legacy.VoterCountOf(call);
-
     // A set that has always been this small may belong to a part of the cluster that has not met the rest.
     // Without -of, the join addresses tell how large the cluster is meant to be.
     private bool IsTooSmall(PaxosProposal call)
@@ -154,17 +139,8 @@ internal sealed class PaxosProposer(
             && (isTold || peers.MemberCount < needed);
     }
 
-    private bool HasMajority(PaxosProposal call, Predicate<BallotResponse> counts)
-    {
-        HashSet<ByteString>? voters = call.Set is null ? legacy.Others() : null;
-        int count = 0;
-        foreach ((ByteString name, BallotResponse response) in call.Responses)
-        {
-            count += counts(response) && (voters?.Contains(name) != false || name == Node.Name) ? 1 : 0;
-        }
-
-        return count >= VoterSet.MajorityOf(VoterCountOf(call)) && !LacksSet(call, counts);
-    }
+    private static bool HasMajority(PaxosProposal call, Func<BallotResponse, bool> counts) =>
+        call.Set is { } set && call.Responses.Values.Count(counts) >= VoterSet.MajorityOf(set.Voters.Length);
 
     /// <summary>Counts the answers, and advances the call to its next step.</summary>
     /// <returns>Whether the call has ended.</returns>
@@ -201,7 +177,7 @@ internal sealed class PaxosProposer(
             return isBusy == true;
         }
 
-        if (hasMajority && (call.Set is not null || legacy.HasHeardEnough(call, now)))
+        if (hasMajority)
         {
             // A winner that any voter has accepted may have started already.
             Winner winner = latest.Accepted == default ? call.Proposal : latest.Winner;
@@ -330,10 +306,6 @@ internal sealed class PaxosProposer(
                 _ = peers.TryRequest(voter.Name, request, call.AttemptAt(voter.Name, wanted), now);
             }
         }
-        else if (call.Set is null && legacy.IsInUse)
-        {
-            legacy.AskAll(call, wanted, now);
-        }
 
         if (token != 0 && call.SendCount >= StaleSendCount && !HasMajority(call, static _ => true))
         {
@@ -343,54 +315,47 @@ internal sealed class PaxosProposer(
 
     private string Explain(PaxosProposal call, Instant now)
     {
-        string error = store.Error is null ? "" : "; this agent cannot store its vote: " + store.Error;
-        if (call.Set is null && !legacy.IsInUse)
+        if (outdated.Obstacle is { } obstacle)
         {
-            return "the members have not agreed on voters yet" + (legacy.Missing() is { Count: > 0 } awaited
+            return $"'serf once' is paused {obstacle}";
+        }
+
+        string error = store.Error is null ? "" : "; this agent cannot store its vote: " + store.Error;
+        if (call.Set is null)
+        {
+            return "the members have not agreed on voters yet" + (stores.Missing() is { Count: > 0 } awaited
                 ? $"; they wait for {MissingVoters.Names(awaited)}{missing.Absences(awaited, now)}. If they are gone "
                     + "for good, use 'serf force-leave'"
                 : peers.Live.Count == 0 ? "; this node has not met its cluster. If there is none, use -of=1"
                 : "; a member does not answer, or waits for one that is down") + error;
         }
 
-        // A refusal that the call has outbid since may have come from this node alone.
-        if (LacksSet(call, own => !call.Wanted.Promised.IsAbove(own.Vote.Promised)))
-        {
-            return $"no majority of the voters {store.Set} has answered"
-                + (error.Length > 0 ? error : missing.Absences(missing.Blocking(now), now) + ResetAdvice);
-        }
-
         if (IsTooSmall(call) && call.Parameters.VoterCountMin == 0)
         {
             return $"this node has {Node.Options.JoinAddressCount} addresses to join, but knows only "
-                + $"{peers.MemberCount} members. If there are no others, use -of={call.Set!.PeakCount}";
+                + $"{peers.MemberCount} members. If there are no others, use -of={call.Set.PeakCount}";
         }
 
         if (IsTooSmall(call))
         {
             return $"-of is {call.Parameters.VoterCountMin}, but the most voters that this cluster has had is "
-                + call.Set!.PeakCount;
+                + call.Set.PeakCount;
         }
 
-        List<ByteString> silent = call.Set is null
-            ? [Node.Name, .. legacy.Others()]
-            : [.. Array.ConvertAll(call.Set.Voters, static voter => voter.Name)];
+        List<ByteString> silent = [.. call.Set.Voters.Select(static voter => voter.Name)];
         int count = silent.RemoveAll(call.Responses.ContainsKey);
-        int voterCount = VoterCountOf(call);
+        int voterCount = call.Set.Voters.Length;
         string progress = count < VoterSet.MajorityOf(voterCount) ? ""
             : !HasMajority(call, static response => response.Vote != default)
                 ? ", but keep too many keys like this one already: use a shorter -keep"
             : call.AvoidsOverlap && OpenRunsOf(call).Count > 0
                 ? ", but the node of an earlier period does not say whether its command has ended"
             : ", but have not agreed in time";
+        bool needsReset = progress.Length == 0 && silent.Exists(name => name != Node.Name || error.Length == 0);
         return $"{count} of {voterCount} voters have answered{progress}"
-            + (silent.Count > 0 ? "; no answer from " + MissingVoters.Names(silent) : "")
-            + (call.Set is null ? legacy.Explain(call) : "") + error
+            + (silent.Count > 0 ? "; no answer from " + MissingVoters.Names(silent) : "") + error
             + (progress.Length == 0 ? missing.Absences(silent, now) : "")
-            + (call.Set is not null && progress.Length == 0
-                && silent.Exists(name => name != Node.Name || error.Length == 0)
-                ? ResetAdvice
-                : "");
+            + (needsReset ? ResetAdvice : "");
     }
 
     private void End(PaxosProposal call, OnceResult result, Instant now)

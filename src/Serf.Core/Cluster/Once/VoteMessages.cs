@@ -1,7 +1,5 @@
 using System;
-using Serf.Cluster.Gossip;
 using Serf.Primitives;
-using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Once;
 
@@ -49,70 +47,7 @@ internal readonly record struct Vote(Ballot Promised, Ballot Accepted, Winner Wi
     }
 }
 
-/// <summary>
-/// Asks a voter to promise a ballot, and to accept a winner if there is one. As a message, it is used only
-/// while there is no agreed set of voters.
-/// </summary>
+/// <summary>Asks a voter's store to promise a ballot, and to accept a winner if there is one.</summary>
 /// <param name="Wanted">The vote that the sender wants the voter to have.</param>
 /// <param name="KeepSeconds">The voter keeps its vote for at least this long.</param>
-internal readonly record struct VoteRequest(ByteString Key, Vote Wanted, int KeepSeconds, ByteString Node)
-    : IMemberMessage
-{
-    public static VoteRequest? Read(ReadOnlySpan<byte> source)
-    {
-        VarintReader parts = new(source);
-        VoteRequest request = new(
-            ByteString.Copy(parts.Text()),
-            Vote.Read(ref parts),
-            (int)parts.Number(OnceCoordinator.KeepSecondsMax),
-            ByteString.Copy(parts.Text()));
-        return parts.IsDamaged || request.Key.Length is 0 or > Limits.OnceKeySizeMax ? null : request;
-    }
-
-    void IMemberMessage.Write(ReadOnlySpan<byte> from, ByteBuffer output)
-    {
-        output.WriteByte((byte)SerfMessageType.VoteRequest);
-        Write(output);
-    }
-
-    public void Write(ByteBuffer output)
-    {
-        Varint.WriteText(Key.Span, output);
-        Wanted.Write(output);
-        Varint.Write((ulong)KeepSeconds, output);
-        Varint.WriteText(Node.Span, output);
-    }
-}
-
-/// <summary>The answer to a <see cref="VoteRequest"/>.</summary>
-/// <param name="Call">The call that has asked.</param>
-/// <param name="Vote">As it is on the voter's disk. The default if the node is not a voter.</param>
-/// <param name="VoterCount">The voters that the node remembers, including itself.</param>
-internal readonly record struct VoteResponse(ulong Call, Vote Vote, int VoterCount, ByteString Node)
-    : IMemberMessage
-{
-    public static VoteResponse? Read(ReadOnlySpan<byte> source)
-    {
-        VarintReader parts = new(source);
-        VoteResponse response = new(
-            parts.Number(),
-            Vote.Read(ref parts),
-            (int)parts.Number(Limits.OnceVoterCountMax + 1),
-            ByteString.Copy(parts.Text()));
-        return parts.IsDamaged ? null : response;
-    }
-
-    void IMemberMessage.Write(ReadOnlySpan<byte> from, ByteBuffer output)
-    {
-        output.WriteByte((byte)SerfMessageType.VoteResponse);
-        Write(output);
-    }
-
-    public void Write(ByteBuffer output)
-    {
-        Varint.Write(Call, output);
-        Vote.Write(output);
-        Varint.Write((ulong)VoterCount, output);
-        Varint.WriteText(Node.Span, output);
-    }
-}
+internal readonly record struct VoteRequest(ByteString Key, Vote Wanted, int KeepSeconds);

@@ -65,6 +65,12 @@ internal sealed class VoteStore
 
         _clockOffset = _savedClock - (steadyTime() / 1000);
         IsInherited |= Id == 0 && _votes.Count + _voters.Count > 0;
+        if (Id == 0 && !content.IsDamaged)
+        {
+            // Release 1.12 has written the file. Its peers count as having that release until they show another.
+            _earlierVoters.UnionWith(_voters);
+        }
+
         if (content.IsDamaged)
         {
             // A voter that may have forgotten a promise must not vote again under its old identity.
@@ -84,10 +90,10 @@ internal sealed class VoteStore
     /// <summary>This node has been in a cluster with a release that has no agreed set.</summary>
     public bool IsInherited { get; set; }
 
-    /// <summary>The store began empty, knows no set, and has not fetched the votes of the members yet.</summary>
+    /// <summary>The store began empty, and knows no set. Release 1.19 needs that, also after a rollback.</summary>
     public bool IsNew { get; set; }
 
-    /// <summary>The other nodes that count as voters while there is no agreed set, in any order.</summary>
+    /// <summary>The other nodes that may have votes (<see cref="KnownStores"/>), in any order.</summary>
     public IReadOnlySet<ByteString> Voters => _voters;
 
     /// <summary>Some of the <see cref="Voters"/> have a release that knows no agreed set.</summary>
@@ -227,10 +233,10 @@ internal sealed class VoteStore
         _journal.Flush();
     }
 
-    /// <summary>This node has the votes that it needs for the current set, or without one.</summary>
+    /// <summary>This node has the votes that it needs for the current set.</summary>
     public void RecordReady()
     {
-        (ReadyEpoch, IsNew) = (Set?.Epoch ?? 0, false);
+        ReadyEpoch = Set!.Epoch;
         WriteStanding(_journal.Unwritten);
         _journal.Flush();
     }

@@ -13,7 +13,7 @@ namespace Serf.Cluster.Once;
 /// </summary>
 /// <param name="onReady">Runs when this node has become able to vote.</param>
 internal sealed class VoteTransfer(
-    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy,
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, KnownStores stores,
     AbsentMembers absent, PeerTransfers transfers, Action<Instant> onReady)
     : NodePart(node)
 {
@@ -26,11 +26,7 @@ internal sealed class VoteTransfer(
     private readonly Dictionary<Voter, Instant> _imported = [];
     private VoterStamp _stamp;
 
-    // The fetched members whose stores were not new.
-    private int _holderCount;
-
-    private bool IsNeeded =>
-        store.Set is { } set ? set.Has(gossip.Self) && !gossip.Votes : store.IsNew && legacy.IsInUse;
+    private bool IsNeeded => store.Set is { } set && set.Has(gossip.Self) && !gossip.Votes;
 
     /// <summary>The set or the members have changed.</summary>
     public void Wake(Instant now) => DueAt = IsNeeded ? now : DueAt;
@@ -45,18 +41,9 @@ internal sealed class VoteTransfer(
             Add(from, isForeign: true, now);
         }
 
-        if (store.IsNew || IsReady(status))
+        if (IsReady(status))
         {
             Wake(now);
-        }
-    }
-
-    /// <summary>Without a set, nothing else hands over the keys of a member that leaves.</summary>
-    public void OnLeave(ByteString name, Instant now)
-    {
-        if (store.Set is null && legacy.IsInUse && name != Node.Name && Node.Options.Release.IsAtLeast119)
-        {
-            Add(name, isForeign: !store.IsNew || _fetched.Contains(name), now);
         }
     }
 
@@ -123,9 +110,9 @@ internal sealed class VoteTransfer(
         {
             Finish(now);
         }
-        else if (Counts(source) && _fetched.Add(source.Name) && !first.Has(VoterTraits.New))
+        else if (Counts(source))
         {
-            _holderCount++;
+            _fetched.Add(source.Name);
         }
     }
 
@@ -164,7 +151,7 @@ internal sealed class VoteTransfer(
 
         List<Voter> voters = [.. set.Voters.Length > set.Previous.Length ? set.Voters : set.Previous];
         return voters.ConvertAll(voter => peers.Find(voter.Name)!)
-            .FindAll(member => member is { AgreesOnVoters: true } && member.Name != Node.Name);
+            .FindAll(member => member is { SharesWork: true } && member.Name != Node.Name);
     }
 
     private bool IsUseful(ClusterMember source) => peers.StatusOf(source.Name) is not { } status || IsReady(status)
@@ -178,26 +165,18 @@ internal sealed class VoteTransfer(
 
     private bool HasEnough()
     {
-        if (store.Set is { Epoch: > 1 })
+        VoterSet set = store.Set!;
+        if (set.Epoch > 1)
         {
-            return _fetched.Count >= store.Set.SourceCount;
-        }
-
-        bool hasAllLive = peers.Live.TrueForAll(member => _fetched.Contains(member.Name));
-        if (store.Set is not { } set)
-        {
-            // Half of the members that may have votes, or all that can hand them over. An earlier release cannot, and
-            // has voted even if it has left since.
-            List<ByteString> missing = legacy.Missing().FindAll(name => !_fetched.Contains(name));
-            int downCount = missing.FindAll(name => !store.IsEarlier(name)).Count;
-            return hasAllLive && (downCount == 0 || _holderCount >= Math.Max(missing.Count, downCount + 1));
+            return _fetched.Count >= set.SourceCount;
         }
 
         // The first set takes what all live members know. After an upgrade they must also be a majority, as they
         // had to be for a call. After a succession, each new voter must have left the set before.
+        bool hasAllLive = peers.Live.TrueForAll(member => _fetched.Contains(member.Name));
         return !set.InheritsVotes || (hasAllLive && (set.Generation > 0
             ? Array.TrueForAll(set.Voters, voter => _fetched.Contains(voter.Name) || absent.IsRetired(voter.Name))
-            : _fetched.Count >= VoterSet.MajorityOf(legacy.Others().Count + 1)));
+            : _fetched.Count >= VoterSet.MajorityOf(stores.Others().Count + 1)));
     }
 
     private void ForgetOtherSet()

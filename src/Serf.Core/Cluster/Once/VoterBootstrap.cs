@@ -11,7 +11,7 @@ namespace Serf.Cluster.Once;
 /// and when an operator starts afresh.
 /// </summary>
 internal sealed class VoterBootstrap(
-    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy,
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, KnownStores stores,
     IMemberView members)
     : NodePart(node)
 {
@@ -115,7 +115,7 @@ internal sealed class VoterBootstrap(
 
         // Only the first member by name founds, and only when every member says that it knows of no set, and
         // of no member that might have one.
-        bool mayFound = Node.IsAlive && Node.Name < others[0].Name && legacy.Missing().Count == 0;
+        bool mayFound = Node.IsAlive && Node.Name < others[0].Name && stores.Missing().Count == 0;
         if (mayFound && others.TrueForAll(
             member => peers.RecentStatusOf(member.Name, now) is { Set: null } status
                 && !status.Has(VoterTraits.MissesMember)))
@@ -142,7 +142,7 @@ internal sealed class VoterBootstrap(
         }
 
         bool isExpecting = !alone.IsTold && Node.Options.ExpectsPeers && !members.HasOtherAlive;
-        if (now < alone.From || isExpecting || legacy.Missing().Count > 0)
+        if (now < alone.From || isExpecting || stores.Missing().Count > 0)
         {
             DueAt = now + _checkInterval;
             return;
@@ -221,24 +221,9 @@ internal sealed class VoterBootstrap(
         }
     }
 
-    private string? RejectionOf(Reset reset)
-    {
-        // Calls need the set beside members of earlier releases too, and only a reset replaces a lost one.
-        if (store.Set is { } set && !HasMajority(set, reset.BegunAt))
-        {
-            return null;
-        }
-
-        if (store is { Set: not null, HasEarlierVoters: false })
-        {
-            return $"a majority of the voters {store.Set} answers, so there is no need";
-        }
-
-        ByteString old = legacy.Missing().Find(name => peers.Find(name)?.Status == MemberStatus.Alive);
-        return old.IsEmpty
-            ? null
-            : $"{old} runs an earlier release: use 'serf force-leave' for the voters that are gone";
-    }
+    private string? RejectionOf(Reset reset) => store.Set is { } set && HasMajority(set, reset.BegunAt)
+        ? $"a majority of the voters {set} answers, so there is no need"
+        : null;
 
     private bool HasMajority(VoterSet set, Instant since) =>
         Array.FindAll(set.Voters, voter => voter == gossip.Self ? gossip.Votes && store.Error is null

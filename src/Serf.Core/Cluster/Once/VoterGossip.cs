@@ -11,7 +11,7 @@ namespace Serf.Cluster.Once;
 /// </summary>
 /// <param name="onAdopted">Runs when this node has adopted a set.</param>
 internal sealed class VoterGossip(
-    NodeContext node, VoteStore store, OncePeers peers, LegacyVoters legacy, Action<Instant> onAdopted)
+    NodeContext node, VoteStore store, OncePeers peers, KnownStores stores, Action<Instant> onAdopted)
     : NodePart(node)
 {
     private const int SampleCount = 3;
@@ -49,7 +49,7 @@ internal sealed class VoterGossip(
         store.ReadyEpoch,
         (wantsReply ? VoterTraits.WantsReply : 0)
             | (IsFit ? VoterTraits.Fit : 0)
-            | (store.Set is null && legacy.Missing().Count > 0 ? VoterTraits.MissesMember : 0)
+            | (store.Set is null && stores.Missing().Count > 0 ? VoterTraits.MissesMember : 0)
             | (store.IsInherited ? VoterTraits.Inherited : 0)
             | (store.IsNew ? VoterTraits.New : 0)
             | (now < _foreignUntil ? VoterTraits.HasForeignVotes : 0),
@@ -130,7 +130,7 @@ internal sealed class VoterGossip(
         store.Adopt(set, freshId: Node.Random.NextUInt64() | 1);
         if (set.Generation > (before?.Generation ?? 0))
         {
-            legacy.ForgetAbsent();
+            stores.ForgetAbsent();
         }
 
         Node.Log.Write(

@@ -80,7 +80,7 @@ internal sealed class VoterRoster(
         {
             // A voter with release 1.18 would add them again.
             bool hasEarlier = Array.Exists(Set.Voters, voter =>
-                peers.Find(voter.Name) is { Status: MemberStatus.Alive, Release.IsAtLeast119: false });
+                peers.Find(voter.Name) is { Status: MemberStatus.Alive, Release.KnowsLifetimes: false });
             changes = Where(voter => !hasEarlier && LifetimeOf(voter, now) == NodeLifetime.Ephemeral);
         }
 
@@ -157,7 +157,7 @@ internal sealed class VoterRoster(
             null when isExpected && isLasting => VoterStanding.Expected,
             null => now < ArrivalsEnd ? VoterStanding.Alive : VoterStanding.Failed,
             { Status: MemberStatus.Failed } when !isLasting => VoterStanding.Failed,
-            { AgreesOnVoters: false } => VoterStanding.Gone,
+            { SharesWork: false } => VoterStanding.Gone,
             { Status: MemberStatus.Leaving } when !isExpected => VoterStanding.Leaving,
             _ when status is not null && status.Id != voter.Id => VoterStanding.Gone,
             { Status: MemberStatus.Alive } => status?.Has(VoterTraits.Fit) == false ? unable : VoterStanding.Alive,

@@ -68,13 +68,7 @@ internal sealed class LocalTags
             return meta;
         }
 
-        ProgramRelease release = _node.Options.Release;
-        if (_node.Swim.Options.EagerGossip)
-        {
-            return EagerFlag.AddTo(release.AddTo(meta));
-        }
-
-        // A node of a test that stands for an earlier release announces as that does.
-        return release.IsAtLeast119 ? release.AddTo(meta) : meta;
+        meta = _node.Options.AnnouncedRelease.AddTo(meta);
+        return _node.Swim.Options.EagerGossip ? EagerFlag.AddTo(meta) : meta;
     }
 }

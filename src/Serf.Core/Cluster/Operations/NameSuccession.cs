@@ -29,8 +29,7 @@ internal sealed class NameSuccession(
     public void Start(Instant now)
     {
         // With a plain snapshot, another name means another node, as in HashiCorp Serf.
-        if (!Node.Options.Release.IsAtLeast119
-            || (Node.Effects.Votes is null && Node.Options.Lifetime != NodeLifetime.Lasting))
+        if (Node.Effects.Votes is null && Node.Options.Lifetime != NodeLifetime.Lasting)
         {
             absent.FormerNames.Clear();
             return;

@@ -80,8 +80,7 @@ internal sealed class OperationParts
 
         foreach (Removal removal in _unheard)
         {
-            if (_node.Options.Release.IsAtLeast119
-                && _members.Find(removal.Name.Span) is not { Status: MemberStatus.Alive })
+            if (_members.Find(removal.Name.Span) is not { Status: MemberStatus.Alive })
             {
                 ReadOnlySpan<byte> name = removal.Name.Span;
                 _broadcasts.AddIntent(_intents.MakeForcedLeave(name, removal.IsPruned, now), name);

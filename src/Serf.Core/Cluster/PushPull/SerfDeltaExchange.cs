@@ -24,8 +24,7 @@ internal sealed class SerfDeltaExchange(
 
     // A node that has not met a peer, or that is catching up, needs whole states to find out how far behind
     // it is.
-    private bool IsReady =>
-        node.Options.Release.IsKnown && eventState.IsContacted && !eventState.IsCatchingUp;
+    private bool IsReady => eventState.IsContacted && !eventState.IsCatchingUp;
 
     /// <summary>This node can compare states now, and the member's release knows the digest.</summary>
     public bool IsPossibleWith(SwimMember member) => IsReady && ProgramRelease.In(member.Meta).IsKnown;

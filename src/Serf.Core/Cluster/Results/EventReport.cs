@@ -1,6 +1,5 @@
 using System.Collections.Generic;
 using Serf.Cluster.History;
-using Serf.Cluster.Members;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;
@@ -130,48 +129,6 @@ internal sealed record EventReport(
 
     /// <summary>When a command expires, in milliseconds since 1970. Other nodes do not receive this field.</summary>
     public long StartsUntil { get; init; }
-
-    /// <summary>The report without what a member of that release cannot read.</summary>
-    public EventReport For(ProgramRelease reader)
-    {
-        EventReport report = this;
-        if (!reader.IsAtLeast119)
-        {
-            report = report with { Holder = null };
-        }
-
-        if (!reader.IsAtLeast118)
-        {
-            report = ReplacedBy is not null ? new(RunState.Merged, [], KeepsEvents) : report with
-            {
-                State = State == RunState.JoinedLater ? RunState.Unknown : State,
-                HasRunJob = false,
-                OutOfOrderWith = null,
-                Fetched = null,
-                Results = new List<HandlerResult>(Results).ConvertAll(
-                    static result => result with { RetrySigner = "" }),
-            };
-        }
-
-        if (!reader.IsAtLeast112)
-        {
-            report = report with
-            {
-                Nearest = "",
-                NeverReceives = false,
-                IsJob = false,
-                Signer = "",
-                State = report.State switch
-                {
-                    RunState.Queued or RunState.Taken => RunState.Waiting,
-                    RunState.Elsewhere => RunState.NoHandler,
-                    _ => report.State,
-                },
-            };
-        }
-
-        return report;
-    }
 
     /// <summary>The report of a node that does not run a command.</summary>
     public static EventReport RefusalOfCommand(string reason) => FailureOfCommand(FailureText.Refusal(reason));

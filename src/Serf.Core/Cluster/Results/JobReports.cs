@@ -23,9 +23,7 @@ internal sealed class JobReports(SerfNode node, IHostClock clock)
     /// <summary>Retries the event if it is a failed job. Every node that is asked does that.</summary>
     /// <returns>Null, or the reason for a refusal.</returns>
     public string? Retry(EventId id, RetryRequest retry) =>
-        Find(id) is { Phase: JobPhase.Failed, HasEarlierWorker: false }
-        ? Jobs.Retry(id, retry, clock.Now)
-        : null;
+        Find(id) is { Phase: JobPhase.Failed } ? Jobs.Retry(id, retry, clock.Now) : null;
 
     /// <summary>
     /// Returns this node's runs of a job if they decide its result. Another node's may be later.

@@ -57,9 +57,6 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <inheritdoc cref="EventReport.Command"/>
     public RemoteCommand? Command { get; set; }
 
-    /// <summary>The event has files, and is no job, which needs no particular node.</summary>
-    public bool NeedsFiles { get; set; }
-
     /// <inheritdoc cref="EventReport.StartsUntil"/>
     public long StartsUntil { get; set; }
 

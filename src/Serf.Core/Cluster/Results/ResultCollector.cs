@@ -148,7 +148,8 @@ internal sealed class ResultCollector(
     public void HandleRequest(in ResultRequest request, ClusterMember? relay, IncomingCall? call = null)
     {
         // Only members get answers. Otherwise a forged request could direct them at a victim.
-        if (members.Find(request.Node.Span) is { } member)
+        // A supported release shows no number if its tags leave no room.
+        if (members.Find(request.Node.Span) is { Release: { IsSupported: true } or { IsKnown: false } } member)
         {
             Responder.HandleRequest(
                 member, request.Token, request.Id, request.Retry, request.OutputSizeMax, relay, call);
@@ -167,11 +168,6 @@ internal sealed class ResultCollector(
         {
             pending.Awaited.Remove(member.Name);
             member.KeepsEvents = report.KeepsEvents;
-            if (report.IsSuccess)
-            {
-                workQueue.RecordSuccess(pending.Id, member, now);
-            }
-
             AwaitDelayedEvents(pending, member, now);
 
             // Gossip may be unable to bring it the event.
@@ -250,7 +246,7 @@ internal sealed class ResultCollector(
                 stop.Postpone(router.PollDelay(null, attempt: 1), now);
                 foreach (ByteString name in stop.Nodes.ToArray())
                 {
-                    if (members.Find(name.Span) is { Status: not MemberStatus.Left, Release.IsAtLeast118: true } member)
+                    if (members.Find(name.Span) is { Status: not MemberStatus.Left, Release.IsSupported: true } member)
                     {
                         Ask(stop.Watch, member, now);
                     }
@@ -283,7 +279,7 @@ internal sealed class ResultCollector(
                 continue;
             }
 
-            if (name != Node.Name && member.Release == default)
+            if (name != Node.Name && !member.Release.IsSupported)
             {
                 AddReport(pending, name, new EventReport(RunState.Foreign, []), isFinal: true, now);
             }
@@ -323,7 +319,7 @@ internal sealed class ResultCollector(
         {
             Token = pending.Token,
             Id = pending.Id,
-            Retry = member.Release.IsAtLeast112 ? pending.Retry : new(pending.Retry.Number),
+            Retry = pending.Retry,
             OutputSizeMax = pending.OutputSizeMax,
         };
         router.RequestResults(member, request, now);
@@ -337,7 +333,6 @@ internal sealed class ResultCollector(
             pending.SendAt = now;
             (pending.Target, pending.Command) = (report.Target, report.Command);
             pending.StartsUntil = report.StartsUntil;
-            pending.NeedsFiles = report is { HasFiles: true, IsJob: false } && !workQueue.IsOpen(pending.Id);
             Selection.Apply(pending, now);
             bool isDecisive = pending.Follows || HandlerProbe.IsProbe(pending.Id);
             if (isDecisive && pending.Only.IsEmpty && report.Target is not { Nodes.Count: > 0 })

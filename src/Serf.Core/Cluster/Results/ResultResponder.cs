@@ -147,7 +147,12 @@ internal sealed class ResultResponder(
 
     private void Send(Requester requester, EventReport report, IncomingCall? call, Instant now)
     {
-        ResultResponse response = new(requester.Token, report.For(requester.Member.Release), requester.OutputSizeMax);
+        if (!requester.Member.Release.KnowsFormatsOf119)
+        {
+            report = report with { Holder = null };
+        }
+
+        ResultResponse response = new(requester.Token, report, requester.OutputSizeMax);
         if (call is not null)
         {
             call.Respond(Node.Name, response);

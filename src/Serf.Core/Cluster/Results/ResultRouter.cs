@@ -111,7 +111,7 @@ internal sealed class ResultRouter(NodeContext node, IMemberView members, Member
     }
 
     private static bool CanTakePart(ClusterMember member) =>
-        member is { Status: MemberStatus.Alive, Release.IsAtLeast118: true };
+        member is { Status: MemberStatus.Alive, Release.IsSupported: true };
 
     private void Search(ClusterMember to, IMemberMessage request)
     {

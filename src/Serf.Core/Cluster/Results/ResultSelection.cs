@@ -76,28 +76,11 @@ internal sealed class ResultSelection(
                 : report;
         }
 
-        // To an earlier release, a command is an event for other nodes. A node without a store has no handler for it.
-        if (pending.Command is not null && report.State == RunState.NoHandler
-            && !(member.Release.IsAtLeast118 && report.KeepsEvents)
+        // A node without a store has no handler for a command.
+        if (pending.Command is not null && report is { State: RunState.NoHandler, KeepsEvents: false }
             && pending.Target?.Selects(member.Name, member.Tags) != false)
         {
-            // A refusal would claim that the command has not begun.
-            if (!member.Release.IsAtLeast118 && pending.LastOf(member.Name) is { State: RunState.Waiting })
-            {
-                return EventReport.FailureOfCommand($"rolled back to release {member.Release}; no result");
-            }
-
-            return EventReport.RefusalOfCommand(member.Release.IsAtLeast118
-                ? SignatureGate.NoCommands
-                : $"not supported by release {member.Release}; it needs 1.18");
-        }
-
-        // So is an event with files, whatever handlers the node has.
-        if (pending is { NeedsFiles: true, IsJob: false } && report.State == RunState.NoHandler
-            && member.Release is { IsKnown: true, IsAtLeast118: false }
-            && pending.Target?.Selects(member.Name, member.Tags) != false)
-        {
-            return EventReport.FailureOfCommand($"files are not supported by release {member.Release}; they need 1.18");
+            return EventReport.RefusalOfCommand(SignatureGate.NoCommands);
         }
 
         // The replacement of a node has fetched the command. Its refusal would claim that the command has not begun.
@@ -122,7 +105,7 @@ internal sealed class ResultSelection(
 
         // Right after the send, the event may still be on its way to a member that has just become known.
         // A renamed node seems new, but its store says that it will fetch the event.
-        bool willFetch = report is { KeepsEvents: true, NeverReceives: false } && member.Release.IsAtLeast119;
+        bool willFetch = report is { KeepsEvents: true, NeverReceives: false } && member.Release.KnowsFormatsOf119;
         bool mayBeNew = report.State == RunState.JoinedLater || (pending.Retry.Number != 0 && !willFetch);
         bool isNew = mayBeNew && pending.Target?.Names(member.Name) != true && (WasPresent(pending)
             ? member.KnownAt > pending.Id.Time && !Removed(pending).Contains(member.Name)

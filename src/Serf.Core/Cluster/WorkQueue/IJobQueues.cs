@@ -130,9 +130,6 @@ internal sealed record JobInfo(
     /// <summary>A handler of this node has the job.</summary>
     public bool IsHeldHere { get; init; }
 
-    /// <summary>It has failed on a live member with a release before 1.18, which retries it itself.</summary>
-    public bool HasEarlierWorker { get; init; }
-
     /// <summary>Until when an event without a handler waits, in milliseconds since 1970; 0 for a job.</summary>
     public long KeptUntil { get; init; }
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Primitives;
@@ -231,10 +232,9 @@ internal sealed class JobAttempts(
 
         Node.Later(now =>
         {
-            QueuePeer? witness = peers.Find(job.Sender) is { IsAlive: true, ReplicatesJobs: true } sender
-                && sender.Hash != Self
-                    ? sender
-                    : peers.Others.Find(static peer => peer.ReplicatesJobs);
+            QueuePeer? witness = peers.Find(job.Sender) is { IsAlive: true } sender && sender.Hash != Self
+                ? sender
+                : peers.Others.FirstOrDefault();
             for (int start = 0; witness is not null && start < _unsentToWitness.Count; start += WitnessCountMax)
             {
                 int count = Math.Min(WitnessCountMax, _unsentToWitness.Count - start);

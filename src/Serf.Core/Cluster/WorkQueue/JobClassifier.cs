@@ -104,7 +104,7 @@ internal sealed class JobClassifier(
     }
 
     /// <summary>
-    /// A member with a release before 1.18 has ended an event as a job, so its name is a queue from then on.
+    /// The store of a release before 1.18 has the end of a job, so its name is a queue from then on.
     /// </summary>
     /// <returns>Null if the name has ceased to be a queue since.</returns>
     public JobQueue? DeclareFrom(UserEvent ended, Instant now)

@@ -28,7 +28,7 @@ internal sealed class JobExpiry(
         long wallTime = Node.WallTime;
 
         // One member ends the jobs for all, so that each has one completion.
-        bool isFirst = peers.Alive.Find(static peer => peer.ReplicatesJobs) == peers.Self;
+        bool isFirst = peers.Alive is [{ } first, ..] && first == peers.Self;
         Instant takesFrom = isFirst ? guard.TakesFrom(now) : Instant.Never;
         List<Job> expired = [];
         foreach (Job job in table.Expiring)

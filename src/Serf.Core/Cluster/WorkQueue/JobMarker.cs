@@ -59,10 +59,11 @@ internal sealed class JobMarker(
         _earlier.Remove(name);
 
         // Nothing is known about the program of a member that failed before this node's start.
-        if (kind is not (SerfEventKind.MemberLeave or SerfEventKind.MemberReap) && !member.Release.IsAtLeast119
+        if (kind is not (SerfEventKind.MemberLeave or SerfEventKind.MemberReap) && !member.Release.KnowsFormatsOf119
             && member.Versions != default)
         {
-            (member.Release.IsAtLeast112 ? _earlier : _withoutTargets).Add(name);
+            bool readsTargets = member.Release.IsSupported || member.Release.WorksApart;
+            (readsTargets ? _earlier : _withoutTargets).Add(name);
         }
 
         bool isInCluster = name != node.Name && (eventState.IsContacted || kind == SerfEventKind.MemberJoin);
@@ -128,7 +129,7 @@ internal sealed class JobMarker(
         !sent.Name.Span.Contains((byte)0) && sent.Target is null or { Error: null, IsEverybody: false };
 
     /// <summary>Logs, once, that a queue has or may have jobs without a mark.</summary>
-    public void ReportUnmarked(JobQueue queue)
+    private void ReportUnmarked(JobQueue queue)
     {
         // With an earlier member the limit lasts. Otherwise it concerns only the few jobs that the line names.
         SortedSet<ByteString> limiting = _withoutTargets.Count > 0 ? _withoutTargets : _earlier;

@@ -13,10 +13,6 @@ internal readonly record struct JobUpdate(EventId Id, JobCompletion? Completion,
 
     /// <summary>About the bytes that it takes in a message.</summary>
     internal int Size => CompletionSizeMax + (State?.SizeMax ?? 0);
-
-    /// <summary>What a release before 1.18 is told; null for nothing.</summary>
-    internal JobCompletion? ForEarlierRelease =>
-        Completion ?? (State!.Phase == JobPhase.Failed ? State.FailureCompletion(Id) : null);
 }
 
 /// <summary>Completions and job states.</summary>

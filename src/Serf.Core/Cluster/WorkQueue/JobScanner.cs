@@ -22,8 +22,6 @@ internal sealed class JobScanner(
     // New Lamport times of early events, for those that a scan has read but not yet added.
     private readonly Dictionary<EventId, ulong> _retimed = [];
     private readonly HashSet<JobQueue> _adopting = [];
-    private readonly HashSet<ByteString> _searched = new(ByteString.Comparer);
-    private bool _isLookingUp;
     private ulong _liveEnd;
     private int _scanCount;
     private bool _isRecovering = true;
@@ -48,7 +46,7 @@ internal sealed class JobScanner(
         table.Queues.ForEach(Adopt);
         if (table.Completions.Count > 0 && inheritedEnd > 0)
         {
-            FindQueues(0, inheritedEnd, static _ => true);
+            FindQueues(inheritedEnd);
         }
 
         // A queue that is declared during the scan must not get expired events.
@@ -59,36 +57,6 @@ internal sealed class JobScanner(
                 classifier.Accept(userEvent, now);
             }
         }
-    }
-
-    /// <summary>
-    /// A member with a release before 1.18 has ended jobs. It does not tell its handlers, so this node may
-    /// not know that their name is a queue.
-    /// </summary>
-    public void RecordEarlierCompletions(List<JobCompletion> completions)
-    {
-        completions.FindAll(one => one.Outcome == JobOutcome.Failed && table.Find(one.Id) is null).ForEach(AddFailed);
-        int index = completions.FindIndex(
-            completion => completion.IsFinal && table.Find(completion.Id) is not { Queue.IsDeclared: true });
-        if (index < 0 || _isLookingUp)
-        {
-            return;
-        }
-
-        _isLookingUp = true;
-        writer.Run((store, _) =>
-        {
-            UserEvent? ended = store.FindSent(completions[index].Id);
-            return _ =>
-            {
-                _isLookingUp = false;
-                if (ended is not null && _searched.Count < JobHello.JobNameCountMax
-                    && _searched.Add(ended.Name))
-                {
-                    FindQueues(ended.Position, ulong.MaxValue, userEvent => userEvent.Name == ended.Name);
-                }
-            };
-        });
     }
 
     /// <summary>The table has seen a live event.</summary>
@@ -165,19 +133,6 @@ internal sealed class JobScanner(
         },
         static _ => { });
 
-    // This node may have taken the event for a handled one. A failed job must be listed, so that it can be retried.
-    private void AddFailed(JobCompletion failure) => writer.Run((store, _) =>
-    {
-        UserEvent? failed = store.FindSent(failure.Id);
-        return now =>
-        {
-            if (failed is not null && classifier.DeclareFrom(failed, now) is { } queue && Add(queue, failed, now))
-            {
-                onFound(now);
-            }
-        };
-    });
-
     private bool Add(JobQueue queue, UserEvent userEvent, Instant now)
     {
         bool isKnown = table.Find(userEvent.Id) is not null;
@@ -185,10 +140,10 @@ internal sealed class JobScanner(
     }
 
     // From its first event with a tombstone on, a name was a queue, and its other events are open jobs.
-    private void FindQueues(ulong from, ulong to, Predicate<UserEvent> isWanted)
+    private void FindQueues(ulong end)
     {
         Dictionary<ByteString, JobQueue?> found = new(ByteString.Comparer);
-        Scan(from, to, isWanted, AddScanned, static _ => { });
+        Scan(0, end, static _ => true, AddScanned, static _ => { });
 
         void AddScanned(UserEvent userEvent, Instant now)
         {

@@ -151,7 +151,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
                 if (cursor.SendCount == 0 || cursor.RepeatAt <= now)
                 {
                     // A member that has missed this node's join drops its updates, and would repeat its jobs.
-                    if (cursor.SendCount == 2 && peer is { Hello: null, ReplicatesJobs: true }
+                    if (cursor.SendCount == 2 && peer.Hello is null
                         && introductionCount++ < IntroductionCountMax && Node.Requests.MayDial(now))
                     {
                         Node.Swim.PushPull(peer.Member.Address, join: false, now);
@@ -176,7 +176,8 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
             _directUntil = now + _relayPause;
         }
 
-        if (now < _directUntil || others.Count <= CopyCount + 1 || !others.TrueForAll(static peer => peer.IsCurrent)
+        if (now < _directUntil || others.Count <= CopyCount + 1
+            || !others.TrueForAll(static peer => peer.Member.Release.TakesCallsAndTrees)
             || peers.Find(RelayHash) is not { IsAlive: true } relay)
         {
             (_relayed, _directEnd) = (null, End);
@@ -242,11 +243,9 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
         int attempt = cursor.SendCount++;
         cursor.RepeatAt = now + Node.Requests.RetryDelay(peer.Member.Address, attempt);
         List<JobUpdate> updates = _updates.GetRange((int)(from - _first), (int)(cursor.SentEnd - from));
-        JobMessage message = peer.ReplicatesJobs && updates.Exists(static update => update.State is not null)
+        JobMessage message = updates.Exists(static update => update.State is not null)
             ? new JobUpdates(TokenOf(cursor), updates)
-            : new JobCompletions(TokenOf(cursor), updates
-                .FindAll(static update => update.ForEarlierRelease is not null)
-                .ConvertAll(static update => update.ForEarlierRelease!.Value));
+            : new JobCompletions(TokenOf(cursor), updates.ConvertAll(static update => update.Completion!.Value));
         peers.Send(peer, message, now, attempt);
     }
 

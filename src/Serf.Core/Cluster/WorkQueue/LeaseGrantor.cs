@@ -86,7 +86,7 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
 
     /// <returns>Null unless a live node has the job, as far as this node knows.</returns>
     public QueuePeer? HolderOf(EventId id, Instant now) =>
-        _leases.GetValueOrDefault(id) is ({ IsAlive: true } holder, Instant until) && now < until
+        _leases.GetValueOrDefault(id) is ({ UsesLeases: true } holder, Instant until) && now < until
             ? holder
             : null;
 
@@ -203,7 +203,7 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
     // Notify the nodes that have waited longest first, so that all nodes get work.
     private void Notify(WaitList list, int count, Instant now)
     {
-        list.Waiting.RemoveAll(static peer => !peer.IsAlive);
+        list.Waiting.RemoveAll(static peer => !peer.UsesLeases);
         JobNotification notification = new(list.Name, list.Unasked.Find(IsFresh).Time);
         List<QueuePeer> notified = list.Waiting[..Math.Min(count, list.Waiting.Count)];
         list.Waiting.RemoveRange(0, notified.Count);

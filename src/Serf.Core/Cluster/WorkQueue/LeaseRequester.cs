@@ -125,7 +125,7 @@ internal sealed class LeaseRequester(
     public void OnMembersChanged(bool isGone, Instant now)
     {
         // The answers so far may be missing a required one.
-        _rounds.FindAll(static round => round.Target is not { IsAlive: true }).ForEach(End);
+        _rounds.FindAll(static round => round.Target is not { UsesLeases: true }).ForEach(End);
         if (isGone)
         {
             // The member may have held any of the jobs.
@@ -418,7 +418,7 @@ internal sealed class LeaseRequester(
         {
             // A sender that was frozen does not know which of its jobs the others have claimed meanwhile.
             QueuePeer? sender = peers.Find(job.Sender);
-            if (sender is { IsAlive: true } && !sender.IsSilent(now) && !sender.HasStoppedAfter(job)
+            if (sender is { UsesLeases: true } && !sender.IsSilent(now) && !sender.HasStoppedAfter(job)
                 && !(sender == peers.Self && cutOff.WasSilentAfter(job.AddedAt, now)))
             {
                 return (sender, LeaseRequestKind.Take);
@@ -452,7 +452,8 @@ internal sealed class LeaseRequester(
         LeaseRequest request = new(
             Node.Random.NextUInt64(), kind, count, jobs[0].Queue.Hash,
             jobs.ConvertAll(static job => job.Id));
-        if (kind == LeaseRequestKind.Take && target!.IsCurrent && jobs[0].Queue.Backoff.Probe is null)
+        if (kind == LeaseRequestKind.Take && target!.Member.Release.TakesCallsAndTrees
+            && jobs[0].Queue.Backoff.Probe is null)
         {
             request = request with
             {
@@ -538,7 +539,7 @@ internal sealed class LeaseRequester(
             held.RemoveAll(same.Contains);
             List<EventId> ids = same.ConvertAll(static job => job.Id);
             LeaseRequest kept = new(Token: 0, LeaseRequestKind.Renew, Count: 0, Name: 0, ids);
-            if (peers.Find(first.Sender) is { IsAlive: true } sender)
+            if (peers.Find(first.Sender) is { UsesLeases: true } sender)
             {
                 peers.Send(sender, kept, now);
             }

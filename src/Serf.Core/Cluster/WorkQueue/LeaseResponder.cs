@@ -27,7 +27,7 @@ internal sealed class LeaseResponder(
             Job? job = table.Find(id);
             bool isFailed = job is { State.Phase: JobPhase.Failed };
             bool isClaimed = request.Kind == LeaseRequestKind.Claim && response.Jobs.Count < request.Count;
-            JobCompletion? completion = isFailed && !requester.ReplicatesJobs
+            JobCompletion? completion = isFailed && requester.Member.WorksApart
                 ? job!.State.FailureCompletion(id)
                 : table.Completions.Find(id);
             LeaseStatus state = completion is not null ? LeaseStatus.Done
@@ -46,7 +46,7 @@ internal sealed class LeaseResponder(
             givenCount += state == LeaseStatus.Granted ? 1 : 0;
 
             // The winner of a claim must continue from the latest state that any member has.
-            if (isClaimed && requester.ReplicatesJobs && job is { State.Turn: > 0 })
+            if (isClaimed && requester.Member.SharesWork && job is { State.Turn: > 0 })
             {
                 response.States.Add((response.Jobs.Count, job.State));
             }

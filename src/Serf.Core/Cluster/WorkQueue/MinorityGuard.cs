@@ -9,12 +9,13 @@ namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
 /// Keeps this node from jobs that workers out of its reach may run, or may have run
-/// (<c>docs/protocol/queue.md#waiting-for-absent-members</c>). Each wait ends after a minute, because the
-/// others may be gone for good.
+/// (<c>docs/protocol/queue.md#waiting-for-absent-members</c>). Each wait but that for
+/// <see cref="OutdatedMembers"/> ends after a minute, because the others may be gone for good.
 /// </summary>
 /// <param name="unsent">Null without an event store.</param>
 internal sealed class MinorityGuard(
-    NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, UnsentEvents? unsent)
+    NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, OutdatedMembers outdated,
+    UnsentEvents? unsent)
 {
     private static readonly TimeSpan _waitTime = TimeSpan.FromMinutes(1);
 
@@ -91,7 +92,8 @@ internal sealed class MinorityGuard(
     /// <summary>Logs the pause once, when it has kept a handler from a job.</summary>
     public void Report(bool delaysJobs)
     {
-        if (Pause != _logged && (delaysJobs || Pause.Length == 0))
+        bool isLoggedElsewhere = Pause == outdated.Obstacle;
+        if (Pause != _logged && !isLoggedElsewhere && (delaysJobs || Pause.Length == 0))
         {
             _logged = Pause;
             node.Log.Write(
@@ -102,6 +104,16 @@ internal sealed class MinorityGuard(
 
     private (Instant, string) Decide(Instant now)
     {
+        if (outdated.Obstacle is { } obstacle)
+        {
+            return (Instant.Never, obstacle);
+        }
+
+        if (outdated.Unchecked.Count > 0)
+        {
+            return (Instant.Never, "until this node knows whether its members with Serf.Native 1.12 can be workers");
+        }
+
         // A peer that is about to end may have sent a state without any living member.
         if (AwaitsCluster(now))
         {

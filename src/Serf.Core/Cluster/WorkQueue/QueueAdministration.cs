@@ -13,7 +13,7 @@ namespace Serf.Cluster.WorkQueue;
 internal sealed class QueueAdministration(
     NodeContext node, QueuePeers peers, JobTable table, JobClassifier classifier, JobUpdater updater,
     JobAttempts attempts, WorkerRegistry registry, MinorityGuard guard, LeaseRequester requester,
-    JobUpdateReplicator replicator, JobScanner? scanner, UnhandledExpiry? expiry)
+    JobUpdateReplicator replicator, OutdatedMembers outdated, JobScanner? scanner, UnhandledExpiry? expiry)
     : NodePart(node), IJobQueues
 {
     private const int UnconfirmedCountMax = 256;
@@ -46,6 +46,11 @@ internal sealed class QueueAdministration(
 
     public string PauseOf(Instant now)
     {
+        if (outdated.Obstacle is { } obstacle)
+        {
+            return obstacle;
+        }
+
         guard.TakesFrom(now);
         return table.Queues.Exists(static queue => queue.HasOwnHandler) ? guard.Pause : "";
     }
@@ -144,12 +149,6 @@ internal sealed class QueueAdministration(
             return FailureText.Refusal(rejection);
         }
 
-        if (EarlierWorkerOf(job) is { } earlier && WorkersOf(job.Queue, now).Count == 0)
-        {
-            return $"job {id} has failed on {earlier.Name}, whose release {earlier.Release} needs "
-                + $"'serf event -retry={id}'";
-        }
-
         // The operator has probably repaired something.
         job.Queue.Backoff.Reset();
         updater.Publish(
@@ -170,6 +169,12 @@ internal sealed class QueueAdministration(
 
     public string? Cancel(EventId id, Instant now)
     {
+        // Such a worker is not told, and would run the job all the same.
+        if (outdated.Obstacle is { } obstacle && table.Find(id) is not null)
+        {
+            return $"no job can be cancelled {obstacle}";
+        }
+
         string subject = $"job {id}";
         if (table.Find(id) is { } job)
         {
@@ -222,9 +227,9 @@ internal sealed class QueueAdministration(
             return $"queue '{name}' has a worker: remove the one: handler from {worker.Node} first";
         }
 
-        if (peers.Others.Find(static peer => !peer.ReplicatesJobs)?.Member is { } earlier)
+        if (outdated.Obstacle is { } obstacle)
         {
-            return $"{earlier.Name} may be a worker of '{name}': its release {earlier.Release} does not tell";
+            return $"no queue can be deleted {obstacle}";
         }
 
         // Older events that had no room in the table are still in the event stores, and must not become jobs either.
@@ -305,13 +310,6 @@ internal sealed class QueueAdministration(
         }
     }
 
-    // Such a worker repeats its own failed job when it is asked for its results, and takes no other retry.
-    private ClusterMember? EarlierWorkerOf(Job job) =>
-        job.State.Phase == JobPhase.Failed
-        && peers.Find(job.State.Node) is { IsAlive: true, ReplicatesJobs: false } peer
-            ? peer.Member
-            : null;
-
     private string Absence(EventId id) =>
         table.Completions.Contains(id) ? $"job {id} has ended already" : $"there is no job {id}";
 
@@ -327,7 +325,6 @@ internal sealed class QueueAdministration(
         return new JobInfo(job.Id, job.Event, job.AcceptedAt, phase, name, state)
         {
             IsHeldHere = job.Holder is not null,
-            HasEarlierWorker = EarlierWorkerOf(job) is not null,
             KeptUntil = expiry is null || job.IsCertain || job.Queue.IsDeclared
                 ? 0
                 : Math.Min(expiry.EndOf(job.AcceptedAt), job.ExpiresAt),

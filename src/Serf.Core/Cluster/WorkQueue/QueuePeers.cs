@@ -37,10 +37,13 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     public uint Hash { get; } = EventOrigin.HashOf(member.Name.Span);
 
     /// <summary>A member that is leaving may still have jobs, and knows completions.</summary>
-    public bool IsAlive => Member is
-    {
-        Status: MemberStatus.Alive or MemberStatus.Leaving, IsErased: false, SharesWork: true,
-    };
+    public bool IsAlive => IsPresent && Member.SharesWork;
+
+    /// <summary>
+    /// It may ask for a lease, or grant one. That includes release 1.12, whose workers would run a job again if
+    /// nobody told them that it is taken or done.
+    /// </summary>
+    public bool UsesLeases => IsPresent && (Member.SharesWork || Member.WorksApart);
 
     /// <summary>
     /// How far the member has received the completions of this node; null before the first ones.
@@ -49,14 +52,8 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
 
     public RecentChoices Choices => field ??= new();
 
-    /// <summary>The member and this node know the messages of release 1.19.</summary>
-    public bool IsCurrent => ReplicatesJobs && Member.Release.IsAtLeast119 && node.Options.Release.IsAtLeast119;
-
     /// <summary>When this node first dealt with the member.</summary>
     public Instant MetAt { get; } = metAt;
-
-    /// <summary>The member and this node have job tables, and know the messages of release 1.18.</summary>
-    public bool ReplicatesJobs => Member.HasJobTable && node.Options.Release.IsAtLeast118;
 
     /// <summary>The member's latest hello; null before the first, and for this node itself.</summary>
     public JobHello? Hello
@@ -90,6 +87,8 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     public int StreamCount { get; set; }
 
     public TimeSpan RoundTrip => Member.Name == node.Name ? default : node.Requests.RoundTripTo(Member.Address);
+
+    private bool IsPresent => Member is { Status: MemberStatus.Alive or MemberStatus.Leaving, IsErased: false };
 
     private uint Incarnation => node.Swim.Find(Member.Name.Span)?.Incarnation ?? 0;
 
@@ -188,8 +187,8 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
 
     /// <returns>Null for a non-member and a failed member. One that has left may still run.</returns>
     public QueuePeer? FindUnfailed(ReadOnlySpan<byte> name) =>
-        members.Find(name) is { IsErased: false, SharesWork: true } member
-        && member.Status != MemberStatus.Failed
+        members.Find(name) is { IsErased: false, Status: not MemberStatus.Failed } member
+        && (member.SharesWork || member.WorksApart)
             ? Of(member)
             : null;
 
@@ -221,7 +220,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
         }
         else if (peer.Member.Name != node.Name && (isUnanswered || peer.NeedsStream(now)))
         {
-            Stream(peer, isUnanswered && peer.ReplicatesJobs ? new StreamedMessage(message) : message, now);
+            Stream(peer, isUnanswered && peer.Member.SharesWork ? new StreamedMessage(message) : message, now);
         }
     }
 

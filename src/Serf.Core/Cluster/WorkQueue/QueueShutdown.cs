@@ -118,8 +118,8 @@ internal sealed class QueueShutdown(
 
     private void HandOver(Instant now)
     {
-        List<QueuePeer> stores = peers.Others.FindAll(peer => peer.ReplicatesJobs && !_asked.Contains(peer)
-            && peer.Hello?.Has(HelloTraits.HasStore) != false);
+        List<QueuePeer> stores = peers.Others.FindAll(
+            peer => !_asked.Contains(peer) && peer.Hello?.Has(HelloTraits.HasStore) != false);
         QueuePeer? next = stores.Find(static peer => peer.Hello?.Has(HelloTraits.Stopping) == false)
             ?? stores.Find(static _ => true);
         if (next is null || _asked.Count >= HandoverCountMax)

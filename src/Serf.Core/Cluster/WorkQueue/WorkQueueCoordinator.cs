@@ -8,7 +8,6 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 using Serf.Wire.Messages;
 
 namespace Serf.Cluster.WorkQueue;
@@ -58,8 +57,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <param name="store">Null for none. Read here for the last time, before it is handed over.</param>
     /// <exception cref="SerfException">A later release has written the journal.</exception>
     public WorkQueueCoordinator(
-        NodeContext node, UserEventState eventState, IMemberView members, PeerClient peers, EventStore? store,
-        StoredDelivery? stored, CutOffDetector cutOff)
+        NodeContext node, UserEventState eventState, IMemberView members, OutdatedMembers outdated, PeerClient peers,
+        EventStore? store, StoredDelivery? stored, CutOffDetector cutOff)
         : base(node)
     {
         _eventState = eventState;
@@ -93,7 +92,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
         _table.OnOverflow = _classifier.ReportOverflow;
         _marker = new JobMarker(node, eventState, _table, _registry, _classifier);
-        _guard = new MinorityGuard(node, eventState, _peers, _table, stored?.Unsent);
+        _guard = new MinorityGuard(node, eventState, _peers, _table, outdated, stored?.Unsent);
         _attempts = new JobAttempts(node, _peers, _table, _updater, _registry, _classifier);
         _requester = new LeaseRequester(node, eventState, _peers, _table, _attempts, _registry, _guard, cutOff);
         Collisions = new JobCollisionResolver(node, _peers, _table.Completions, Grantor, _updater.Publish);
@@ -104,7 +103,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             _shutdown.RecordAsked);
         Administration = new QueueAdministration(
             node, _peers, _table, _classifier, _updater, _attempts, _registry, _guard, _requester, _replicator,
-            _scanner, _unhandled);
+            outdated, _scanner, _unhandled);
         JobExpiry expiry = new(node, _peers, _table, _updater, Grantor, _guard);
         _parts = [Grantor, _requester, _attempts, _replicator, Collisions, _registry, _antiEntropy, _shutdown, expiry,
             Administration, _relay];
@@ -231,11 +230,6 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <summary>The node has accepted an event. Handlers have not received it yet.</summary>
     public void Accept(UserEvent userEvent, Instant now)
     {
-        if (!Node.Options.Release.IsAtLeast112)
-        {
-            return;
-        }
-
         // If such an old event is a job, it comes with the table of a member.
         if (_unhandled?.HasExpired(userEvent) != true)
         {
@@ -335,19 +329,6 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     public bool IsOpen(EventId id) =>
         _table.Find(id) is { Queue.IsDeclared: true, State.Phase: not JobPhase.Failed };
 
-    /// <summary>
-    /// A member has reported a successful run. A release before 1.18 sends no completion when a requested retry
-    /// succeeds.
-    /// </summary>
-    public void RecordSuccess(EventId id, ClusterMember member, Instant now)
-    {
-        if (_peers.Existing(member) is { ReplicatesJobs: false } peer
-            && _table.Find(id)?.State.FailedOn is [uint last, ..] && last == peer.Hash)
-        {
-            _updater.Publish(new JobCompletion(id, JobOutcome.Ok, last, Node.WallTime), now);
-        }
-    }
-
     /// <inheritdoc cref="SerfNode.FinishJobs"/>
     public void BeginEnd(TimeSpan limit, Action<Instant> onCompleted, Instant now)
     {
@@ -383,9 +364,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
         if (DueAt <= now)
         {
-            bool hasSource = _peers.Others.Exists(static peer => peer.ReplicatesJobs);
             DueAt = now + _informInterval;
-            if (!_guard.AwaitsCluster(now) && (!hasSource || _peers.MetAt + _informTimeout <= now))
+            if (!_guard.AwaitsCluster(now) && (_peers.Others.Count == 0 || _peers.MetAt + _informTimeout <= now))
             {
                 Inform(now);
             }
@@ -411,15 +391,6 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
     private void Inform(Instant now)
     {
-        if (!_classifier.IsInformed && HasHandlers
-            && _peers.Others.Find(static one => !one.ReplicatesJobs)?.Member is { } earlier)
-        {
-            Node.Log.Write(
-                LogLevel.Warn,
-                $"serf: Work queue: {earlier.Name} runs release {earlier.Release}, which does not hand over "
-                + "its waiting jobs. Upgrade it in place, or let them finish, before you remove it");
-        }
-
         DueAt = Instant.Never;
         _classifier.Inform(now);
     }
@@ -438,7 +409,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
                 Dispatch(streamed.Inner, from, now);
                 break;
             // A node that is not asked in claims must not take a job.
-            case LeaseRequest leaseRequest when from.IsAlive:
+            case LeaseRequest leaseRequest when from.UsesLeases:
                 from.StoppedAt = Instant.Never;
                 _responses.HandleRequest(leaseRequest, from, now);
                 break;
@@ -450,7 +421,6 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
                 _requester.HandleNotification(call, from, now);
                 break;
             case JobCompletions done:
-                _scanner?.RecordEarlierCompletions(from.ReplicatesJobs ? [] : done.Completions);
                 done.Completions.ForEach(completion => _updater.Apply(completion, now));
                 _peers.Send(from, new UpdateAck(done.Token), now);
                 break;
@@ -462,17 +432,17 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
                 }
 
                 break;
-            case RelayRequest relayed when from.IsCurrent:
+            case RelayRequest relayed when from.Member is { SharesWork: true, Release.TakesCallsAndTrees: true }:
                 Dispatch(relayed.Updates with { Token = 0 }, from, now);
                 _relay.HandleRequest(relayed, from, now);
                 break;
             case UpdateAck ack:
                 _replicator.HandleAck(ack, from, now);
                 break;
-            case JobHello hello when from.ReplicatesJobs:
+            case JobHello hello when from.Member.SharesWork:
                 HandleHello(hello, from, now);
                 break;
-            case JobTableRequest request when from.ReplicatesJobs:
+            case JobTableRequest request when from.Member.SharesWork:
                 _antiEntropy.HandleRequest(request, from, incoming, now);
                 break;
             case JobTableResponse piece:
@@ -524,7 +494,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
             _updater.Apply(completion with { Id = ids[index] }, now);
 
-            // An earlier release does not know that a failed job has been retried.
+            // The member may not know that the failed job has been retried.
             if (!completion.IsFinal)
             {
                 response.Jobs[index] = (LeaseStatus.Free, default);
@@ -547,13 +517,6 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
     private void OnEpochChanged(JobQueue queue, Instant now)
     {
-        // Release 1.12 does not tell its queues, so their first jobs were sent as plain events.
-        if (queue is { IsDeclared: true, HasOwnHandler: false }
-            && _peers.Others.Exists(static one => !one.ReplicatesJobs))
-        {
-            _marker.ReportUnmarked(queue);
-        }
-
         _scanner?.Adopt(queue);
         OnWorkersChanged(null, now);
         _registry.OnChanged(now);

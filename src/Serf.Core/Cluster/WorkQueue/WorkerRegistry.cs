@@ -61,7 +61,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
 
     public void Activate(Instant now)
     {
-        if (!IsActive && Node.Options.Release.IsAtLeast118)
+        if (!IsActive)
         {
             (IsActive, _session) = (true, (Node.Random.NextUInt64() >> 16) + 1);
             OnChanged(now);
@@ -117,7 +117,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
 
     /// <summary>The live members that have not confirmed this node's latest hello.</summary>
     public List<QueuePeer> Uninformed() =>
-        peers.Others.FindAll(peer => IsActive && peer.ReplicatesJobs && !peer.Greeting.IsConfirmed);
+        peers.Others.FindAll(peer => IsActive && !peer.Greeting.IsConfirmed);
 
     /// <summary>A member has come, gone or changed.</summary>
     public void OnMemberChanged(ByteString name, Instant now)
@@ -127,7 +127,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         {
             // After a rollback, the member's last hello is no longer true.
             QueuePeer? peer = members.Find(name.Span) is { } member ? peers.Existing(member) : null;
-            peer?.Hello = peer.ReplicatesJobs ? peer.Hello : null;
+            peer?.Hello = peer.Member.SharesWork ? peer.Hello : null;
             peer?.Greeting = new HelloState { IsRepair = peer.Hello is not null };
             DueAt = Instant.Min(DueAt, Instant.Max(now, _passAt));
         }
@@ -166,7 +166,8 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
 
     /// <summary>Whether another member that has not left has a <c>one:</c> handler, or may have.</summary>
     public bool MayHaveWorker(ByteString name) => peers.All.Exists(peer =>
-        peer != peers.Self && peer.Member is { Status: not MemberStatus.Left, SharesWork: true }
+        peer != peers.Self && peer.Member.Status != MemberStatus.Left
+        && (peer.Member.SharesWork || peer.Member.WorksApart)
         && (peer.Hello is not { } hello || hello.Find(name) is not null));
 
     /// <returns>The other live members that have a <c>one:</c> handler for a name.</returns>
@@ -216,7 +217,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
 
     public override void Advance(Instant now)
     {
-        List<QueuePeer> others = peers.Others.FindAll(static peer => peer.ReplicatesJobs);
+        List<QueuePeer> others = peers.Others;
         if (_compareAt <= now)
         {
             _compareAt = now + (_comparisonInterval / 2) + Node.Random.NextDelay(_comparisonInterval);
@@ -275,7 +276,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
             if (member.Status != MemberStatus.Left && member.Name != Node.Name)
             {
                 JobHello? hello = peers.Existing(member)?.Hello;
-                isAll |= !member.HasJobTable || hello?.Has(HelloTraits.HandlesAll) == true;
+                isAll |= !member.SharesWork || hello?.Has(HelloTraits.HandlesAll) == true;
                 names.UnionWith(hello?.Handled ?? []);
             }
         }

@@ -171,11 +171,14 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
                 return;
             }
 
-            queues.ForEach(name => count += Jobs.List(name, JobPhase.Waiting, int.MaxValue)
-                .FindAll(job => Jobs.Cancel(job.Id, agent.Clock) is null).Count);
+            List<string?> errors = [.. queues
+                .SelectMany(name => Jobs.List(name, JobPhase.Waiting, int.MaxValue))
+                .Select(job => Jobs.Cancel(job.Id, agent.Clock))];
+            count += errors.Count(static error => error is null);
             agent.Log.Write(LogLevel.Warn, $"agent: Script '{command}' skipped events on request: {count}");
-            QueueResult result = new(null, new(int.CreateSaturating(count)));
-            if (queues.Count == 0)
+            Refusal? refusal = Refuse(errors.Find(static error => error is not null), isKnown: true);
+            QueueResult result = new(refusal, new(int.CreateSaturating(count)));
+            if (queues.Count == 0 || refusal is not null)
             {
                 onCompleted(result);
                 return;

@@ -343,8 +343,10 @@ internal enum SerfMessageType : byte
     JobCompletions = 207,
     UpdateAck = 208,
     JobStreamed = 209,
-    VoteRequest = 210,
-    VoteResponse = 211,
+
+    // The votes of release 1.12. These two numbers must not be used again.
+    RetiredVoteRequest = 210,
+    RetiredVoteResponse = 211,
     JobHello = 212,
     JobUpdates = 213,
     JobTableRequest = 214,

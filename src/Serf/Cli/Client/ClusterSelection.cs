@@ -124,7 +124,7 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     public void WarnOfOldAgent(List<RpcMember> members)
     {
         List<RpcMember> old = members.FindAll(static member =>
-            ProgramRelease.Parse(member.Release ?? "") is { IsKnown: true, IsAtLeast118: false });
+            ProgramRelease.Parse(member.Release ?? "") is { IsKnown: true, IsSupported: false });
         if (old.Count > 0 && client.OwnName() is { } own && old.Exists(one => one.Name.ToString() == own))
         {
             Hint.Write(
@@ -139,7 +139,7 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     public void RequireLiveOutput(List<RpcMember> members, string subject)
     {
         List<RpcMember> old =
-            members.FindAll(static member => !ProgramRelease.Parse(member.Release ?? "").IsAtLeast118);
+            members.FindAll(static member => !ProgramRelease.Parse(member.Release ?? "").IsSupported);
         if (old.Count > 0 && client.OwnName() is { } own && old.Exists(one => one.Name.ToString() == own))
         {
             throw new CommandException($"Error: {subject} needs an agent of Serf.Native 1.18 or later");
@@ -150,7 +150,8 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     public void RequireReadableTarget(List<RpcMember> members)
     {
         if (target.IsPacked && client.OwnName() is { } own && members.Exists(
-            member => member.Name.ToString() == own && !ProgramRelease.Parse(member.Release ?? "").IsAtLeast119))
+            member => member.Name.ToString() == own
+                && !ProgramRelease.Parse(member.Release ?? "").KnowsFormatsOf119))
         {
             throw new CommandException(
                 "Error: two filters on one tag, or a list of nodes this long, need an agent of Serf.Native 1.19");

@@ -245,8 +245,8 @@ internal static class MessageDecoder
             SerfMessageType.Relay => ("relay", ReadRelay(body, decoded, depth)),
             SerfMessageType.StoreRequest => ("storeRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.StoreResponse => ("storePiece", ReadOwn(type, body, decoded)),
-            SerfMessageType.VoteRequest => ("voteRequest", ReadOwn(type, body, decoded)),
-            SerfMessageType.VoteResponse => ("voteAnswer", ReadOwn(type, body, decoded)),
+            SerfMessageType.RetiredVoteRequest => ("voteRequest", ReadOwn(type, body, decoded)),
+            SerfMessageType.RetiredVoteResponse => ("voteAnswer", ReadOwn(type, body, decoded)),
             SerfMessageType.Once => ("once", ReadOwn(type, body, decoded)),
             SerfMessageType.ResultRequest => ("runsRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.ResultResponse => ("runsAnswer", ReadOwn(type, body, decoded)),
@@ -444,8 +444,6 @@ internal static class MessageDecoder
                 new("Size", (long)piece.RawSize),
                 new("PackedSize", (long)piece.Packed.Length),
             ],
-            SerfMessageType.VoteRequest => VoteMessageDecoder.Request(body),
-            SerfMessageType.VoteResponse => VoteMessageDecoder.Respond(body),
             SerfMessageType.Once => VoteMessageDecoder.Message(body),
             SerfMessageType.OutputRequest => ReadOutputRequest(body),
             SerfMessageType.OutputResponse => ReadOutputPiece(body),
@@ -456,7 +454,8 @@ internal static class MessageDecoder
             ],
             SerfMessageType.Call => ReadCall(body, depth),
             SerfMessageType.EventBatch => ReadBatch(body),
-            SerfMessageType.KeptTable => [new("Size", (long)body.Length)],
+            SerfMessageType.KeptTable or SerfMessageType.RetiredVoteRequest or SerfMessageType.RetiredVoteResponse =>
+                [new("Size", (long)body.Length)],
             SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>
             [
                 new("ID", request.Id.Span.ToArray()),

@@ -8,26 +8,6 @@ namespace Serf.Cli.Decode;
 /// <summary>The fields of the messages of <c>serf once</c>; null if one cannot be read.</summary>
 internal static class VoteMessageDecoder
 {
-    public static List<DecodedField>? Request(ReadOnlySpan<byte> body) => VoteRequest.Read(body) is { } request
-        ?
-        [
-            new("Key", request.Key),
-            .. Of(request.Wanted),
-            new("KeepSeconds", (long)request.KeepSeconds),
-            new("Node", request.Node),
-        ]
-        : null;
-
-    public static List<DecodedField>? Respond(ReadOnlySpan<byte> body) => VoteResponse.Read(body) is { } response
-        ?
-        [
-            new("Call", response.Call),
-            .. Of(response.Vote),
-            new("Voters", (long)response.VoterCount),
-            new("Node", response.Node),
-        ]
-        : null;
-
     public static List<DecodedField>? Message(ReadOnlySpan<byte> body) =>
         OnceMessage.Read(body, out ReadOnlySpan<byte> from) is { } message
             ? [new("Node", ByteString.Copy(from)), .. Of(message)]

@@ -24,7 +24,7 @@ internal sealed class ManifestReaders(List<RpcMember> members, bool isAgentOld, 
     {
         // Releases that know no files at all are named by the agent.
         List<string> names = members
-            .FindAll(member => ReleaseOf(member) is { IsAtLeast118: true, IsAtLeast119: false }
+            .FindAll(member => ReleaseOf(member) is { IsSupported: true, KnowsFormatsOf119: false }
                 && (member.Status != MemberStatus.Left.Label() || member.IsExpected || target.Names(member.Name))
                 && (target.IsEverybody || target.Selects(member.Name, member.Tags)))
             .ConvertAll(static member => $"{member.Name} ({member.Release})");
@@ -42,7 +42,7 @@ internal sealed class ManifestReaders(List<RpcMember> members, bool isAgentOld, 
 
     // The release of a member that is down may be unknown. It gets an event at its return, but no command.
     // Earlier releases have no lifetime.
-    private bool MayBeOld(RpcMember member) => ReleaseOf(member) is { IsAtLeast119: false } release
+    private bool MayBeOld(RpcMember member) => ReleaseOf(member) is { KnowsFormatsOf119: false } release
         && (release.IsKnown || member.Lifetime == NodeLifetime.Unspecified)
         && (release.IsKnown || !isCommand || member.Status == MemberStatus.Alive.Label());
 

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cluster.Results;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
@@ -14,12 +15,13 @@ internal static class KeptEvents
     {
         try
         {
+            string pause = ids.Count > 0 ? client.Queues().Pause : "";
             foreach (string id in ids)
             {
                 JobList list = client.Jobs(new JobsRequest { Id = id });
-                string? notice = KeptNotice.Of(
-                    verdict, list.Jobs is [{ } job] ? job.ToInfo() : null, list.ReliesOnOtherStores,
-                    $"serf queue -cancel={id}");
+                JobInfo? job = list.Jobs is [{ } found] ? found.ToInfo() : null;
+                string? notice =
+                    KeptNotice.Of(verdict, job, list.ReliesOnOtherStores, pause, $"serf queue -cancel={id}");
                 context.Error.Write(notice is null ? "" : VisibleText.Of(notice) + "\n");
             }
         }

@@ -115,7 +115,8 @@ internal sealed class SentCommand(string id, EventTarget target, DateTime starts
             { State: RunState.Unknown } => "has not received the command" + late,
             { State: RunState.Waiting } => "not finished",
             { State: RunState.NotRun } => "not run",
-            { State: RunState.Foreign } => "not supported by HashiCorp Serf",
+            { State: RunState.Foreign } when _begun.Contains(node) => "began it, and runs another program; no result",
+            { State: RunState.Foreign } => "not supported by HashiCorp Serf or a release before 1.18",
             _ => "no answer" + late,
         };
     }

@@ -48,7 +48,7 @@ public sealed class ClusterLongEventTests
         ClusterWorld world = new(7);
         for (int number = 0; number < count; number++)
         {
-            SerfHost host = world.Add($"n{number}", number % 2 == 0 ? Long : Long with { Release = default });
+            SerfHost host = world.Add($"n{number}", number % 2 == 0 ? Long : Long with { AnnouncedRelease = default });
             if (number > 0)
             {
                 host.Join([world.Hosts[0]]);
@@ -206,7 +206,7 @@ public sealed class ClusterLongEventTests
     {
         ClusterWorld world = new(9);
         SerfHost sender = world.Add("n0", Long);
-        SerfHost earlier = world.Add("n1", Long with { Release = ProgramRelease.Parse(release) });
+        SerfHost earlier = world.Add("n1", Long with { AnnouncedRelease = ProgramRelease.Parse(release) });
         earlier.Join([sender]);
         world.Run(6);
         earlier.Metrics.Clear();

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Simulation;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Nodes;
 using Serf.Swim;
@@ -54,15 +53,13 @@ public sealed class AbsentMembersTests
     }
 
     [Fact]
-    public void The_member_list_shows_a_stop_and_hides_the_tag_that_an_earlier_release_shows()
+    public void The_member_list_shows_a_stop_and_hides_the_tag_of_the_lifetime()
     {
-        Form(NodeLifetime.Lasting, static machine => machine.Release = Releases.V1_18);
+        Form(NodeLifetime.Lasting);
         End(Last, "stop");
 
         MemberInfo seen = InfoOn(Machines[1]);
         Assert.Equal((MemberStatus.Left, "stopped", 0), (seen.Status, seen.Reason, seen.Tags.Count));
-        Assert.Equal((MemberStatus.Left, false), (InfoOn(Machines[0]).Status, InfoOn(Machines[0]).IsExpected));
-        Assert.Equal("lasting", $"{InfoOn(Machines[0]).Tags["serf.lifetime"u8]}");
     }
 
     [Theory]

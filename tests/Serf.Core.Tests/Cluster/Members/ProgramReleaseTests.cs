@@ -29,14 +29,17 @@ public sealed class ProgramReleaseTests
     [InlineData("1.1.0", false, false, false)]
     [InlineData("1.11.68.20261222", true, false, false)] // 1.12.33, built without its history
     [InlineData("1.12.33", true, false, false)]
-    [InlineData("1.18.0", true, true, false)]
-    [InlineData("1.19.0", true, true, true)]
-    [InlineData("2.0.1", true, true, true)]
-    public void A_release_passes_the_gates_up_to_its_own(string version, bool is112, bool is118, bool is119)
+    [InlineData("1.18.0", false, true, false)]
+    [InlineData("1.19.0", false, true, true)]
+    [InlineData("2.0.1", false, true, true)]
+    public void A_release_passes_the_gates_up_to_its_own(string version, bool worksApart, bool isSupported, bool is119)
     {
         ProgramRelease release = ProgramRelease.Parse(version);
 
-        Assert.Equal((is112, is118, is119), (release.IsAtLeast112, release.IsAtLeast118, release.IsAtLeast119));
+        Assert.Equal((worksApart, isSupported), (release.WorksApart, release.IsSupported));
+        Assert.All(
+            [release.TakesCallsAndTrees, release.KnowsLifetimes, release.KeepsRollouts, release.KnowsFormatsOf119],
+            passes => Assert.Equal(is119, passes));
     }
 
     [Fact]
@@ -70,13 +73,29 @@ public sealed class ProgramReleaseTests
     }
 
     [Theory]
+    [InlineData("1.1.0", true)]
+    [InlineData("1.12.33", true)]
+    [InlineData("1.18.0", false)]
+    public void A_target_is_refused_beside_a_release_that_is_not_supported(string release, bool isRefused)
+    {
+        ClusterWorld world = ClusterWorld.Joined(1, 1, ClusterWorld.Plain with { AnnouncedRelease = ProgramRelease.Parse(release) });
+        SerfHost sender = world.Add("sender");
+        sender.Join([world.Hosts[0]]);
+        world.Run(5);
+
+        string? error = new EventTarget([sender.Serf.Name], Tags.Empty).Check(sender.Serf.MembersOfCluster(world.Now));
+
+        Assert.Equal(isRefused, error is not null);
+    }
+
+    [Theory]
     [InlineData("1.18.0", false, true)]
     [InlineData("1.18.0", true, false)]
     [InlineData("1.19.0", false, false)]
     public void Files_are_refused_if_a_member_would_not_fetch_them_from_the_sender(
         string release, bool isEager, bool isRefused)
     {
-        ClusterWorld world = ClusterWorld.Joined(1, 1, ClusterWorld.Plain with { Release = ProgramRelease.Parse(release) });
+        ClusterWorld world = ClusterWorld.Joined(1, 1, ClusterWorld.Plain with { AnnouncedRelease = ProgramRelease.Parse(release) });
         SerfHost sender = world.Add("sender", swim: ClusterWorld.ByTicks with { EagerGossip = isEager });
         sender.Join([world.Hosts[0]]);
         world.Run(5);

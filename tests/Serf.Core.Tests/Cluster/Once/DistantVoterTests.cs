@@ -94,7 +94,7 @@ public sealed class DistantVoterTests
         for (int index = 0; index < Count; index++)
         {
             Vote vote = new(Ballot.Final, Ballot.Final, new Winner(1, ByteString.FromText("n0")));
-            VoteRequest request = new(ByteString.FromText(random.GetHexString(100)), vote, 3600, default);
+            VoteRequest request = new(ByteString.FromText(random.GetHexString(100)), vote, 3600);
             Array.ForEach(old, machine => machine.Agent!.Votes!.Cast(request, static _ => { }));
         }
 

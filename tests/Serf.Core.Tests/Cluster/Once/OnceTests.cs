@@ -221,21 +221,6 @@ public sealed class OnceTests
     }
 
     [Fact]
-    public void Agreed_voters_yield_to_a_majority_with_an_earlier_release_and_fetch_its_keys_later()
-    {
-        Machine[] agreed = Form(2);
-        Machine[] earlier = Form(3, kind: OnceMachineKind.LegacyVoter)[2..];
-        _cluster.Isolate(agreed);
-        Restart(agreed[0], OnceMachineKind.Voter);
-
-        Assert.Equal((OnceOutcome.Won, OnceOutcome.NoMajority), (Call(earlier[0], "key").Outcome, Call(agreed[0], "key").Outcome));
-
-        _cluster.World.Network.Heal();
-        Array.ForEach(earlier, machine => Restart(machine, OnceMachineKind.Voter));
-        Assert.Equal(OnceOutcome.Taken, Call(agreed[0], "key").Outcome);
-    }
-
-    [Fact]
     public void A_period_is_skipped_while_an_earlier_one_runs_on_a_live_node()
     {
         Machine[] machines = Form(6);
@@ -261,200 +246,13 @@ public sealed class OnceTests
     }
 
     [Fact]
-    public void Keys_stay_taken_through_an_upgrade_and_for_a_late_node_of_the_earlier_release()
+    public void A_call_that_gives_up_releases_its_key()
     {
-        Machine[] machines = Form(3, kind: OnceMachineKind.LegacyVoter);
-        for (int count = 0; count < 3; count++)
-        {
-            Assert.Equal(OnceOutcome.Won, Call(machines[0], $"key{count}").Outcome);
-            Restart(machines[count], OnceMachineKind.Voter);
-        }
-
-        Assert.Equal("n0, n1, n2", $"{machines[0].Set}");
-        Assert.All([0, 1, 2], count => Assert.Equal(OnceOutcome.Taken, Call(machines[count], $"key{count}").Outcome));
-        Machine late = Form(1, kind: OnceMachineKind.LegacyVoter)[^1];
-        Assert.Equal((OnceOutcome.Taken, OnceOutcome.Won), (Call(late, "key0").Outcome, Call(late, "late").Outcome));
-        Assert.Equal(OnceOutcome.Taken, Call(machines[1], "late").Outcome);
-    }
-
-    [Fact]
-    public void Newcomers_do_not_grant_a_key_of_the_set_while_an_earlier_release_votes()
-    {
-        Machine[] set = Form(5);
-        Assert.Equal(OnceOutcome.Won, Call(set[0], "key").Outcome);
-        _ = Form(1, kind: OnceMachineKind.LegacyVoter);
-        Machine newcomer = Form(6)[^1];
-
-        _cluster.Isolate(set);
-        Assert.Equal(OnceOutcome.NoMajority, Call(newcomer, "key").Outcome);
-
-        _cluster.World.Network.Heal();
-        _cluster.Run(120);
-        Assert.Equal((OnceOutcome.Taken, OnceOutcome.Won), (Call(newcomer, "key").Outcome, Call(newcomer, "next").Outcome));
-    }
-
-    [Fact]
-    public void An_earlier_release_does_not_win_a_key_of_a_set_that_does_not_know_of_it()
-    {
-        Machine voter = Form(1)[0];
-        Machine other = Form(1, lifetime: NodeLifetime.Ephemeral)[^1];
-        Assert.Equal("n0", $"{other.Set}");
-        voter.Votes.IsFull = true;
-        Machine earlier = _cluster.Add(OnceMachineKind.LegacyVoter);
-        earlier.Start();
-        earlier.Join([other]);
-        _cluster.Run(1);
-        voter.Kill();
-        voter.Votes.IsFull = false;
-        _cluster.Isolate(voter);
-        voter.Start();
-
-        Assert.Equal(OnceOutcome.Won, Call(voter, "key").Outcome);
-        Assert.Equal(OnceOutcome.NoMajority, Call(earlier, "key").Outcome);
-        Assert.Contains("-reset-voters", Call(other, "key").Detail, StringComparison.Ordinal);
-
-        // One member that reaches the set is enough.
-        _cluster.World.Network.Heal();
-        _cluster.Cut(voter.Slot, earlier.Slot);
-        voter.Join([other]);
-        Assert.Equal(new OnceResult(OnceOutcome.Taken, "n0"), Call(earlier, "key"));
-        Assert.Equal(OnceOutcome.Won, Call(earlier, "next").Outcome);
-    }
-
-    [Fact]
-    public void One_of_the_calls_at_the_same_time_wins_beside_a_set_and_an_earlier_release()
-    {
-        _ = Form(7);
-        Machine[] all = Form(3, kind: OnceMachineKind.LegacyVoter);
-        for (int count = 0; count < 20; count++)
-        {
-            List<OnceResult>[] calls = [.. all.Select(machine => machine.Call($"key{count}"))];
-            _cluster.Run(0.9);
-
-            Assert.Single(calls.Select(Assert.Single), result => result.Outcome == OnceOutcome.Won);
-        }
-    }
-
-    [Theory]
-    [InlineData(true, OnceOutcome.Taken)]
-    [InlineData(false, OnceOutcome.NoMajority)]
-    internal void Without_a_set_newcomers_vote_only_with_the_votes_of_the_others(bool meetsHolder, OnceOutcome outcome)
-    {
-        _ = Form(1, kind: OnceMachineKind.LegacyVoter);
-        Machine[] old = Form(2);
-        Assert.Equal(OnceOutcome.Won, Call(old[1], "key").Outcome);
-        old[1].Retire();
-        _cluster.Run(10);
-        Machine[] added = [_cluster.Add(), _cluster.Add()];
-        Array.ForEach(meetsHolder ? added[..1] : [], machine => Restart(machine, OnceMachineKind.Voter));
-        old[2].Kill();
-        Array.ForEach(added, machine => machine.Start());
-        Array.ForEach(added, machine => machine.Join(old));
-        _cluster.Run(1);
-        Array.ForEach(added, machine => Restart(machine, OnceMachineKind.Voter));
-        old[0].Retire();
-        _cluster.Run(10);
-
-        OnceResult result = Call(added[1], "key");
-        Assert.Equal(outcome, result.Outcome);
-        Assert.StartsWith(meetsHolder ? "n1" : "0 of ", result.Detail, StringComparison.Ordinal);
-
-        Restart(old[2], OnceMachineKind.Voter);
-        Assert.Equal(OnceOutcome.Taken, Call(added[1], "key").Outcome);
-    }
-
-    [Fact]
-    public void Newcomers_wait_for_the_member_that_has_voted_with_a_retired_earlier_release()
-    {
-        Machine[] old =
-        [
-            _cluster.Add(OnceMachineKind.LegacyVoter), _cluster.Add(OnceMachineKind.Voter),
-            _cluster.Add(OnceMachineKind.Voter),
-        ];
-        Array.ForEach(old, Join);
-        old[2].Kill();
-        Assert.Equal(OnceOutcome.Won, Call(old[1], "key").Outcome);
-        old[1].Kill();
-        Join(old[2]);
-        old[0].Retire();
-        _cluster.Run(30);
-
-        Join(_cluster.Add(OnceMachineKind.Voter));
-        Join(_cluster.Add(OnceMachineKind.Voter));
-
-        Assert.Equal(OnceOutcome.NoMajority, Call(old[2], "key").Outcome);
-        Join(old[1]);
-        Assert.Equal(OnceOutcome.Taken, Call(old[2], "key").Outcome);
-
-        void Join(Machine machine)
-        {
-            machine.Start();
-            machine.Join(_cluster.Machines);
-            _cluster.Run(15);
-        }
-    }
-
-    [Fact]
-    public void Without_a_set_the_keys_of_a_member_that_retires_stay_taken()
-    {
-        _ = Form(1, kind: OnceMachineKind.LegacyVoter);
-        Machine[] all = Form(4);
-        Array.ForEach(all[3..], machine => machine.Kill());
-        Assert.Equal(OnceOutcome.Won, Call(all[1], "key").Outcome);
-        Array.ForEach(all[3..], machine => Restart(machine, OnceMachineKind.Voter));
-        Array.ForEach(all[1..3], machine => machine.Retire());
-        _cluster.Run(10);
-        all[0].Kill();
-
-        Assert.Equal(OnceOutcome.Taken, Call(all[3], "key").Outcome);
-    }
-
-    [Fact]
-    public void A_call_that_gives_up_releases_its_key_while_an_earlier_release_votes()
-    {
-        _ = Form(3);
-        Machine[] all = Form(1, kind: OnceMachineKind.LegacyVoter);
+        Machine[] all = Form(3);
         ByteString key = ByteString.FromText("key");
         Assert.Empty(all[0].Call("key", waits: () => all[0].Agent!.Votes!.Find(key).Accepted == default));
 
         Assert.Equal(OnceOutcome.Won, Call(all[1], "key").Outcome);
-    }
-
-    [Fact]
-    public void A_set_frees_a_released_key_while_an_earlier_release_votes()
-    {
-        _ = Form(7);
-        Machine[] all = Form(1, kind: OnceMachineKind.LegacyVoter);
-        all[0].Report("key", Call(all[0], "key"), OnceRunState.Released);
-
-        Assert.Equal(OnceOutcome.Won, Call(all[6], "key").Outcome);
-        Assert.Equal(OnceOutcome.Taken, Call(all[7], "key").Outcome);
-    }
-
-    [Fact]
-    public void Before_an_agreed_set_restarted_nodes_and_one_that_joins_them_count_the_voters_that_they_do_not_see()
-    {
-        Machine[] machines = Form(7, kind: OnceMachineKind.LegacyVoter);
-        Array.ForEach(machines, machine => machine.Kill());
-
-        // Only their votes tell them of the others.
-        Array.ForEach(machines, machine => machine.StateFiles.Remove(Machine.MembersFile));
-        Array.ForEach(machines[..2], machine => machine.Start());
-        machines[0].Join(machines[..2]);
-        Machine fresh = _cluster.Add(OnceMachineKind.LegacyVoter);
-        fresh.Start();
-        fresh.Join(machines[..1]);
-
-        Assert.Equal("3 of 8 voters have answered; no answer from n2, n3, n4, n5, n6", Call(machines[0], "a").Detail);
-        Assert.StartsWith("3 of 8 voters have answered; other", Call(fresh, "a").Detail, StringComparison.Ordinal);
-
-        foreach (Machine gone in machines[2..5])
-        {
-            byte[] name = System.Text.Encoding.UTF8.GetBytes(gone.Name);
-            fresh.Agent!.Enter(node => node.BeginForceLeave(name, prune: false, (_, _, _) => { }, _cluster.World.Now));
-        }
-
-        Assert.Equal(OnceOutcome.Won, Call(machines[0], "a").Outcome);
     }
 
     [Fact]
@@ -485,11 +283,16 @@ public sealed class OnceTests
     }
 
     [Theory]
-    [InlineData(OnceMachineKind.WithoutStore)]
-    [InlineData(OnceMachineKind.EarlierRelease)]
-    internal void Members_that_cannot_vote_do_not_count(OnceMachineKind kind)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Members_without_a_store_or_a_release_do_not_count(bool hasStore)
     {
-        _ = Enumerable.Range(0, 6).Select(_ => _cluster.Add(kind)).ToList();
+        for (int count = 0; count < 6; count++)
+        {
+            Machine machine = _cluster.Add(hasStore ? OnceMachineKind.Voter : OnceMachineKind.WithoutStore);
+            machine.AnnouncedRelease = hasStore ? default : ProgramRelease.Current;
+        }
+
         Machine[] voters = Form(3)[6..];
         voters[2].Kill();
 
@@ -535,13 +338,11 @@ public sealed class OnceTests
     }
 
     // Adds voters, and joins all machines.
-    private Machine[] Form(
-        int count, int reapSeconds = 86_400, OnceMachineKind kind = OnceMachineKind.Voter,
-        NodeLifetime lifetime = NodeLifetime.Lasting)
+    private Machine[] Form(int count, int reapSeconds = 86_400, NodeLifetime lifetime = NodeLifetime.Lasting)
     {
         for (int index = 0; index < count; index++)
         {
-            Machine machine = _cluster.Add(kind);
+            Machine machine = _cluster.Add();
             (machine.ReapTime, machine.Lifetime) = (TimeSpan.FromSeconds(reapSeconds), lifetime);
         }
 
@@ -549,15 +350,6 @@ public sealed class OnceTests
         _cluster.Machines.ForEach(machine => machine.Join(_cluster.Machines[..1]));
         _cluster.Run(10);
         return [.. _cluster.Machines];
-    }
-
-    private void Restart(Machine machine, OnceMachineKind kind)
-    {
-        machine.Kill();
-        machine.Kind = kind;
-        machine.Start();
-        machine.Join(_cluster.Machines);
-        _cluster.Run(10);
     }
 
     private string? Reset(Machine machine)

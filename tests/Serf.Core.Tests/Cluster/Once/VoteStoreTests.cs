@@ -30,6 +30,7 @@ public sealed class VoteStoreTests : ILog
         VoteStore book = Open();
 
         Assert.Equal([Text("n1")], book.Voters);
+        Assert.True(book.IsEarlier(Text("n1")));
         Assert.Equal(new Vote(new(3, 700), new(2, 500), new(500, Text("n1"))), book.Find(Text("open")));
         Assert.Equal(new Vote(Ballot.Final, Ballot.Final, new(900, Text("n2"))), book.Find(Text("done")));
         Assert.Empty(_lines);
@@ -184,7 +185,7 @@ public sealed class VoteStoreTests : ILog
     private static ByteString Text(string text) => ByteString.FromText(text);
 
     private void Cast(VoteStore book, string key, ulong round = 1) => book.Cast(
-        new VoteRequest(Text(key), new Vote(new Ballot(round, 7), default, default), 60, Text("n1")), _given.Add);
+        new VoteRequest(Text(key), new Vote(new Ballot(round, 7), default, default), 60), _given.Add);
 
     private void Sync()
     {

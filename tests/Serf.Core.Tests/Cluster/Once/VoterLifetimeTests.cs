@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
-using Serf.Simulation;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Once;
 using Xunit;
@@ -150,33 +149,34 @@ public sealed class VoterLifetimeTests
         Assert.Equal("n1", $"{Assert.Single(server.Agent!.Votes!.Voters)}");
     }
 
+    // Release 1.18 would propose to remove a server that has only stopped.
     [Fact]
-    public void A_voter_of_the_previous_release_does_not_remove_stopped_servers()
+    public void Lasting_voters_ignore_the_proposals_of_release_1_18()
     {
-        _ = Form(4);
-        _cluster.Add().Release = Releases.V1_18;
-        Machine[] all = Form(0);
+        _cluster.Add().AnnouncedRelease = new(1, 18, 0);
+        _ = Form(2);
+        List<string> proposers = [];
+        _cluster.World.Log = (host, _, text) =>
+            proposers.AddRange(text.Contains("the voters change", StringComparison.Ordinal) ? [$"{host.Name}"] : []);
 
-        Stop(all[0], all[1]);
-        Assert.Equal("n0, n1, n2, n3, n4", $"{all[4].Set}");
+        Machine[] all = Form(1);
 
-        Start(all[0]);
-        Stop(all[4]);
-        Assert.Equal("n0, n1, n2, n3", $"{all[2].Set}");
+        Assert.Equal("n0, n1, n2, n3", $"{all[0].Set}");
+        Assert.DoesNotContain("n0", proposers);
+        Assert.NotEmpty(proposers);
     }
 
     [Fact]
-    public void Voters_of_the_previous_release_keep_the_ephemeral_voters_that_they_have_added()
+    public void Ephemeral_voters_stay_while_release_1_18_would_add_them_again()
     {
-        _cluster.Add().Release = Releases.V1_18;
-        _cluster.Add().Release = Releases.V1_18;
-        Machine server = Form(1)[^1];
+        Machine earlier = _cluster.Add();
+        (earlier.AnnouncedRelease, earlier.Lifetime) = (new(1, 18, 0), NodeLifetime.Ephemeral);
         _ = Form(1, NodeLifetime.Ephemeral);
-        VoterStamp stamp = server.Set!.Stamp;
 
+        Machine server = Form(1)[^1];
         _cluster.Run(60);
 
-        Assert.Equal(stamp, server.Set!.Stamp);
+        Assert.Equal("n0, n1, n2", $"{server.Set}");
     }
 
     [Fact]

@@ -7,7 +7,6 @@ using Serf.Core.Tests.Swim;
 using Serf.Core.Tests.Wire.Crypto;
 using Serf.Primitives;
 using Serf.Simulation.Checkers;
-using Serf.Simulation;
 using Serf.Swim;
 using Serf.Swim.Membership;
 using Serf.Wire.Codec;
@@ -199,10 +198,15 @@ public sealed class SerfDeltaExchangeTests
     [Fact]
     public void Others_get_whole_states_as_ever()
     {
-        // The first node is one of ours. The second is an earlier one, with eager gossip and no release.
-        (ClusterWorld world, _, _) = Pair(second: ClusterWorld.Plain with { Release = Releases.First });
+        // The second node has eager gossip, but shows no release.
+        (ClusterWorld world, SerfHost first, _) = Pair(second: ClusterWorld.Plain with { AnnouncedRelease = default });
+        List<byte[]> sent = [];
+        (first.Records, first.SentOnStreams) = (true, sent);
 
-        Assert.All(Exchange(world), message => Assert.Equal((byte)MessageType.PushPull, message[0]));
+        Assert.True(first.Node.ExchangeWith("n1"u8, world.Now, static _ => { }));
+        world.Run(0.1);
+
+        Assert.Equal((byte)MessageType.PushPull, Assert.Single(sent)[0]);
     }
 
     [Fact]

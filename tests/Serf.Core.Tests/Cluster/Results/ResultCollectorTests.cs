@@ -241,21 +241,16 @@ public sealed class ResultCollectorTests
     }
 
     [Theory]
-    [InlineData("1.12.33", true, "Ended")]
-    [InlineData("1.12.33", false, "NoHandler")]
-    [InlineData("1.18.0", true, "NoHandler")]
-    public void A_release_without_files_fails_an_event_with_files(string release, bool hasFiles, string state)
+    [InlineData("1.12.33", "n0=Ended old=Foreign", false)]
+    [InlineData("1.18.0", "n0=Ended old=Ended", true)]
+    public void Only_a_supported_release_is_asked_and_answered(string release, string states, bool isAnswered)
     {
         ClusterWorld world = ClusterWorld.Joined(1, seed: 1, _ours);
-        world.Add("old", _ours with { Release = ProgramRelease.Parse(release) }).Join([world.Hosts[0]]);
+        world.Add("old", _ours with { AnnouncedRelease = ProgramRelease.Parse(release) }).Join([world.Hosts[0]]);
         world.Run(5);
-        Book old = new() { State = RunState.NoHandler };
-        (world.Hosts[0].Runs, world.Hosts[1].Runs) = (new Book { HasFiles = hasFiles }, old);
-        Sink sink = new();
-        Assert.Null(world.Hosts[0].Serf.BeginRunWatch(new EventId(1, 2), true, new(1), 0, TimeSpan.FromMinutes(1), sink, world.Now));
-        world.Run(10);
-        Assert.Equal($"n0=Ended old={state}", sink.ToString());
-        Assert.Equal(state == "Ended", sink.HasFailure);
+
+        Assert.Equal(states, Ask(world, world.Hosts[0]));
+        Assert.Equal(isAnswered, Ask(world, world.Hosts[1]).Contains("n0=Ended", StringComparison.Ordinal));
     }
 
     private static ClusterWorld Distant(int count, int roundTrip)
@@ -309,8 +304,6 @@ public sealed class ResultCollectorTests
 
         public RemoteCommand? Command { get; init; }
 
-        public bool HasFiles { get; init; }
-
         public ulong Retry { get; private set; }
 
         public int AskedCount { get; private set; }
@@ -321,7 +314,7 @@ public sealed class ResultCollectorTests
         {
             AskedCount++;
             Retry = 0;
-            found(new EventReport(State, []) { Target = Target, Command = Command, HasFiles = HasFiles });
+            found(new EventReport(State, []) { Target = Target, Command = Command });
         }
 
         public void Probe(EventId probe, Action<EventReport> found) => Report(probe, found);

@@ -4,7 +4,6 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Primitives;
-using Serf.Simulation;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Results;
@@ -81,7 +80,7 @@ public class ResultResponseTests
     }
 
     [Fact]
-    public void A_replaced_event_is_only_merged_for_an_earlier_release()
+    public void A_report_names_the_event_that_has_replaced_its_own()
     {
         EventReport report = new(RunState.Ended, []) { ReplacedBy = new EventId(7, ulong.MaxValue), Signer = "anna", HasRunJob = true };
         using ByteBuffer output = new();
@@ -90,7 +89,5 @@ public class ResultResponseTests
         EventReport read = ResultResponse.Read(output.Written, out _, out _)!;
         Assert.Equal((RunState.Ended, report.ReplacedBy, "anna"), (read.State, read.ReplacedBy, read.Signer));
         Assert.True(read.HasRunJob);
-        EventReport old = report.For(Releases.V1_12);
-        Assert.Equal((RunState.Merged, null), (old.State, old.ReplacedBy));
     }
 }

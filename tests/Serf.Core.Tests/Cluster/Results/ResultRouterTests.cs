@@ -112,7 +112,7 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
     {
         foreach (ProgramRelease release in releases)
         {
-            SerfHost host = _world.Add($"n{_world.Hosts.Count}", ClusterWorld.Plain with { Release = release });
+            SerfHost host = _world.Add($"n{_world.Hosts.Count}", ClusterWorld.Plain with { AnnouncedRelease = release });
             _ = _world.Hosts.Count > 1 ? host.Join(_world.Hosts.Take(1)) : 0;
         }
 

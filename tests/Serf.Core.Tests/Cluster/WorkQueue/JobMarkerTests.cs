@@ -5,7 +5,6 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Simulation;
 using Serf.Simulation.Stores;
 using Serf.Wire.Messages;
 using Xunit;
@@ -39,7 +38,7 @@ public sealed class JobMarkerTests
     [Fact]
     public void Jobs_are_marked_again_once_the_member_without_targets_has_left()
     {
-        ClusterWorld world = Cluster("one:queue=work", Releases.First);
+        ClusterWorld world = Cluster("one:queue=work", default);
         SerfHost foreign = world.Hosts[2];
         world.Kill(foreign);
         world.Run(20);
@@ -142,7 +141,7 @@ public sealed class JobMarkerTests
         ClusterWorld world = new(1);
         foreach (ProgramRelease own in (ProgramRelease[])[ProgramRelease.Current, ProgramRelease.Current, release])
         {
-            SerfOptions options = ClusterWorld.Plain with { Release = own, UserEventSizeMax = sizeMax };
+            SerfOptions options = ClusterWorld.Plain with { AnnouncedRelease = own, UserEventSizeMax = sizeMax };
             SerfHost host = world.Add($"n{world.Hosts.Count}", options, store: new MemoryDirectory());
             host.Serf.ConfigureJobs(world.Hosts.Count == 1 ? [.. HandlerRule.Parse(handler)] : [], 1, world.Now);
             if (world.Hosts.Count > 1)

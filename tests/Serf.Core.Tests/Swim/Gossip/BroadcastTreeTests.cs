@@ -4,7 +4,6 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Simulation;
 using Serf.Simulation.Agents;
 using Serf.Swim.Membership;
 using Xunit;
@@ -29,7 +28,7 @@ public sealed class BroadcastTreeTests(ITestOutputHelper output)
     [Fact]
     public void One_member_of_an_earlier_release_makes_all_gossip()
     {
-        Trial trial = new(12, ProgramRelease.Current, lastRelease: Releases.V1_18);
+        Trial trial = new(12, ProgramRelease.Current, lastRelease: new ProgramRelease(1, 18, 0));
 
         Assert.InRange(trial.PacketsFor(eventCount: 20, interval: 0.5), 5, 12);
     }
@@ -118,7 +117,7 @@ public sealed class BroadcastTreeTests(ITestOutputHelper output)
     /// <param name="allowance">Seconds that the tree may add to half more than the delay of gossip.</param>
     private void Compare(int count, double percentile, Func<Trial, List<SimAgent>> play, double allowance = 0.06)
     {
-        (double tree, double gossip) = (DelayWith(ProgramRelease.Current), DelayWith(Releases.V1_18));
+        (double tree, double gossip) = (DelayWith(ProgramRelease.Current), DelayWith(new ProgramRelease(1, 18, 0)));
 
         output.WriteLine($"tree {tree:F3} s, gossip {gossip:F3} s");
         Assert.InRange(tree, 0, (1.5 * gossip) + allowance);
@@ -145,7 +144,7 @@ public sealed class BroadcastTreeTests(ITestOutputHelper output)
             {
                 // The stalls of a simulated disk would hide the delays of the network.
                 Machine machine = Cluster.Add();
-                machine.Release = slot == count - 1 ? lastRelease ?? release : release;
+                machine.AnnouncedRelease = slot == count - 1 ? lastRelease ?? release : release;
                 machine.Store = hasStores ? machine.Store : null;
             }
 

@@ -192,18 +192,6 @@ public sealed class MessageReadingTests
         {"message":"runsAnswer","fields":{"Token":5,"Node":"n1","State":"ended","KeepsEvents":true,"Results":[
         {"Command":"run","Attempt":1,"Failure":"","Milliseconds":5,"EndedAt":7,"Over":true,"Output":"6f6b"}]}}
         """)]
-    [InlineData(
-        "d2" + "016b" + "0207020709026e31" + "3c" + "026e32",
-        """
-        {"message":"voteRequest","fields":{"Key":"k","PromisedRound":2,"PromisedCall":7,"AcceptedRound":2,
-        "AcceptedCall":7,"WinnerCall":9,"Winner":"n1","KeepSeconds":60,"Node":"n2"}}
-        """)]
-    [InlineData(
-        "d3" + "07" + "020700000000" + "05" + "026e33",
-        """
-        {"message":"voteAnswer","fields":{"Call":7,"PromisedRound":2,"PromisedCall":7,"AcceptedRound":0,
-        "AcceptedCall":0,"WinnerCall":0,"Winner":"","Voters":5,"Node":"n3"}}
-        """)]
     public void Messages_of_this_program_alone_are_read(string hex, string expected)
     {
         string wanted = expected.Replace("\n", "", StringComparison.Ordinal);
@@ -211,6 +199,12 @@ public sealed class MessageReadingTests
         Assert.DoesNotContain("error", DecodeRun.Print("08" + hex, "-format=text"), StringComparison.Ordinal);
         Assert.Contains("\"error\"", DecodeRun.Print("08" + hex[..4]), StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("d2" + "016b" + "0207020709026e31" + "3c" + "026e32", """{"message":"voteRequest","fields":{"Size":14}}""")]
+    [InlineData("d3" + "07" + "020700000000" + "05" + "026e33", """{"message":"voteAnswer","fields":{"Size":11}}""")]
+    public void Retired_messages_are_named(string hex, string expected) =>
+        Assert.Contains("\"serf\":" + expected, DecodeRun.Print("08" + hex), StringComparison.Ordinal);
 
     [Theory]
     [InlineData("0881a44e6f6465", null)]

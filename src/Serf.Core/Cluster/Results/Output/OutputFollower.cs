@@ -72,7 +72,7 @@ internal sealed class OutputFollower(
     public void Reported(ByteString name, EventReport report)
     {
         OutputSource source = SourceOf(name, report.ReplacedBy ?? Watch.Id);
-        bool canServe = name == Node.Name || members.Find(name.Span) is { Release.IsAtLeast118: true };
+        bool canServe = name == Node.Name || members.Find(name.Span) is { Release.IsSupported: true };
         if (source.IsDone || !(report.IsFinal || Watch.IsEnded))
         {
             sink.Reported(name, report);
@@ -199,7 +199,8 @@ internal sealed class OutputFollower(
         foreach (OutputSource source in Watch.Command is null || sink.IsReadOnly ? [] : waiting)
         {
             if (source.IsEnding && source.Name != Node.Name
-                && members.Find(source.Name.Span) is { Status: MemberStatus.Alive, Release.IsAtLeast119: true } member)
+                && members.Find(source.Name.Span) is { Status: MemberStatus.Alive } member
+                && member.Release.KnowsFormatsOf119)
             {
                 router.Request(member, OutputRequest.ReminderOf(source.Id), now, mayBeHeld: true);
             }

@@ -124,7 +124,7 @@ internal sealed class ProvisionalEvents(
                 $"serf: Found an older cluster. It gets only the last {CopyCountMax} user events of this node");
         }
 
-        bool isMixed = found.Count > 0 && others.Exists(static member => !member.Release.IsAtLeast119);
+        bool isMixed = found.Count > 0 && others.Exists(static member => !member.Release.KnowsFormatsOf119);
         _found = found;
         DueAt = isMixed ? now + _queueDelay : now;
     }

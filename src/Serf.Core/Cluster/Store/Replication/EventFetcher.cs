@@ -140,7 +140,7 @@ internal sealed class EventFetcher(
     {
         int countMax = Math.Min(
             peers.Transfers.PieceSizeFor(request.Member, now) / SizePerKnown, CallHeader.KnownCountMax);
-        if (!peers.TakesCalls(request.Member) || writer.HasDamage)
+        if (!request.Member.Release.TakesCallsAndTrees || writer.HasDamage)
         {
             Send(request, [], countMax, now);
             return;

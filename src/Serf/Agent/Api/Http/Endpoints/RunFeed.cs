@@ -232,8 +232,9 @@ internal sealed class RunFeed(
         return RunJson.Line(node, _outcome, expectation is null && isFailure ? Kept(verdict) : null);
     }
 
-    private string? Kept(OutcomeVerdict verdict) =>
-        KeptNotice.Of(verdict, agent.Jobs.Find(_id), agent.Jobs.ReliesOnOtherStores, $"POST /v1/jobs/{_id}/cancel");
+    private string? Kept(OutcomeVerdict verdict) => KeptNotice.Of(
+        verdict, agent.Jobs.Find(_id), agent.Jobs.ReliesOnOtherStores, agent.Jobs.PauseOf(agent.Clock),
+        $"POST /v1/jobs/{_id}/cancel");
 
     private void Send(string line, string? endedNode = null)
     {

@@ -1,0 +1,165 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Once;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Once;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Members;
+
+/// <summary>Here a member only announces release 1.12. <c>make upgrade-test</c> runs the real program.</summary>
+public sealed class OutdatedMembersTests
+{
+    private const string Obstacle =
+        "until n2 is upgraded from Serf.Native 1.12, or stopped and removed with 'serf force-leave n2'";
+
+    private static readonly ByteString _queue = ByteString.FromText("queue");
+
+    private readonly SimCluster _cluster = OnceMachines.NewCluster(seed: 1);
+    private readonly List<string> _log = [];
+    private readonly Machine _worker;
+
+    public OutdatedMembersTests()
+    {
+        _worker = _cluster.Add();
+        _worker.Handlers.Add("one:queue=work");
+        _ = _cluster.Add();
+        _cluster.World.Log = (host, _, text) => _log.AddRange(host.Slot == 0 ? [text] : []);
+    }
+
+    private SerfNode Node => _worker.Agent!.Host.Serf;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Keys_and_jobs_wait_for_the_upgrade(bool hasVoters)
+    {
+        if (hasVoters)
+        {
+            StartAll();
+        }
+
+        Machine old = AddOld(_cluster.Add());
+        EventId job = SendJob();
+
+        Assert.Equal($"'serf once' is paused {Obstacle}", Call("key"));
+        Assert.Equal([$"the voters cannot be reset {Obstacle}"], _worker.ResetVoters());
+        Assert.Equal($"no job can be cancelled {Obstacle}", Node.Jobs.Cancel(job, _cluster.World.Now));
+        Assert.All(_cluster.Machines[..2], one => Assert.Equal(Obstacle, one.Agent!.Host.Serf.Jobs.PauseOf(_cluster.World.Now)));
+        Assert.Empty(_worker.Runs);
+        Assert.Single(_log, line => line.Contains("1.12", StringComparison.Ordinal));
+
+        old.Kill();
+        old.AnnouncedRelease = ProgramRelease.Current;
+        StartAll();
+
+        Assert.Equal("Won", Call("key"));
+        Assert.Single(_worker.Runs);
+    }
+
+    [Fact]
+    public void A_member_without_a_store_blocks_nothing()
+    {
+        _ = AddOld(_cluster.Add(OnceMachineKind.WithoutStore));
+        _ = SendJob();
+
+        Assert.Equal("Won", Call("key"));
+        Assert.Single(_worker.Runs);
+        Assert.DoesNotContain(_log, line => line.Contains("1.12", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(false, false, false)]
+    [InlineData(false, true, true)]
+    [InlineData(true, false, true)]
+    [InlineData(true, true, false)]
+    public void A_member_that_is_down_blocks_until_it_is_removed(bool leaves, bool restarts, bool prune)
+    {
+        Machine old = AddOld(_cluster.Add());
+        (leaves ? () => old.Leave() : (Action)old.Kill)();
+        _cluster.Run(60);
+        if (restarts)
+        {
+            _worker.Kill();
+            _worker.Start();
+            _worker.Join(_cluster.Machines[1..2]);
+            _cluster.Run(20);
+        }
+
+        _ = SendJob();
+        Assert.Equal($"'serf once' is paused {Obstacle}", Call("key"));
+        Assert.Empty(_worker.Runs);
+
+        _cluster.Machines[1].Remove(old, prune);
+        _cluster.Run(5);
+
+        Assert.Equal("Won", Call("key"));
+        Assert.Single(_worker.Runs);
+    }
+
+    [Fact]
+    public void A_member_blocks_no_longer_than_the_member_list_keeps_it()
+    {
+        _cluster.Machines.ForEach(static machine => machine.ReapTime = TimeSpan.FromMinutes(2));
+        Machine old = AddOld(_cluster.Add());
+        old.Kill();
+        _ = SendJob();
+
+        _cluster.Run(180);
+
+        Assert.Equal("Won", Call("key"));
+        Assert.Single(_worker.Runs);
+    }
+
+    [Fact]
+    public void A_store_from_release_1_12_waits_for_its_peer_and_keeps_its_keys()
+    {
+        _worker.Votes.Content = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes"));
+        _worker.Start();
+        _cluster.Run(20);
+        Assert.Contains("until n1 is upgraded", Call("done"), StringComparison.Ordinal);
+
+        StartAll();
+
+        Assert.Equal(("Taken", "Won"), (Call("done"), Call("key")));
+    }
+
+    private Machine AddOld(Machine machine)
+    {
+        (machine.AnnouncedRelease, machine.Lifetime) = (new(1, 12, 33), NodeLifetime.Unspecified);
+        StartAll();
+        return machine;
+    }
+
+    private void StartAll()
+    {
+        _cluster.Machines.ForEach(static machine => machine.Start());
+        _cluster.Machines.ForEach(machine => machine.Join(_cluster.Machines));
+        _cluster.Run(20);
+    }
+
+    private EventId SendJob()
+    {
+        List<(EventId Id, string? Error)> results = [];
+        _worker.Agent!.Send(_queue, [], coalesce: false, (id, error) => results.Add((id, error)));
+        _cluster.Run(10);
+        Assert.Null(results.Single().Error);
+        return results[0].Id;
+    }
+
+    /// <returns>The refusal, or the outcome.</returns>
+    private string Call(string key)
+    {
+        List<string> results = [];
+        OnceClient client = new(static () => true, result => results.Add($"{result.Outcome}"));
+        _worker.Agent!.Enter(node => results.AddRange(
+            node.BeginOnce(OnceMachines.OrderOf(key), client, _cluster.World.Now) is { } refusal ? [refusal.Text] : []));
+        _cluster.Run(16);
+        return Assert.Single(results);
+    }
+}
