@@ -65,7 +65,8 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
     {
         if (_commands.Find(one => one.IsRunning && one.Event == command) is { } entry)
         {
-            (entry.IsRunning, entry.WantedAt) = (false, now);
+            entry.IsRunning = false;
+            entry.WantedAt = now;
             entry.Limit = Instant.Max(entry.BegunAt + entry.Timeout, now + _reportTime);
         }
     }
@@ -120,7 +121,8 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
         if (_commands.Count == 0)
         {
             Node.Later(_onCompleted!);
-            (_onCompleted, DueAt) = (null, Instant.Never);
+            _onCompleted = null;
+            DueAt = Instant.Never;
         }
     }
 
@@ -129,18 +131,38 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
         if (call is { IsClosed: false })
         {
             entry.CallCount++;
-            call.OnClosed += () => (entry.CallCount, entry.WantedAt) = (entry.CallCount - 1, Node.Swim.Now);
+            call.OnClosed += () =>
+            {
+                entry.CallCount--;
+                entry.WantedAt = Node.Swim.Now;
+            };
         }
     }
 
-    private void Forget(Instant now)
+    private void Forget(Instant now) => _commands.RemoveAll(one => !IsWaitedFor(one, now));
+
+    private bool IsWaitedFor(Entry entry, Instant now)
     {
+        if (now >= Instant.Min(entry.Limit, _cutAt))
+        {
+            return false;
+        }
+
+        if (entry.IsRunning || entry.CallCount > 0)
+        {
+            return true;
+        }
+
         // In a large cluster, a round takes a millisecond for each member.
         TimeSpan round = TimeSpan.FromMilliseconds(members.Count);
         TimeSpan quiet = QuietRoundCount * (round > ResultRouter.PollInterval ? round : ResultRouter.PollInterval);
-        _commands.RemoveAll(one => now >= Instant.Min(one.Limit, _cutAt)
-            || (!one.IsRunning && one.CallCount == 0 && now >= one.WantedAt + quiet
-                && !results.IsWatching(watch => watch.Id == one.Event.Id)));
+        if (now < entry.WantedAt + quiet)
+        {
+            return true;
+        }
+
+        // A client of this agent sends no requests.
+        return results.IsWatching(watch => watch.Id == entry.Event.Id);
     }
 
     private sealed class Entry(UserEvent command, Instant begunAt)

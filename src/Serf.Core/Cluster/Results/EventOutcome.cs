@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 
 namespace Serf.Cluster.Results;
 
@@ -67,14 +68,24 @@ internal sealed class EventOutcome(Expectation expectation)
     {
         get
         {
-            List<EventReport> living = new List<EventReport>(_reports.Values).FindAll(
-                static report => report.State is not (RunState.Down or RunState.JoinedLater));
-            return JobVerdict(living)
-                ?? (SucceededCount >= expectation.NeededOf(CountedCount) ? OutcomeVerdict.Success
-                : living.Count > 0 && living.TrueForAll(static report => report.State == RunState.NoHandler)
-                    ? OutcomeVerdict.NoHandler
-                : CountedCount == 0 ? OutcomeVerdict.NoRun
-                : OutcomeVerdict.TooFew);
+            List<EventReport> living =
+                [.. _reports.Values.Where(static one => one.State is not (RunState.Down or RunState.JoinedLater))];
+            if (JobVerdict(living) is { } ofJob)
+            {
+                return ofJob;
+            }
+
+            if (SucceededCount >= expectation.NeededOf(CountedCount))
+            {
+                return OutcomeVerdict.Success;
+            }
+
+            if (living.Count > 0 && living.TrueForAll(static report => report.State == RunState.NoHandler))
+            {
+                return OutcomeVerdict.NoHandler;
+            }
+
+            return CountedCount == 0 ? OutcomeVerdict.NoRun : OutcomeVerdict.TooFew;
         }
     }
 
@@ -86,7 +97,10 @@ internal sealed class EventOutcome(Expectation expectation)
         }
 
         _reports[node] = report;
-        _isJob |= report.IsJob || report.State is RunState.Queued or RunState.Taken or RunState.Elsewhere;
+        if (report.IsJob || report.State is RunState.Queued or RunState.Taken or RunState.Elsewhere)
+        {
+            _isJob = true;
+        }
     }
 
     /// <summary>The node's report is out of date.</summary>
@@ -104,11 +118,9 @@ internal sealed class EventOutcome(Expectation expectation)
     public NodeOutcome Of(string node)
     {
         EventReport report = _reports[node];
-        bool mayBeAway = _optional.Contains(node)
-            || ((expectation.IsOfLiving || _ephemeral.Contains(node)) && !_present.Contains(node));
         bool isExcused = report.State switch
         {
-            RunState.Down or RunState.Unknown => mayBeAway,
+            RunState.Down or RunState.Unknown => MayBeAway(node),
 
             // HashiCorp Serf takes no jobs.
             RunState.Foreign => _isJob,
@@ -117,23 +129,54 @@ internal sealed class EventOutcome(Expectation expectation)
         return isExcused ? NodeOutcome.Excused : report.Outcome;
     }
 
-    public int Count(NodeOutcome outcome) => Nodes(one => one == outcome).Count;
+    public int Count(NodeOutcome outcome) => _reports.Keys.Count(node => Of(node) == outcome);
 
     /// <returns>The names of the nodes with such an outcome, in order.</returns>
     public List<string> Nodes(Predicate<NodeOutcome> isWanted) =>
-        new List<string>(_reports.Keys).FindAll(node => isWanted(Of(node)));
+        [.. _reports.Keys.Where(node => isWanted(Of(node)))];
+
+    private bool MayBeAway(string node)
+    {
+        if (_optional.Contains(node))
+        {
+            return true;
+        }
+
+        // It may have failed the event before it went.
+        if (_present.Contains(node))
+        {
+            return false;
+        }
+
+        return expectation.IsOfLiving || _ephemeral.Contains(node);
+    }
 
     // The success of other handlers says nothing about the job. Agents before 1.18 do not mark the report
     // of the node that ran it.
     private OutcomeVerdict? JobVerdict(List<EventReport> living)
     {
-        bool isMarked = living.Exists(static report => report.IsJob);
-        bool HasEnded(EventReport one) =>
-            one.State == RunState.Ended && (one.IsJob || one.HasRunJob || !isMarked);
+        if (!_isJob)
+        {
+            return null;
+        }
 
-        return !_isJob || living.Exists(HasEnded) ? null
-            : living.Exists(static report => report.Outcome == NodeOutcome.Unfinished) ? OutcomeVerdict.TooFew
-            : living.Exists(static report => report.State == RunState.Queued) ? OutcomeVerdict.JobQueued
-            : OutcomeVerdict.JobWithoutResult;
+        bool isMarked = living.Exists(static report => report.IsJob);
+        bool MayBeOfJob(EventReport report) => report.IsJob || report.HasRunJob || !isMarked;
+        if (living.Exists(report => report.State == RunState.Ended && MayBeOfJob(report)))
+        {
+            return null;
+        }
+
+        if (living.Exists(static report => report.Outcome == NodeOutcome.Unfinished))
+        {
+            return OutcomeVerdict.TooFew;
+        }
+
+        if (living.Exists(static report => report.State == RunState.Queued))
+        {
+            return OutcomeVerdict.JobQueued;
+        }
+
+        return OutcomeVerdict.JobWithoutResult;
     }
 }

@@ -43,16 +43,22 @@ internal sealed class EventRuns(UserEvent userEvent)
 
     /// <summary>Results are still to come, and would be lost if the event were forgotten. The store finds
     /// its own events again.</summary>
-    public bool IsOpen => State == RunState.Waiting || RepeatCount > 0 || (!IsStored && OverCount < RunCount);
+    public bool IsOpen => State == RunState.Waiting || RepeatCount > 0 || LacksUnstoredRuns;
 
     /// <summary>Runs that have ended and will not be retried.</summary>
     public int OverCount { get; private set; }
 
     public List<HandlerResult> Results { get; } = [];
 
+    private bool LacksUnstoredRuns => !IsStored && OverCount < RunCount;
+
     public void Add(HandlerResult result)
     {
-        OverCount += result.IsOver ? 1 : 0;
+        if (result.IsOver)
+        {
+            OverCount++;
+        }
+
         if (Results.Count >= Limits.RunResultCountMax)
         {
             // Keeps the latest result of each handler, replacing any earlier result.

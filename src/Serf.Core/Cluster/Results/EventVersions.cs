@@ -26,9 +26,7 @@ internal sealed class EventVersions(UserEvent retried, bool needsSignature)
     /// <summary>Takes any event, in any order, also twice.</summary>
     public void Add(UserEvent other)
     {
-        if (other.Name != retried.Name || other.Id == retried.Id || other.Command is not null
-            || other.Keep is { Step: not KeepStep.Batch } || other.Files is { IsFetchOnly: true }
-            || (needsSignature && other.Signature is null))
+        if (!IsOtherVersion(other))
         {
             return;
         }
@@ -53,8 +51,8 @@ internal sealed class EventVersions(UserEvent retried, bool needsSignature)
             : retried.Target;
         foreach (MemberInfo member in others)
         {
-            if ((Selects(target, member) || _batches.Exists(batch => Selects(batch.Target, member)))
-                && LastFor(member) is { } last && retried.IsOutdatedBy(last))
+            bool isMeant = Selects(target, member) || _batches.Exists(batch => Selects(batch.Target, member));
+            if (isMeant && LastFor(member) is { } last && retried.IsOutdatedBy(last))
             {
                 return $"the newer event {last.Id} was sent to {member.Name}";
             }
@@ -66,12 +64,33 @@ internal sealed class EventVersions(UserEvent retried, bool needsSignature)
     private static bool Selects(EventTarget? target, MemberInfo member) =>
         target is null || target.IsEverybody || target.Selects(member.Name, member.Tags);
 
+    private bool IsOtherVersion(UserEvent other)
+    {
+        if (other.Name != retried.Name || other.Id == retried.Id)
+        {
+            return false;
+        }
+
+        // These start no handler of the name.
+        if (other.Command is not null || other.Keep is { Step: not KeepStep.Batch }
+            || other.Files is { IsFetchOnly: true })
+        {
+            return false;
+        }
+
+        return !needsSignature || other.Signature is not null;
+    }
+
     private UserEvent? LastFor(MemberInfo member)
     {
         UserEvent? last = null;
         foreach (UserEvent one in _last.Values)
         {
-            last = last?.IsBefore(one) != false && Selects(one.Target, member) ? one : last;
+            bool isLater = last is null || last.IsBefore(one);
+            if (isLater && Selects(one.Target, member))
+            {
+                last = one;
+            }
         }
 
         return last;

@@ -15,9 +15,14 @@ internal readonly record struct Expectation(int Number, bool IsShare)
     public static bool TryParse(string text, out Expectation expectation)
     {
         bool isShare = text.EndsWith('%');
-        bool isNumber = int.TryParse(isShare ? text[..^1] : text, NumberStyles.None, null, out int number);
-        expectation = isNumber ? new Expectation(number, isShare) : All with { IsOfLiving = true };
-        return isNumber ? !isShare || number <= 100 : text == "alive";
+        if (!int.TryParse(isShare ? text[..^1] : text, NumberStyles.None, null, out int number))
+        {
+            expectation = All with { IsOfLiving = true };
+            return text == "alive";
+        }
+
+        expectation = new Expectation(number, isShare);
+        return !isShare || number <= 100;
     }
 
     /// <summary>How many of the counted nodes must succeed. At least one, unless 0 is given.</summary>

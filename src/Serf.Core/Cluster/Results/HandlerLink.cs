@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
@@ -24,7 +25,10 @@ internal sealed class HandlerLink : ILocalHandlers
         SerfNode node, IHandlerLinkHost host, IHandlerThread thread, IStoredResults? stored, SignatureGate gate,
         ulong firstPosition)
     {
-        (_node, _host, _thread, _stored) = (node, host, thread, stored);
+        _node = node;
+        _host = host;
+        _thread = thread;
+        _stored = stored;
         Results = new HandlerResultStore(node, host, this, stored, gate) { FirstPosition = firstPosition };
         node.Kept.Requests.Tell = (names, isCurrent) => thread.Do(scheduler => scheduler.Kept.Update(
             names, isCurrent, (states, over, hasFailed) =>
@@ -40,7 +44,13 @@ internal sealed class HandlerLink : ILocalHandlers
     public (int RunCount, bool WasMerging) Deliver(SerfEvent serfEvent)
     {
         int runCount = Invoke(serfEvent);
-        return (runCount, serfEvent is UserEvent userEvent && !Results.Delivered(userEvent, runCount));
+        if (serfEvent is not UserEvent userEvent)
+        {
+            return (runCount, WasMerging: false);
+        }
+
+        bool isNew = Results.Delivered(userEvent, runCount);
+        return (runCount, WasMerging: !isNew);
     }
 
     /// <inheritdoc cref="ISerfEffects.Merging"/>
@@ -58,7 +68,7 @@ internal sealed class HandlerLink : ILocalHandlers
     /// <inheritdoc cref="HandlerScheduler.Fill" path="/param"/>
     public void Fill(StoredEventQueue queue, IReadOnlyList<UserEvent> events, ulong next, ulong lostCount)
     {
-        List<HandlerInvocation> invocations = new List<UserEvent>(events).ConvertAll(StoredInvocationOf);
+        List<HandlerInvocation> invocations = [.. events.Select(StoredInvocationOf)];
         _thread.Do(scheduler => scheduler.Fill(queue, invocations, next, lostCount));
     }
 
@@ -73,7 +83,11 @@ internal sealed class HandlerLink : ILocalHandlers
         HandlerResult result = RunResults.Of(invocation, command, outcome, isOver, _host.WallTime);
         HistoryEntry run = HistoryEntry.Of(user.Id, result, user.Name.ToString());
         bool isCommand = user.Command is not null;
-        run = isCommand ? run with { IsCommand = true } : run;
+        if (isCommand)
+        {
+            run = run with { IsCommand = true };
+        }
+
         _host.Post(
             now =>
             {
@@ -90,7 +104,8 @@ internal sealed class HandlerLink : ILocalHandlers
         {
             // On this thread, because runs also end after the node's. The store comes last: HandlerResultStore
             // leaves out a stored result only if it has the same one already.
-            bool isHidden = user.Files is not null || user.Keep is not null || (isCommand && !result.IsSuccess);
+            bool isFailedCommand = isCommand && !result.IsSuccess;
+            bool isHidden = user.Files is not null || user.Keep is not null || isFailedCommand;
             _stored!.Add(run.Id, isHidden ? result with { IsHiddenFromEarlier = true } : result);
         }
     }

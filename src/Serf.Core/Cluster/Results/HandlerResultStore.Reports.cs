@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 
@@ -36,7 +37,7 @@ internal sealed partial class HandlerResultStore
 
         // The success of one handler must not stand for another. A command may have been changed since its run.
         List<string> commands = handling.Commands?.ConvertAll(RunResults.NameOf) ?? [];
-        if (new HashSet<string>(commands).Count > lastResults.Count)
+        if (commands.Distinct().Count() > lastResults.Count)
         {
             string lost = commands.Find(command => !lastResults.Exists(last => last.Command == command))!;
             results.Add(new HandlerResult(lost, 1, FailureText.ResultLost, default, 0, [], IsOver: true));
@@ -77,8 +78,8 @@ internal sealed partial class HandlerResultStore
             HasRunJob = own.HasRunJob,
             Results =
             [
-                .. new List<HandlerResult>(own.Results).FindAll(result => IsOfJob(result, handling)),
-                .. new List<HandlerResult>(newer.Results).FindAll(result => !IsOfJob(result, handling)),
+                .. own.Results.Where(result => IsOfJob(result, handling)),
+                .. newer.Results.Where(result => !IsOfJob(result, handling)),
             ],
         };
 
@@ -95,12 +96,7 @@ internal sealed partial class HandlerResultStore
         StartsUntil = entry.Event.Signature?.ExpiresAt ?? 0,
     };
 
-    // A record has succeeded on a node when it is on its disk.
-    private EventReport ReportOfRecord(EventRuns entry) => Publish(
-        entry,
-        !node.Kept.IsOpen ? new(RunState.NoHandler, [])
-        : node.Kept.RefusalOf(entry.Event) is { } reason ? EventReport.FailureOfCommand(reason)
-        : new(node.Kept.IsSaved(entry.Event.Id) ? RunState.Ended : RunState.Waiting, []));
+    private EventReport ReportOfRecord(EventRuns entry) => Publish(entry, DescribeRecord(entry.Event));
 
     // Adds what all reports have. The entry is kept, because the member will ask again.
     private EventReport Publish(EventRuns entry, EventReport report)
@@ -113,6 +109,22 @@ internal sealed partial class HandlerResultStore
             Signer = entry.Event.Admission?.Signer?.Name ?? "",
             Holder = report.Outcome == NodeOutcome.Unfinished ? handlers.HolderOf(entry.Event.Id) : null,
         };
+    }
+
+    // A record has succeeded on a node when it is on its disk.
+    private EventReport DescribeRecord(UserEvent record)
+    {
+        if (!node.Kept.IsOpen)
+        {
+            return new(RunState.NoHandler, []);
+        }
+
+        if (node.Kept.RefusalOf(record) is { } reason)
+        {
+            return EventReport.FailureOfCommand(reason);
+        }
+
+        return new(node.Kept.IsSaved(record.Id) ? RunState.Ended : RunState.Waiting, []);
     }
 
     // A command has one result.
@@ -152,7 +164,7 @@ internal sealed partial class HandlerResultStore
             ? _jobs.DecisiveRuns(
                 id, entry.Results.FindAll(result => IsOfJob(result, handling)), RunResults.NameOf(command))
             : null;
-        if (handling.JobCount == handling.Count && (handling.Count > 0 || _jobs.LacksWorker(id)))
+        if (IsOnlyJob(id, handling))
         {
             RunState job = StateOfJob(entry, isWaiting || handling.Count == 0, hasRun: jobRuns is not null);
             return new EventReport(job, jobRuns ?? [.. entry.Results]) { IsJob = true };
@@ -188,16 +200,36 @@ internal sealed partial class HandlerResultStore
             : report;
     }
 
+    private bool IsOnlyJob(EventId id, EventHandling handling)
+    {
+        if (handling.JobCount != handling.Count)
+        {
+            return false;
+        }
+
+        // A node without any handler speaks for a job that has no worker.
+        return handling.Count > 0 || _jobs.LacksWorker(id);
+    }
+
     private bool IsWaiting(EventRuns entry, EventHandling handling)
     {
-        if (entry.RepeatCount > 0 || (handling.JobCount > 0 && _jobs.MayBeOpen(entry.Event.Id)))
+        if (entry.RepeatCount > 0)
         {
             return true;
         }
 
-        return entry.IsStored || handling.JobCount > 0
-            ? handling.IsPending
-            : entry.OverCount < (entry.RunCount ?? int.MaxValue);
+        if (handling.JobCount > 0)
+        {
+            return _jobs.MayBeOpen(entry.Event.Id) || handling.IsPending;
+        }
+
+        // The handlers' own progress outlives the agent, unlike the counts here.
+        if (entry.IsStored)
+        {
+            return handling.IsPending;
+        }
+
+        return entry.OverCount < (entry.RunCount ?? int.MaxValue);
     }
 
     private RunState StateOfJob(EventRuns entry, bool isOpen, bool hasRun)

@@ -93,11 +93,8 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         EventRuns? last = null;
         foreach (EventRuns entry in _entries.Values)
         {
-            UserEvent one = entry.Event;
-            if ((last is null || EventId.Compare(last.Event.Id, one.Id) < 0)
-                && entry.Results.Exists(static result => !result.IsFetchOnly && !result.Kind.IsRefusal)
-                && HandlerProbe.For(one.Name, isQuery: false) == probe
-                && (one.Command is null || one.Rollout != default || RolloutMark.IsCheck(one.Target?.ToString() ?? "")))
+            bool isLater = last is null || EventId.Compare(last.Event.Id, entry.Event.Id) < 0;
+            if (isLater && CountsForProbe(entry, probe))
             {
                 last = entry;
             }
@@ -105,6 +102,24 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
 
         return new EventReport(RunState.Ended, last?.Results ?? []).LastResults.Find(static one => !one.IsSuccess)
             is { } failure ? [failure with { Output = [] }] : [];
+    }
+
+    private static bool CountsForProbe(EventRuns entry, EventId probe)
+    {
+        // No process has run, so the event has changed nothing here.
+        if (entry.Results.TrueForAll(static result => result.IsFetchOnly || result.Kind.IsRefusal))
+        {
+            return false;
+        }
+
+        UserEvent one = entry.Event;
+        if (HandlerProbe.For(one.Name, isQuery: false) != probe)
+        {
+            return false;
+        }
+
+        // Of commands, only the batches and checks of a rollout count.
+        return one.Command is null || one.Rollout != default || RolloutMark.IsCheck(one.Target?.ToString() ?? "");
     }
 
     // This is sent only to the member that asked. The results stay as they are.
@@ -168,8 +183,14 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         }
 
         bool isJob = _jobs.Find(entry.Event.Id) is not null;
-        List<HandlerResult> failures = report.LastResults.FindAll(result =>
-            result.Kind is not (FailureKind.None or FailureKind.ResultLost) && !(isJob && IsOfJob(result, handling)));
+        List<HandlerResult> failures = report.LastResults.FindAll(
+            static result => result.Kind is not (FailureKind.None or FailureKind.ResultLost));
+        if (isJob)
+        {
+            // The work queue repeats these.
+            failures.RemoveAll(result => IsOfJob(result, handling));
+        }
+
         if (retry.Number == entry.LastRetry || report.State != RunState.Ended || failures.Count == 0)
         {
             found(jobRejection is null ? report : Rejected(report, jobRejection));
@@ -223,10 +244,21 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         }
 
         EventId? here = _order.NewerThan(versions.Retried) is [.., { } newest] ? newest.Event.Id : versions.RunHere;
-        string? reason = here is { } newer ? $"the newer event {newer} has run here"
-            : isJob ? null
-            : versions.Refusal(node.MembersOfCluster(clock.Now).FindAll(member =>
-                member.Name != node.Name && (member.Status == MemberStatus.Alive || member.IsExpected)));
-        return reason is null ? null : reason + "; to go back, send this one again";
+        if (here is { } newer)
+        {
+            return WithWayBack($"the newer event {newer} has run here");
+        }
+
+        // A job runs on one node, so it leaves no mixed versions.
+        if (isJob)
+        {
+            return null;
+        }
+
+        List<MemberInfo> others = node.MembersOfCluster(clock.Now).FindAll(member => member.Name != node.Name);
+        others.RemoveAll(static member => member.Status != MemberStatus.Alive && !member.IsExpected);
+        return versions.Refusal(others) is { } reason ? WithWayBack(reason) : null;
+
+        static string WithWayBack(string refusal) => refusal + "; to go back, send this one again";
     }
 }

@@ -63,10 +63,7 @@ internal sealed partial class HandlerResultStore(
     public bool Delivered(UserEvent userEvent, int runCount)
     {
         Announce(userEvent);
-
-        // If a member asks about a stored event that has caused no run, the event store has all there is to tell.
-        if (runCount == 0 && userEvent is { Coalesce: false, Target: null }
-            && (handlers.IsEmpty || (IsDurable && userEvent.IsStored)))
+        if (!NeedsEntry(userEvent, runCount))
         {
             return true;
         }
@@ -74,10 +71,19 @@ internal sealed partial class HandlerResultStore(
         EventRuns entry = Add(userEvent);
         entry.IsWhole = true;
         entry.RunCount = runCount;
-        entry.Place ??= runCount > 0 && MayRun(userEvent) ? _order.Add(userEvent) : null;
-        bool isNew = !_merging.TryGetValue(userEvent.MergeName, out List<EventRuns>? same) || !EndMerging(entry, same);
+        if (entry.Place is null && runCount > 0 && MayRun(userEvent))
+        {
+            entry.Place = _order.Add(userEvent);
+        }
+
+        bool wasMerging = false;
+        if (_merging.TryGetValue(userEvent.MergeName, out List<EventRuns>? same))
+        {
+            wasMerging = EndMerging(entry, same);
+        }
+
         Settle(entry);
-        return isNew;
+        return !wasMerging;
     }
 
     /// <inheritdoc cref="ISerfEffects.Refused"/>
@@ -86,7 +92,8 @@ internal sealed partial class HandlerResultStore(
         if (command.Delivery == DeliveryKind.Refused)
         {
             EventRuns entry = Add(command);
-            (entry.IsWhole, entry.Refusal) = (true, command.Admission!.Rejection);
+            entry.IsWhole = true;
+            entry.Refusal = command.Admission!.Rejection;
             Settle(entry);
             Announce(command);
         }
@@ -97,7 +104,10 @@ internal sealed partial class HandlerResultStore(
     public void Ended(UserEvent userEvent, HandlerResult result, bool isRepeat)
     {
         EventRuns entry = Add(userEvent);
-        entry.RepeatCount -= isRepeat ? 1 : 0;
+        if (isRepeat)
+        {
+            entry.RepeatCount--;
+        }
 
         // Commands run side by side, so one that began first may still have had the last word.
         if (userEvent.Command is not null && entry.Place is { } place && !result.Kind.IsRefusal)
@@ -124,10 +134,32 @@ internal sealed partial class HandlerResultStore(
         }
     }
 
-    private bool MayRun(UserEvent userEvent) =>
-        (userEvent.Delivery == DeliveryKind.Handlers
-            || (userEvent.Delivery == DeliveryKind.Command && userEvent.Rollout != default))
-        && (userEvent.ExpiresAt == long.MaxValue || clock.WallTime <= userEvent.ExpiresAt);
+    private bool NeedsEntry(UserEvent userEvent, int runCount)
+    {
+        if (runCount != 0 || userEvent.Coalesce || userEvent.Target is not null)
+        {
+            return true;
+        }
+
+        if (handlers.IsEmpty)
+        {
+            return false;
+        }
+
+        // If a member asks about a stored event that has caused no run, the event store has all there is to tell.
+        return !(IsDurable && userEvent.IsStored);
+    }
+
+    private bool MayRun(UserEvent userEvent)
+    {
+        bool isBatchOfCommand = userEvent.Delivery == DeliveryKind.Command && userEvent.Rollout != default;
+        if (userEvent.Delivery != DeliveryKind.Handlers && !isBatchOfCommand)
+        {
+            return false;
+        }
+
+        return userEvent.ExpiresAt == long.MaxValue || clock.WallTime <= userEvent.ExpiresAt;
+    }
 
     private bool EndMerging(EventRuns entry, List<EventRuns> same)
     {
@@ -154,7 +186,8 @@ internal sealed partial class HandlerResultStore(
 
     private void Replace(EventRuns older, UserEvent newer)
     {
-        (older.State, older.ReplacedBy) = (RunState.Merged, newer.Id);
+        older.State = RunState.Merged;
+        older.ReplacedBy = newer.Id;
         Settle(older);
         Announce(older.Event);
     }

@@ -34,16 +34,33 @@ internal sealed class JobReports(SerfNode node, IHostClock clock)
     {
         if (Find(id) is not { } job)
         {
-            // Without an end, a release before 1.18 has given up the job, and only this node retries it.
-            bool isOwn = runs is [.., { IsOver: true } last]
-                && (last.IsSuccess || Jobs.FindEnd(id) is null or { Outcome: JobOutcome.Expired });
-            return isOwn ? runs : null;
+            return HasEndedHere(id, runs) ? runs : null;
+        }
+
+        // The job will run again, or has failed last on another node.
+        if (job.Phase != JobPhase.Failed || job.Node != node.Name.ToString())
+        {
+            return null;
         }
 
         JobState state = job.State;
-        return job.Phase != JobPhase.Failed || job.Node != node.Name.ToString() ? null
-            : runs is [.., { IsOver: true } end] && end.Attempt >= state.RunCount ? runs
-            : [.. runs, new(command, state.RunCount, ReasonOf(state), default, state.At, [], IsOver: true)];
+        if (runs is [.., { IsOver: true } end] && end.Attempt >= state.RunCount)
+        {
+            return runs;
+        }
+
+        return [.. runs, new(command, state.RunCount, ReasonOf(state), default, state.At, [], IsOver: true)];
+    }
+
+    private bool HasEndedHere(EventId id, List<HandlerResult> runs)
+    {
+        if (runs is not [.., { IsOver: true } last])
+        {
+            return false;
+        }
+
+        // Without an end, a release before 1.18 has given up the job, and only this node retries it.
+        return last.IsSuccess || Jobs.FindEnd(id) is null or { Outcome: JobOutcome.Expired };
     }
 
     private static string ReasonOf(JobState state) =>

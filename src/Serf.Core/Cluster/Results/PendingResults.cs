@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Gossip;
-using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 
@@ -116,10 +116,18 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     public void Select(List<ByteString> names)
     {
         HashSet<ByteString> selected = new(names, ByteString.Comparer);
-        new List<ByteString>(_reports.Keys)
-            .FindAll(name => _reports[name] is null && !selected.Contains(name))
-            .ForEach(name => _reports.Remove(name));
-        names.FindAll(name => !_dismissed.Contains(name)).ForEach(name => _reports.TryAdd(name, null));
+        foreach (ByteString name in _reports.Keys.Where(name => IsUnheard(name) && !selected.Contains(name)).ToList())
+        {
+            _reports.Remove(name);
+        }
+
+        foreach (ByteString name in names)
+        {
+            if (!_dismissed.Contains(name))
+            {
+                _reports.TryAdd(name, null);
+            }
+        }
     }
 
     /// <summary>Stops waiting for a node. If it has reported before, it must get a last report.</summary>
@@ -140,7 +148,8 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <param name="token">A new token, which answers about the first event do not carry.</param>
     public void Restart(EventId id, ulong token, Instant now)
     {
-        (Id, Token) = (id, token);
+        Id = id;
+        Token = token;
         SendAnew(now);
         Awaited.Clear();
         _finished.Clear();
@@ -166,7 +175,8 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
         List<ByteString> names = [];
         foreach ((ByteString name, EventReport? report) in _reports)
         {
-            if (report is null || (Follows && !_finished.Contains(name)))
+            bool awaitsEnd = Follows && !_finished.Contains(name);
+            if (report is null || awaitsEnd)
             {
                 names.Add(name);
             }
@@ -178,7 +188,8 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <returns>Whether the report is new.</returns>
     public bool AddReport(ByteString name, EventReport report, bool isFinal, Instant now)
     {
-        if (Unverified.Remove(name) && report is { State: RunState.Ended, OutOfOrderWith: not null })
+        bool wasUnverified = Unverified.Remove(name);
+        if (wasUnverified && report is { State: RunState.Ended, OutOfOrderWith: not null })
         {
             _reports[name] = report;
             return true;
@@ -196,7 +207,8 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
 
         // An event whose handlers run again was sent long ago. A node that does not know it will never
         // receive it.
-        if (isFinal || report.IsFinal || (Retry.Number != 0 && report.State == RunState.Unknown))
+        bool neverReceives = Retry.Number != 0 && report.State == RunState.Unknown;
+        if (isFinal || report.IsFinal || neverReceives)
         {
             _finished.Add(name);
         }
@@ -206,29 +218,49 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
             _successes.Add((name, now));
         }
 
-        if (last is not null && last.State == report.State && last.ReplacedBy == report.ReplacedBy
-            && last.Fetched == report.Fetched && last.Holder == report.Holder && AreSame(last.Results, report.Results))
+        if (last is not null && AreSame(last, report))
         {
             return false;
         }
 
         _reports[name] = report;
-        IsJob |= report.IsJob;
+        if (report.IsJob)
+        {
+            IsJob = true;
+        }
 
         // On a loaded cluster, the confirmations of a stop take long. Its limits count from the latest one.
-        if (Retry.Stop is not null && (last is null || report.IsFinal) && now < End)
+        bool isConfirmation = last is null || report.IsFinal;
+        if (Retry.Stop is not null && isConfirmation && now < End)
         {
-            TimeSpan delay = now - _limitsFrom;
-            (End, _limitsFrom) = (End + delay, now);
-            UnknownUntil = UnknownUntil == Instant.Never ? UnknownUntil : UnknownUntil + delay;
+            RestartLimits(now);
         }
 
         return true;
     }
 
-    // A node that has reached its limit of results drops an old result for each new one.
-    private static bool AreSame(IReadOnlyList<HandlerResult> last, IReadOnlyList<HandlerResult> now) =>
-        last.Count == now.Count && (now.Count == 0 || last[^1].EndedAt == now[^1].EndedAt);
+    private static bool AreSame(EventReport last, EventReport now)
+    {
+        if (last.State != now.State || last.ReplacedBy != now.ReplacedBy || last.Fetched != now.Fetched
+            || last.Holder != now.Holder || last.Results.Count != now.Results.Count)
+        {
+            return false;
+        }
+
+        // A node that has reached its limit of results drops an old result for each new one.
+        return now.Results.Count == 0 || last.Results[^1].EndedAt == now.Results[^1].EndedAt;
+    }
+
+    private void RestartLimits(Instant now)
+    {
+        TimeSpan delay = now - _limitsFrom;
+        _limitsFrom = now;
+        End += delay;
+        if (UnknownUntil != Instant.Never)
+        {
+            UnknownUntil += delay;
+        }
+    }
 
     public void Postpone(TimeSpan delay, Instant now)
     {

@@ -24,7 +24,9 @@ internal sealed class PendingStop
         RemoteCommand? command = watch.Command;
         long left = Math.Clamp(watch.StartsUntil - wallTime, 0, 365 * TimeSpan.MillisecondsPerDay);
         Instant startsUntil = now + TimeSpan.FromMilliseconds(left);
-        (Watch, SendAt, _earlyUntil) = (watch, now, Instant.Min(startsUntil, now + _earlyTimeMax));
+        Watch = watch;
+        SendAt = now;
+        _earlyUntil = Instant.Min(startsUntil, now + _earlyTimeMax);
         End = startsUntil + (command is null ? _defaultTimeout : TimeSpan.FromSeconds(command.TimeoutSeconds));
         Nodes = watch.Open().FindAll(name => watch.IsUnheard(name) && command?.Excludes(name) != true);
     }

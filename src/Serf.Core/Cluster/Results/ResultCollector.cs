@@ -31,6 +31,8 @@ internal sealed class ResultCollector(
     /// <summary>Stops that are repeated without a client. The oldest makes room for a new one.</summary>
     private const int StopCountMax = 64;
 
+    private const string TooManyWatches = "too many events are waited for";
+
     // The member list is compared with this many peers.
     private const int ComparisonCount = 3;
 
@@ -76,11 +78,19 @@ internal sealed class ResultCollector(
         EventId id, bool follows, RetryRequest retry, int outputSizeMax, TimeSpan limit, IResultSink sink,
         Instant now, ByteString only, TimeSpan? unknownLimit)
     {
-        OutputFollower? follower = null;
-        if (_watches.Count >= Limits.RunWatchCountMax
-            || (sink is IOutputSink { WantsOutput: true } reader && (follower = outputs.Follow(reader)) is null))
+        if (_watches.Count >= Limits.RunWatchCountMax)
         {
-            return "too many events are waited for";
+            return TooManyWatches;
+        }
+
+        OutputFollower? follower = null;
+        if (sink is IOutputSink { WantsOutput: true } reader)
+        {
+            follower = outputs.Follow(reader);
+            if (follower is null)
+            {
+                return TooManyWatches;
+            }
         }
 
         // The client may ask after the event was sent again.
@@ -89,17 +99,11 @@ internal sealed class ResultCollector(
             id = again;
         }
 
-        // A follower must be able to tell a run without output from one whose output was left out.
-        outputSizeMax = follower is null ? outputSizeMax : Math.Max(outputSizeMax, 1);
         PendingResults pending = new(id, Node.Random.NextUInt64(), follower ?? sink, now)
         {
             Follows = follows,
             Retry = retry,
-
-            // Longer answers would each need a connection, which a firewall may block. A follower fetches the rest.
-            OutputSizeMax = follower is not null || (follows && members.Count > BurstCountMax)
-                ? Math.Min(outputSizeMax, Limits.RunBurstOutputSizeMax)
-                : outputSizeMax,
+            OutputSizeMax = OutputSizeToAsk(outputSizeMax, follows, hasFollower: follower is not null),
             End = now + limit,
             SettlesAt = now,
             JoinsUntil = now + RecentIntents.JoinTime,
@@ -217,6 +221,23 @@ internal sealed class ResultCollector(
         RepeatStops(now);
     }
 
+    private int OutputSizeToAsk(int wanted, bool follows, bool hasFollower)
+    {
+        // A follower fetches the rest. It must be able to tell a run without output from one whose output was left out.
+        if (hasFollower)
+        {
+            return Math.Clamp(wanted, 1, Limits.RunBurstOutputSizeMax);
+        }
+
+        // Longer answers would each need a connection, which a firewall may block.
+        if (follows && members.Count > BurstCountMax)
+        {
+            return Math.Min(wanted, Limits.RunBurstOutputSizeMax);
+        }
+
+        return wanted;
+    }
+
     private TimeSpan LongestRoundTrip()
     {
         long ticks = 0;
@@ -283,7 +304,7 @@ internal sealed class ResultCollector(
             {
                 AddReport(pending, name, new EventReport(RunState.Foreign, []), isFinal: true, now);
             }
-            else if (name == Node.Name || pending.Retry.Stop is not null || TryAwait(pending, member, now))
+            else if (TryAwait(pending, member, now))
             {
                 Ask(pending, member, now);
             }
@@ -296,9 +317,20 @@ internal sealed class ResultCollector(
     // One request is open at a time. Polling a node that has reported is no retry, and needs no budget.
     private bool TryAwait(PendingResults pending, ClusterMember member, Instant now)
     {
+        // This node's own answer needs no packet, and a stop must not wait.
+        if (member.Name == Node.Name || pending.Retry.Stop is not null)
+        {
+            return true;
+        }
+
         bool isOpen = pending.Awaited.TryGetValue(member.Name, out Instant overdueAt);
+        if (isOpen && now < overdueAt)
+        {
+            return false;
+        }
+
         int attempt = isOpen && pending.IsUnheard(member.Name) ? pending.SendCount : 0;
-        if ((isOpen && now < overdueAt) || !router.MaySend(member, attempt, now))
+        if (!router.MaySend(member, attempt, now))
         {
             return false;
         }
@@ -331,7 +363,8 @@ internal sealed class ResultCollector(
         {
             pending.HasOwnReport = true;
             pending.SendAt = now;
-            (pending.Target, pending.Command) = (report.Target, report.Command);
+            pending.Target = report.Target;
+            pending.Command = report.Command;
             pending.StartsUntil = report.StartsUntil;
             Selection.Apply(pending, now);
             bool isDecisive = pending.Follows || HandlerProbe.IsProbe(pending.Id);
@@ -359,13 +392,25 @@ internal sealed class ResultCollector(
             pending.ComparisonCount--;
             if (outcome.Error is null && _watches.Contains(pending))
             {
-                _comparedAt = pending.ComparisonCount == 0 ? now : _comparedAt;
-                _wholeStateAt = pending.ComparisonCount == 0 && isWhole ? now : _wholeStateAt;
+                if (pending.ComparisonCount == 0)
+                {
+                    RecordComparison(isWhole, begunAt: now);
+                }
+
                 Selection.Apply(pending, at);
             }
 
             EndIfComplete(pending, at);
         });
+    }
+
+    private void RecordComparison(bool isWhole, Instant begunAt)
+    {
+        _comparedAt = begunAt;
+        if (isWhole)
+        {
+            _wholeStateAt = begunAt;
+        }
     }
 
     private void AddReport(PendingResults pending, ByteString name, EventReport report, bool isFinal, Instant now)
@@ -426,47 +471,85 @@ internal sealed class ResultCollector(
             Selection.Apply(pending, now);
         }
 
-        if (!MayRespond(pending, now))
+        if (MayRespond(pending, now))
         {
-            if (ResultSelection.ChecksOrder(pending))
-            {
-                pending.BeginVerification(now);
-            }
+            return;
+        }
 
-            bool isVerified = !pending.Unverified.Exists(
-                name => members.Find(name.Span) is { Status: MemberStatus.Alive });
-            pending.End = isVerified ? default : pending.End;
+        if (ResultSelection.ChecksOrder(pending))
+        {
+            pending.BeginVerification(now);
+        }
+
+        if (!pending.Unverified.Exists(name => members.Find(name.Span) is { Status: MemberStatus.Alive }))
+        {
+            pending.End = default;
         }
     }
 
-    // A member that is down may stay down for days. It can be asked for its results when it is back.
-    private bool MayRespond(PendingResults pending, Instant now) => pending.Open().Exists(
-        name => members.Find(name.Span) is { } member
-            ? member.Status == MemberStatus.Alive && (now < pending.UnknownUntil || !pending.IsUnheard(name))
-            : now < pending.JoinsUntil && !Selection.IsGone(name));
+    private bool MayRespond(PendingResults pending, Instant now) =>
+        pending.Open().Exists(name => MayRespond(pending, name, now));
+
+    private bool MayRespond(PendingResults pending, ByteString name, Instant now)
+    {
+        // The node may be about to become a member.
+        if (members.Find(name.Span) is not { } member)
+        {
+            return now < pending.JoinsUntil && !Selection.IsGone(name);
+        }
+
+        // A member that is down may stay down for days. It can be asked for its results when it is back.
+        if (member.Status != MemberStatus.Alive)
+        {
+            return false;
+        }
+
+        return now < pending.UnknownUntil || !pending.IsUnheard(name);
+    }
 
     private void End(PendingResults pending, Instant now)
     {
         _watches.Remove(pending);
         pending.IsEnded = true;
-        _unwatched.AddRange(pending.Retry.Stop is null ? [] : [pending]);
+        if (pending.Retry.Stop is not null)
+        {
+            _unwatched.Add(pending);
+        }
+
         foreach (ByteString name in pending.Open().FindAll(name => !Selection.HasVanished(pending, name, now)))
         {
-            ClusterMember? member = members.Find(name.Span);
-            bool isAlive = member is { Status: MemberStatus.Alive };
-            EventReport? told = pending.LastOf(name);
-            EventReport last = told ?? new EventReport(RunState.Silent, [], member is { KeepsEvents: true });
-            bool willReceive = told is null && Selection.WillReceive(pending, member);
-
-            // A job needs no particular node.
-            bool isSpare = pending.IsJob && (last.IsJob || last.State is RunState.Silent or RunState.Unknown);
-            pending.Sink.Reported(
-                name,
-                isSpare && !(isAlive && last.IsJob) ? last with { State = RunState.Elsewhere, Results = [] }
-                    : isAlive ? last
-                    : last with { State = RunState.Down, KeepsEvents = willReceive });
+            pending.Sink.Reported(name, ReportOfUnfinished(pending, name));
         }
 
         pending.Sink.Ended();
+    }
+
+    private EventReport ReportOfUnfinished(PendingResults pending, ByteString name)
+    {
+        ClusterMember? member = members.Find(name.Span);
+        bool isAlive = member is { Status: MemberStatus.Alive };
+        EventReport? told = pending.LastOf(name);
+        EventReport last = told ?? new EventReport(RunState.Silent, [], member is { KeepsEvents: true });
+
+        // A live worker's own word on the job stands.
+        if (isAlive && last.IsJob)
+        {
+            return last;
+        }
+
+        // A job needs no particular node.
+        bool hasOtherHandlers = !last.IsJob && last.State is not (RunState.Silent or RunState.Unknown);
+        if (pending.IsJob && !hasOtherHandlers)
+        {
+            return last with { State = RunState.Elsewhere, Results = [] };
+        }
+
+        if (isAlive)
+        {
+            return last;
+        }
+
+        bool willReceive = told is null && Selection.WillReceive(pending, member);
+        return last with { State = RunState.Down, KeepsEvents = willReceive };
     }
 }

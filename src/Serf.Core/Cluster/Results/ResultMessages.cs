@@ -43,8 +43,9 @@ internal readonly struct ResultRequest : IMemberMessage
     public static bool TryRead(ReadOnlySpan<byte> source, out ResultRequest request)
     {
         VarintReader parts = new(source);
-        (ulong token, EventId id, ulong retry) =
-            (parts.Number(), new EventId(parts.Number(), parts.Number()), parts.Number());
+        ulong token = parts.Number();
+        EventId id = new(parts.Number(), parts.Number());
+        ulong retry = parts.Number();
         request = new ResultRequest
         {
             Token = token,
@@ -102,7 +103,10 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
 
         WriteId(Replaced, report.ReplacedBy, output);
         WriteId(report.AllowsAnyOrder ? OutOfAnyOrder : OutOfOrder, report.OutOfOrderWith, output);
-        output.Write(report.HasRunJob ? [HasRunJob] : []);
+        if (report.HasRunJob)
+        {
+            output.WriteByte(HasRunJob);
+        }
 
         // Earlier releases take an empty name for none.
         bool hasNearest = report.Nearest.Length > 0 || report.NeverReceives;
@@ -133,20 +137,23 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
         VarintReader parts = new(source);
         token = parts.Number();
         node = parts.Text();
+        OutputHolder? holder = null;
+        if (TrySkip(Held, ref parts))
+        {
+            holder = new((int)parts.Number(int.MaxValue), ByteText.FromBytes(parts.Text()));
+        }
+
+        int? fetched = null;
+        if (TrySkip(Fetching, ref parts))
+        {
+            fetched = (int)parts.Number(1000);
+        }
+
+        EventId? newer = ReadId(Replaced, ref parts);
+        bool allowsAnyOrder = parts.Rest is [OutOfAnyOrder, ..];
+        EventId? other = ReadId(allowsAnyOrder ? OutOfAnyOrder : OutOfOrder, ref parts);
+        bool hasRunJob = TrySkip(HasRunJob, ref parts);
         byte state = (byte)parts.Fixed(sizeof(byte));
-        OutputHolder? holder =
-            state == Held ? new((int)parts.Number(int.MaxValue), ByteText.FromBytes(parts.Text())) : null;
-        state = holder is null ? state : (byte)parts.Fixed(sizeof(byte));
-        int? fetched = state == Fetching ? (int)parts.Number(1000) : null;
-        state = fetched is null ? state : (byte)parts.Fixed(sizeof(byte));
-        EventId? newer = state == Replaced ? new EventId(parts.Number(), parts.Number()) : null;
-        state = newer is null ? state : (byte)parts.Fixed(sizeof(byte));
-        bool allowsAnyOrder = state == OutOfAnyOrder;
-        EventId? other =
-            state is OutOfOrder or OutOfAnyOrder ? new EventId(parts.Number(), parts.Number()) : null;
-        state = other is null ? state : (byte)parts.Fixed(sizeof(byte));
-        bool hasRunJob = state == HasRunJob;
-        state = hasRunJob ? (byte)parts.Fixed(sizeof(byte)) : state;
         string nearest = (state & HasNearest) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         string signer = (state & HasSigner) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         List<HandlerResult> results = [];
@@ -170,6 +177,27 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
                 OutOfOrderWith = other,
                 AllowsAnyOrder = allowsAnyOrder,
             };
+    }
+
+    private static bool TrySkip(byte prefix, ref VarintReader parts)
+    {
+        if (!parts.Rest.StartsWith(prefix))
+        {
+            return false;
+        }
+
+        parts.Fixed(sizeof(byte));
+        return true;
+    }
+
+    private static EventId? ReadId(byte prefix, ref VarintReader parts)
+    {
+        if (!TrySkip(prefix, ref parts))
+        {
+            return null;
+        }
+
+        return new EventId(parts.Number(), parts.Number());
     }
 
     private static void WriteId(byte prefix, EventId? id, ByteBuffer output)

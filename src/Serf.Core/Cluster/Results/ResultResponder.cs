@@ -102,7 +102,13 @@ internal sealed class ResultResponder(
     private void FindAndSend(Requester requester, RetryRequest retry, bool isAsked, IncomingCall? call = null)
     {
         bool isSelf = requester.Member.Name == Node.Name;
-        if (Node.Effects.Runs is not { } runs || (!isSelf && _responseCount >= ResponseCountMax))
+        if (Node.Effects.Runs is not { } runs)
+        {
+            return;
+        }
+
+        // The member will ask again.
+        if (!isSelf && _responseCount >= ResponseCountMax)
         {
             return;
         }
@@ -110,12 +116,7 @@ internal sealed class ResultResponder(
         _responseCount++;
         Ask(runs, requester.Id, retry, found => Node.Later(now =>
         {
-            bool isNew = found.State == RunState.Unknown && requester.Id.Time < eventState.NewSince;
-            bool isMissed = found.State == RunState.Unknown && (requester.Id.Time < eventState.EmptyBefore
-                || (found.KeepsEvents && requester.Id.Time < eventState.TimeMin));
-            EventReport report = isNew ? found with { State = RunState.JoinedLater }
-                : isMissed ? found with { NeverReceives = true }
-                : Review(found, requester.Id);
+            EventReport report = Review(found, requester.Id);
             if (!report.IsFinal && files.FetchedOf(report.ReplacedBy ?? requester.Id) is { } fetched)
             {
                 report = report with { Fetched = fetched };
@@ -138,12 +139,38 @@ internal sealed class ResultResponder(
         }));
     }
 
-    // The member that asks may never have known the tags that this node had when the event was sent.
-    private EventReport Review(EventReport report, EventId id) => report.State == RunState.NoHandler
-        && persisted.IsLoaded
-        && FormerTags.Deselect(persisted.OwnTags, members.Find(Node.Name.Span)!, report.Target, id.Time)
-        ? report with { State = RunState.NotRun, Nearest = "" }
-        : report;
+    private EventReport Review(EventReport report, EventId id)
+    {
+        if (report.State == RunState.Unknown)
+        {
+            return ReviewUnknown(report, id);
+        }
+
+        // The member that asks may never have known the tags that this node had when the event was sent.
+        if (report.State == RunState.NoHandler && persisted.IsLoaded
+            && FormerTags.Deselect(persisted.OwnTags, members.Find(Node.Name.Span)!, report.Target, id.Time))
+        {
+            return report with { State = RunState.NotRun, Nearest = "" };
+        }
+
+        return report;
+    }
+
+    private EventReport ReviewUnknown(EventReport report, EventId id)
+    {
+        if (id.Time < eventState.NewSince)
+        {
+            return report with { State = RunState.JoinedLater };
+        }
+
+        bool isTooOldToFetch = report.KeepsEvents && id.Time < eventState.TimeMin;
+        if (id.Time < eventState.EmptyBefore || isTooOldToFetch)
+        {
+            return report with { NeverReceives = true };
+        }
+
+        return report;
+    }
 
     private void Send(Requester requester, EventReport report, IncomingCall? call, Instant now)
     {
@@ -167,16 +194,19 @@ internal sealed class ResultResponder(
         TimeSpan travel = RoundTripsPerStream * Node.Requests.RoundTripTo(requester.Member.Address);
         OpenStream stream = new(requester.Token, now + ResultRouter.PollInterval + travel, report.IsFinal);
         bool isStuck = _streams.Exists(open => open.Token == requester.Token && open.StuckAt <= now);
+        if (requester.Relay is not null || isStuck)
+        {
+            SendShortened(requester, report);
+            return;
+        }
 
         // A second copy would only share the link with the first.
-        if (requester.Relay is null && !isStuck
-            && _streams.Exists(open => open.Token == requester.Token && open.IsFinal == report.IsFinal))
+        if (_streams.Exists(open => open.Token == requester.Token && open.IsFinal == report.IsFinal))
         {
             return;
         }
 
-        if (requester.Relay is null && !isStuck && _streams.Count < ResponseCountMax
-            && sender.TryStream(requester.Member, response, now, OnCompleted))
+        if (_streams.Count < ResponseCountMax && sender.TryStream(requester.Member, response, now, OnCompleted))
         {
             _streams.Add(stream);
         }
@@ -208,7 +238,10 @@ internal sealed class ResultResponder(
         }
 
         // There are too many handlers. One failure decides.
-        _ = last.Count > 0 && TrySend([last.Find(static one => !one.IsSuccess) ?? last[^1]], TextSizeMin);
+        if (last.Count > 0)
+        {
+            TrySend([last.Find(static one => !one.IsSuccess) ?? last[^1]], TextSizeMin);
+        }
 
         bool TrySend(List<HandlerResult> results, int size)
         {

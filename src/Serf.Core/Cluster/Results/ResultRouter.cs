@@ -89,13 +89,22 @@ internal sealed class ResultRouter(NodeContext node, IMemberView members, Member
     /// <summary>The first response chooses the relay, and any direct one ends its use.</summary>
     public void OnResponse(ReadOnlySpan<byte> from, ClusterMember? relay)
     {
-        if (members.Find(from) is { } member && (relay is null || member.ResponseDueAt != Instant.Never))
+        if (members.Find(from) is not { } member)
         {
-            (member.Relay, member.ResponseDueAt) = (relay, Instant.Never);
-            if (relay is null)
-            {
-                node.Requests.RecordResponse(member.Address, node.Swim.Now);
-            }
+            return;
+        }
+
+        // No response is missing, so an earlier one has chosen the way.
+        if (relay is not null && member.ResponseDueAt == Instant.Never)
+        {
+            return;
+        }
+
+        member.Relay = relay;
+        member.ResponseDueAt = Instant.Never;
+        if (relay is null)
+        {
+            node.Requests.RecordResponse(member.Address, node.Swim.Now);
         }
     }
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
@@ -41,9 +42,8 @@ internal sealed class ResultSelection(
     /// <summary>Makes the watch wait for the selected nodes, and for no others.</summary>
     public void Apply(PendingResults pending, Instant now)
     {
-        List<ByteString> selected = new List<ClusterMember>(members.All)
-            .FindAll(member => IsSelected(pending, member))
-            .ConvertAll(static member => member.Name);
+        List<ByteString> selected =
+            [.. members.All.Where(member => IsSelected(pending, member)).Select(static member => member.Name)];
         List<ByteString> unseen = absent.Unseen(now);
         unseen.AddRange(absent.UnseenLeft().FindAll(name => absent.DescriptionOf(name) is { } gone
             && CountsAsLeft(pending, name, gone.Lifetime == NodeLifetime.Ephemeral ? 0 : gone.GoneAt)));
@@ -99,23 +99,27 @@ internal sealed class ResultSelection(
         if (report.State is not (RunState.Unknown or RunState.JoinedLater))
         {
             bool hasEvent = report.State != RunState.NoHandler && !HandlerProbe.IsProbe(pending.Id);
-            member.KnownAt = hasEvent ? ulong.Min(member.KnownAt, pending.Id.Time) : member.KnownAt;
+            if (hasEvent)
+            {
+                member.KnownAt = ulong.Min(member.KnownAt, pending.Id.Time);
+            }
+
             return report;
         }
 
-        // Right after the send, the event may still be on its way to a member that has just become known.
-        // A renamed node seems new, but its store says that it will fetch the event.
-        bool willFetch = report is { KeepsEvents: true, NeverReceives: false } && member.Release.KnowsFormatsOf119;
-        bool mayBeNew = report.State == RunState.JoinedLater || (pending.Retry.Number != 0 && !willFetch);
-        bool isNew = mayBeNew && pending.Target?.Names(member.Name) != true && (WasPresent(pending)
-            ? member.KnownAt > pending.Id.Time && !Removed(pending).Contains(member.Name)
-            : report is { State: RunState.JoinedLater, KeepsEvents: true });
+        if (HasJoinedLater(pending, member, report))
+        {
+            return report with { State = RunState.JoinedLater };
+        }
 
         // This is no refusal, because the agent before may have started the command.
-        return !isNew && pending.Command is not null
-            && (report.NeverReceives || report.State == RunState.JoinedLater)
-            ? EventReport.FailureOfCommand(FailureText.NewAgent)
-            : report with { State = isNew ? RunState.JoinedLater : RunState.Unknown };
+        bool neverReceives = report.NeverReceives || report.State == RunState.JoinedLater;
+        if (pending.Command is not null && neverReceives)
+        {
+            return EventReport.FailureOfCommand(FailureText.NewAgent);
+        }
+
+        return report with { State = RunState.Unknown };
     }
 
     /// <summary>A short-lived node went before it could say that it has anything to do.</summary>
@@ -128,20 +132,71 @@ internal sealed class ResultSelection(
         pending.Command is null && member is { KeepsEvents: true } && WasPresent(pending)
         && member.GoneAt <= pending.Id.Time;
 
+    // The member has reported that it does not know the event.
+    private bool HasJoinedLater(PendingResults pending, ClusterMember member, EventReport report)
+    {
+        if (report.State == RunState.Unknown)
+        {
+            // Right after the send, the event may still be on its way to a member that has just become known.
+            if (pending.Retry.Number == 0)
+            {
+                return false;
+            }
+
+            // A renamed node seems new, but its store says that it will fetch the event.
+            if (report is { KeepsEvents: true, NeverReceives: false } && member.Release.KnowsFormatsOf119)
+            {
+                return false;
+            }
+        }
+
+        if (pending.Target?.Names(member.Name) == true)
+        {
+            return false;
+        }
+
+        // This node's list does not reach back to the event.
+        if (!WasPresent(pending))
+        {
+            return report is { State: RunState.JoinedLater, KeepsEvents: true };
+        }
+
+        return member.KnownAt > pending.Id.Time && !Removed(pending).Contains(member.Name);
+    }
+
     // Nodes that were selected when the event was sent, whatever the member list says now. A retry is for the
     // remaining members, and a plain list of results shows only those.
     private List<ByteString> Removed(PendingResults pending)
     {
-        ulong sentAt = pending.Id.Time;
-        if (!(pending.Follows || pending.Command is not null) || pending.Retry.Number != 0)
+        bool isPlainList = !pending.Follows && pending.Command is null;
+        if (isPlainList || pending.Retry.Number != 0)
         {
             return [];
         }
 
-        return pending.Target is { Nodes.Count: > 0 } target ? [.. target.Nodes] : _departures
-            .FindAll(one => one.GoneAt > sentAt && !(WasPresent(pending) && one.KnownAt > sentAt)
-                && MayMatch(pending, one.Name, one.Tags, one.TaggedAt > sentAt))
-            .ConvertAll(static one => one.Name);
+        if (pending.Target is { Nodes.Count: > 0 } target)
+        {
+            return [.. target.Nodes];
+        }
+
+        return [.. _departures.Where(one => WasSelected(pending, one)).Select(static one => one.Name)];
+    }
+
+    private bool WasSelected(PendingResults pending, Departure gone)
+    {
+        ulong sentAt = pending.Id.Time;
+        if (gone.GoneAt <= sentAt)
+        {
+            return false;
+        }
+
+        // It has both come and gone since the event.
+        if (WasPresent(pending) && gone.KnownAt > sentAt)
+        {
+            return false;
+        }
+
+        return MayMatch(pending, gone.Name, gone.Tags, hasChanged: gone.TaggedAt > sentAt);
     }
 
     private static bool WasDeselected(PendingResults pending, ClusterMember member) =>
@@ -164,17 +219,43 @@ internal sealed class ResultSelection(
         return counts && MayMatch(pending, member.Name, member.Tags, member.TaggedAt > sentAt);
     }
 
-    // It may have failed the event before it left.
-    private static bool CountsAsLeft(PendingResults pending, ByteString name, ulong goneAt) =>
-        pending.Only.IsEmpty && !HandlerProbe.IsProbe(pending.Id)
-        && (pending.Target?.Names(name) == true || goneAt > pending.Id.Time);
+    private static bool CountsAsLeft(PendingResults pending, ByteString name, ulong goneAt)
+    {
+        if (!pending.Only.IsEmpty || HandlerProbe.IsProbe(pending.Id))
+        {
+            return false;
+        }
 
-    // A handler may change the very tags that have selected its node.
-    private bool MayMatch(PendingResults pending, ByteString name, Tags? tags, bool hasChanged) =>
-        pending.Target is { Nodes.Count: > 0 } named
-            ? named.Names(name)
-            : !(pending.Command is not null && EmbeddedTag.IsIn(tags)) && (pending.Target is not { } target
-                || tags is null || hasChanged || !WasPresent(pending) || target.Selects(name, tags));
+        // It may have failed the event before it left.
+        return pending.Target?.Names(name) == true || goneAt > pending.Id.Time;
+    }
+
+    private bool MayMatch(PendingResults pending, ByteString name, Tags? tags, bool hasChanged)
+    {
+        if (pending.Target is { Nodes.Count: > 0 } named)
+        {
+            return named.Names(name);
+        }
+
+        // An embedded node starts no commands.
+        if (pending.Command is not null && EmbeddedTag.IsIn(tags))
+        {
+            return false;
+        }
+
+        if (pending.Target is not { } target)
+        {
+            return true;
+        }
+
+        // The tags at the event's time are not known. A handler may change the very tags that have selected its node.
+        if (tags is null || hasChanged || !WasPresent(pending))
+        {
+            return true;
+        }
+
+        return target.Selects(name, tags);
+    }
 
     private sealed record Departure(
         ByteString Name, Tags Tags, ulong KnownAt, ulong TaggedAt, ulong GoneAt, Instant At);

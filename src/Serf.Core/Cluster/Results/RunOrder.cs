@@ -31,7 +31,11 @@ internal sealed class RunOrder
             index--;
         }
 
-        place.OutOfOrderWith = index < places.Count ? MarkNewer(userEvent) : null;
+        if (index < places.Count)
+        {
+            place.OutOfOrderWith = MarkNewer(userEvent);
+        }
+
         places.Insert(index, place);
         if (places.Count > EventsPerNameMax)
         {
@@ -56,8 +60,13 @@ internal sealed class RunOrder
 
     public void Forget(Place? place)
     {
-        if (place is not null && _byName.TryGetValue(place.Event.Name, out List<Place>? places)
-            && places.Remove(place) && places.Count == 0)
+        if (place is null || !_byName.TryGetValue(place.Event.Name, out List<Place>? places))
+        {
+            return;
+        }
+
+        places.Remove(place);
+        if (places.Count == 0)
         {
             _byName.Remove(place.Event.Name);
         }

@@ -23,7 +23,9 @@ internal sealed class OutputExchange : NodePart
     public OutputExchange(NodeContext node, IMemberView members, PeerClient peers, ResultRouter router)
         : base(node)
     {
-        (_members, _peers, _router) = (members, peers, router);
+        _members = members;
+        _peers = peers;
+        _router = router;
         Responder = new OutputResponder(node, members, router, HandleResponse);
     }
 
@@ -57,14 +59,25 @@ internal sealed class OutputExchange : NodePart
     /// <inheritdoc cref="ResultCollector.IsWatching"/>
     public bool IsFollowing(Predicate<PendingResults> isMeant)
     {
-        bool IsWaiting(OutputFollower one) =>
-            !one.Sink.IsReadOnly && (!one.IsOver || one.Sink.HasUnsent) && isMeant(one.Watch);
+        bool IsWaiting(OutputFollower one)
+        {
+            bool hasMore = !one.IsOver || one.Sink.HasUnsent;
+            return hasMore && !one.Sink.IsReadOnly && isMeant(one.Watch);
+        }
 
         return _followers.Exists(IsWaiting) || _unread.Exists(IsWaiting);
     }
 
-    public void HandleResponse(OutputResponse response, Instant now) =>
-        _ = _followers.Exists(follower => follower.TryHandle(response, now));
+    public void HandleResponse(OutputResponse response, Instant now)
+    {
+        foreach (OutputFollower follower in _followers)
+        {
+            if (follower.TryHandle(response, now))
+            {
+                return;
+            }
+        }
+    }
 
     public override void Advance(Instant now)
     {

@@ -67,7 +67,11 @@ internal sealed class OutputFollower(
 
     private bool IsLarge => Watch.NodeCount > ResultCollector.BurstCountMax;
 
-    public void Begin(PendingResults watch) => (Watch, _endsAt) = (watch, watch.End + _grace);
+    public void Begin(PendingResults watch)
+    {
+        Watch = watch;
+        _endsAt = watch.End + _grace;
+    }
 
     public void Reported(ByteString name, EventReport report)
     {
@@ -81,7 +85,7 @@ internal sealed class OutputFollower(
         }
 
         source.Held = report;
-        if (source.HasPrinted || (canServe && (IsRunning(report) || !HasAllOutput(report))))
+        if (MayHaveRest(source, report, canServe))
         {
             BeginEnd(source);
         }
@@ -124,7 +128,11 @@ internal sealed class OutputFollower(
 
     public override void Advance(Instant now)
     {
-        _endsAt += _fullCount > 0 ? now - _fullAt : default;
+        if (_fullCount > 0)
+        {
+            _endsAt += now - _fullAt;
+        }
+
         if (_open.Count > 0 && !sink.HasRoomForOutput)
         {
             _fullAt = now;
@@ -153,7 +161,11 @@ internal sealed class OutputFollower(
         }
 
         DueAt = isCut ? now + _burstDelay : Earliest(_open, static source => source.AskAt);
-        DueAt = _hasAllReports ? Instant.Min(DueAt, _endsAt) : DueAt;
+        if (_hasAllReports)
+        {
+            DueAt = Instant.Min(DueAt, _endsAt);
+        }
+
         if (_uncalled.Count > 0)
         {
             Remind(_uncalled, now);
@@ -183,8 +195,10 @@ internal sealed class OutputFollower(
             Finish(source, isComplete: false);
         }
 
-        _open.Add(_sources[name] = new OutputSource(name, id));
-        return _open[^1];
+        source = new OutputSource(name, id);
+        _sources[name] = source;
+        _open.Add(source);
+        return source;
     }
 
     // A stopping agent leaves when nobody asks about its command any more.
@@ -196,7 +210,14 @@ internal sealed class OutputFollower(
         }
 
         _remindAt = now + PauseOf(ResultRouter.PollInterval * 0.75, factor: 4);
-        foreach (OutputSource source in Watch.Command is null || sink.IsReadOnly ? [] : waiting)
+
+        // An agent stays only for commands, and not for read-only clients.
+        if (Watch.Command is null || sink.IsReadOnly)
+        {
+            return;
+        }
+
+        foreach (OutputSource source in waiting)
         {
             if (source.IsEnding && source.Name != Node.Name
                 && members.Find(source.Name.Span) is { Status: MemberStatus.Alive } member
@@ -226,6 +247,22 @@ internal sealed class OutputFollower(
     private bool HasAllOutput(EventReport report) =>
         report.Results.Count < Limits.RunResultCountMax && RunsOf(report).TrueForAll(IsWhole);
 
+    private bool MayHaveRest(OutputSource source, EventReport last, bool canServe)
+    {
+        // The output in the results would repeat what the sink has.
+        if (source.HasPrinted)
+        {
+            return true;
+        }
+
+        if (!canServe)
+        {
+            return false;
+        }
+
+        return IsRunning(last) || !HasAllOutput(last);
+    }
+
     // On many nodes, a short command has ended before its node is asked, and its result has all of the output.
     private void Schedule(OutputSource source, bool isWanted)
     {
@@ -237,7 +274,9 @@ internal sealed class OutputFollower(
 
     private void BeginEnd(OutputSource source)
     {
-        (source.IsEnding, source.End, source.AskCount) = (true, null, 0);
+        source.IsEnding = true;
+        source.End = null;
+        source.AskCount = 0;
         Renew(source, default);
     }
 
@@ -264,23 +303,46 @@ internal sealed class OutputFollower(
         if (source.Name == Node.Name)
         {
             own.HandleRequest(request);
+            return;
         }
-        else if (member is { Relay: null } && now >= source.CallsFrom
-            && (source.Size - request.Offset > 2 * OutputResponder.PacketSize || router.NeedsStream(member, now)))
+
+        if (member is null)
         {
-            (source.IsCalled, source.AskAt) = (true, Instant.Never);
-            _uncalled.Enqueue(source);
+            return;
         }
-        else if (member is not null && isImmediate && !router.MaySend(member, source.AskCount - 1, now))
+
+        if (NeedsCall(source, member, now))
+        {
+            source.IsCalled = true;
+            source.AskAt = Instant.Never;
+            _uncalled.Enqueue(source);
+            return;
+        }
+
+        if (isImmediate && !router.MaySend(member, source.AskCount - 1, now))
         {
             // A node is given up only for requests that were sent.
             source.AskCount--;
+            return;
         }
-        else if (member is not null)
+
+        if (IsLarge)
         {
-            request = IsLarge ? request with { Spread = _spread * Watch.NodeCount } : request;
-            router.Request(member, request, now, mayBeHeld: !isImmediate);
+            request = request with { Spread = _spread * Watch.NodeCount };
         }
+
+        router.Request(member, request, now, mayBeHeld: !isImmediate);
+    }
+
+    private bool NeedsCall(OutputSource source, ClusterMember member, Instant now)
+    {
+        // The direct link is broken, or the last call has brought nothing.
+        if (member.Relay is not null || now < source.CallsFrom)
+        {
+            return false;
+        }
+
+        return source.Size - StartOf(source) > 2 * OutputResponder.PacketSize || router.NeedsStream(member, now);
     }
 
     private void Call(OutputSource source, Instant now)
@@ -302,7 +364,9 @@ internal sealed class OutputFollower(
                     ? OutputResponse.Read(message.WrittenMemory[1..])
                     : null;
             _callCount--;
-            (source.IsCalled, source.AskAt, DueAt) = (false, at, at);
+            source.IsCalled = false;
+            source.AskAt = at;
+            DueAt = at;
             if (response is null || response.Node != source.Name)
             {
                 source.CallsFrom = at + _callPause;
@@ -311,7 +375,7 @@ internal sealed class OutputFollower(
             {
                 // The node has too many calls, but may have room for packets.
                 source.CallsFrom = response.Piece.Bytes.IsEmpty ? at + _busyPause : at;
-                _ = TryHandle(response, at);
+                TryHandle(response, at);
             }
         }
     }
@@ -319,12 +383,14 @@ internal sealed class OutputFollower(
     private void Take(OutputSource source, OutputPiece piece, Instant now)
     {
         bool isOther = piece.Series != source.Series && source.Offset > piece.SeriesStart;
-        (source.Series, source.Size) = (piece.Series, piece.Size);
+        source.Series = piece.Series;
+        source.Size = piece.Size;
         if (isOther || piece.Offset < source.Offset)
         {
             // The node has lost the output, or has begun a new one for a retry.
             MarkGap(source);
-            (source.Offset, source.End) = (Math.Min(piece.SeriesStart, source.Offset), null);
+            source.Offset = Math.Min(piece.SeriesStart, source.Offset);
+            source.End = null;
             Renew(source, now + _pause);
             return;
         }
@@ -335,11 +401,21 @@ internal sealed class OutputFollower(
         if (hasProgress)
         {
             sink.Printed(source.Name, piece.Offset - source.Offset, piece.Bytes.Span);
-            (source.Offset, source.AskCount, source.HasPrinted, source.EndsWithGap) = (end, 0, true, false);
-            source.RestSize += source.IsEnding ? piece.Bytes.Length : 0;
+            source.Offset = end;
+            source.AskCount = 0;
+            source.HasPrinted = true;
+            source.EndsWithGap = false;
+            if (source.IsEnding)
+            {
+                source.RestSize += piece.Bytes.Length;
+            }
         }
 
-        source.End ??= source.IsEnding ? piece.Size : null;
+        if (source.IsEnding)
+        {
+            source.End ??= piece.Size;
+        }
+
         if (source.Offset >= source.End || source.RestSize > RestSizeMax)
         {
             Finish(source, isComplete: source.Offset >= source.End && source.Offset > 0);
@@ -357,22 +433,44 @@ internal sealed class OutputFollower(
     /// <param name="isComplete">All output has been read from the node. If not, its results have the end.</param>
     private void Finish(OutputSource source, bool isComplete)
     {
-        (source.IsDone, DueAt) = (true, _hasAllReports ? default : DueAt);
+        source.IsDone = true;
         _open.Remove(source);
-        if (!isComplete && !source.HasPrinted && source.Held is { } report)
+        if (_hasAllReports)
         {
-            PrintResults(source.Name, report);
+            DueAt = default;
         }
 
-        if (!isComplete && (source.HasPrinted || (source.End != 0 && source.Held is { } last && IsRunning(last))))
+        if (!isComplete)
         {
-            MarkGap(source);
+            PrintInPlaceOfRest(source);
         }
 
         if (source.Held is { } held)
         {
             source.Held = null;
             sink.Reported(source.Name, held);
+        }
+    }
+
+    private void PrintInPlaceOfRest(OutputSource source)
+    {
+        if (source.HasPrinted)
+        {
+            MarkGap(source);
+            return;
+        }
+
+        if (source.Held is not { } report)
+        {
+            return;
+        }
+
+        PrintResults(source.Name, report);
+
+        // A run in progress has no result, and the node has not said that it has printed nothing.
+        if (IsRunning(report) && source.End != 0)
+        {
+            MarkGap(source);
         }
     }
 

@@ -100,7 +100,10 @@ internal sealed class OutputLines(ILineSink sink, int sizeMax)
             string longest = node;
             foreach (string other in _unfinished.Nodes)
             {
-                longest = _unfinished.SizeOf(other) > _unfinished.SizeOf(longest) ? other : longest;
+                if (_unfinished.SizeOf(other) > _unfinished.SizeOf(longest))
+                {
+                    longest = other;
+                }
             }
 
             Split(longest);
@@ -114,7 +117,11 @@ internal sealed class OutputLines(ILineSink sink, int sizeMax)
         int end = line.Length == 1 ? 1 : PartSizeOf(line, line.Length - 1);
         int from = Math.Max(end - EscapeSizeMax, 1);
         int escape = line[from..end].LastIndexOf((byte)'\e');
-        end = escape < 0 ? end : from + escape;
+        if (escape >= 0)
+        {
+            end = from + escape;
+        }
+
         sink.Line(node, line[..end], isPartial: true);
         if (end < line.Length)
         {

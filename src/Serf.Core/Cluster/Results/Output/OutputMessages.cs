@@ -67,9 +67,12 @@ internal sealed record OutputResponse(ulong Token, OutputPiece Piece, ByteString
     public static OutputResponse? Read(ReadOnlyMemory<byte> body)
     {
         VarintReader parts = new(body.Span);
-        (ulong token, ByteString node) = (parts.Number(), ByteString.Copy(parts.Text()));
-        (long offset, long size) = ((long)parts.Number(OffsetMax), (long)parts.Number(OffsetMax));
-        (ulong series, long start) = (parts.Number(), (long)parts.Number((ulong)size));
+        ulong token = parts.Number();
+        ByteString node = ByteString.Copy(parts.Text());
+        long offset = (long)parts.Number(OffsetMax);
+        long size = (long)parts.Number(OffsetMax);
+        ulong series = parts.Number();
+        long start = (long)parts.Number((ulong)size);
         OutputPiece piece = new(offset, body[^parts.Rest.Length..], size) { Series = series, SeriesStart = start };
         return parts.IsDamaged || parts.Rest.Length > Math.Min(size - offset, PieceSizeMax)
             ? null

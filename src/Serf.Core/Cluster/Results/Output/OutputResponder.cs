@@ -53,7 +53,11 @@ internal sealed class OutputResponder(
             _openSize -= size;
             if (piece.Size == request.Offset && !request.IsImmediate)
             {
-                _held.RemoveRange(0, _held.Count < Limits.RunWatchCountMax ? 0 : 1);
+                if (_held.Count >= Limits.RunWatchCountMax)
+                {
+                    _held.RemoveAt(0);
+                }
+
                 _held.Add(request);
             }
             else if (isSelf)
@@ -62,7 +66,7 @@ internal sealed class OutputResponder(
             }
             else
             {
-                _ = router.TryRespond(member, request.Relay, new OutputResponse(request.Token, piece), int.MaxValue);
+                router.TryRespond(member, request.Relay, new OutputResponse(request.Token, piece), int.MaxValue);
             }
         });
     }
@@ -83,7 +87,15 @@ internal sealed class OutputResponder(
             EndStep();
         });
 
-        void EndStep() => _openSize -= --stepCount == 0 ? size : 0;
+        // The room is free when the read has ended and the call is closed, in either order.
+        void EndStep()
+        {
+            stepCount--;
+            if (stepCount == 0)
+            {
+                _openSize -= size;
+            }
+        }
     }
 
     /// <summary>A handler has printed something for the event.</summary>
