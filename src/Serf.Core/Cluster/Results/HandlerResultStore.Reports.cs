@@ -98,10 +98,10 @@ internal sealed partial class HandlerResultStore
 
     private EventReport ReportOfRecord(EventRuns entry) => Publish(entry, DescribeRecord(entry.Event));
 
-    // Adds what all reports have. The entry is kept, because the member will ask again.
+    // Adds what all reports have.
     private EventReport Publish(EventRuns entry, EventReport report)
     {
-        entry.AwaitedUntil = clock.Now + _askInterval;
+        MarkAwaited(entry);
         return report with
         {
             KeepsEvents = IsDurable,

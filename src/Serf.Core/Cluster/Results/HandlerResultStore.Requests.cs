@@ -136,12 +136,16 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
 
     private void NoteRequest() => _awaitedUntil = SecondsOf(clock.Now + _askInterval);
 
+    // The entry is kept while the handlers and the store are asked, and because the member will ask again.
+    private void MarkAwaited(EventRuns entry) => entry.AwaitedUntil = clock.Now + _askInterval;
+
     /// <param name="unseen">Receives the report on an event that this node does not know.</param>
     private void Find(EventId id, Action<EventReport> unseen, Action<EventRuns> found)
     {
         NoteRequest();
         if (_entries.TryGetValue(id, out EventRuns? entry) && entry.IsWhole)
         {
+            MarkAwaited(entry);
             found(entry);
         }
         else if (stored is null)
@@ -166,6 +170,7 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
             node.ReviewStored(userEvent);
             EventRuns known = Add(userEvent);
             known.Complete(results);
+            MarkAwaited(known);
             Settle(known);
             found(known);
         }
@@ -194,6 +199,13 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         if (retry.Number == entry.LastRetry || report.State != RunState.Ended || failures.Count == 0)
         {
             found(jobRejection is null ? report : Rejected(report, jobRejection));
+            return;
+        }
+
+        // Without its entry, the next copy of the request would start the handlers once more.
+        if (_entries.GetValueOrDefault(entry.Event.Id) != entry)
+        {
+            found(Rejected(report, FailureText.Refusal("the node is busy with too many events; retry later")));
             return;
         }
 

@@ -22,6 +22,7 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
     private UserEvent? _storedEvent;
     private ulong _time;
     private int _handlerCount = 1;
+    private Action? _duringSearch;
 
     public HandlerResultStoreTests() =>
         _store = new(new ClusterWorld(seed: 1).Add("n0", ClusterWorld.Plain).Serf, this, this, stored: null, gate: null);
@@ -154,6 +155,29 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
         Assert.Equal(["deploy: false"], _repeated);
     }
 
+    [Theory]
+    [InlineData(1, RunState.Waiting)]
+    [InlineData(60, RunState.Ended)]
+    internal void A_retry_runs_at_most_once_although_many_events_pass_during_its_search(int seconds, RunState first)
+    {
+        UserEvent deploy = _storedEvent = Event("deploy", coalesce: true);
+        deploy.Position = 0;
+        _stored.Add(new HandlerResult("script", 1, Failure, default, 0, [], IsOver: true));
+        _store = new(new ClusterWorld(seed: 1).Add("n0", ClusterWorld.Plain).Serf, this, this, this, gate: null);
+        _duringSearch = () =>
+        {
+            Now += TimeSpan.FromSeconds(seconds);
+            PassOthers(2 * Limits.HistoryCountMax);
+        };
+
+        EventReport report = Retry(deploy, 7);
+        _duringSearch = null;
+        Retry(deploy, 7);
+
+        Assert.Equal(["deploy: script"], _repeated);
+        Assert.Equal((first, first == RunState.Ended), (report.State, report.Results[0].Kind.IsRefusal));
+    }
+
     [Fact]
     public void A_retry_after_a_kill_does_not_repeat_a_run_whose_result_is_lost()
     {
@@ -272,7 +296,11 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
 
     void IStoredResults.FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found) => found(_storedEvent, [.. _stored]);
 
-    void IStoredResults.FindVersions(EventVersions versions, Action done) => done();
+    void IStoredResults.FindVersions(EventVersions versions, Action done)
+    {
+        _duringSearch?.Invoke();
+        done();
+    }
 
     void IStoredResults.Add(EventId id, HandlerResult result) => _stored.Add(result);
 
