@@ -47,6 +47,7 @@ internal sealed class LineTarget : FuzzTarget
 
             sink.Unshown[node].AddRange([.. new byte[skipped], .. bytes]);
             lines.Add($"{node}", skipped, bytes);
+            lines.Verify();
             FuzzException.Check(sink.Unshown.Sum(static one => one.Count) <= sizeMax, "too much is held back");
         }
 

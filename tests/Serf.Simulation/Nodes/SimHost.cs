@@ -375,6 +375,7 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         if (++_stepCount % _world.VerifyInterval == 0)
         {
             Serf.Verify();
+            _agent?.Link.Results.Verify();
         }
 
         Check();

@@ -75,6 +75,7 @@ internal sealed class Wait(SimAgent agent, ISentEvent sent, EventId id, VerdictC
     {
         agent.Note($"{this} ends with {Outcome.Verdict}");
         IsEnded = true;
+        Outcome.Verify();
         Require(checker.ExamineVerdict(this));
         agent.Machine.Cluster.After(0, () => Then?.Invoke(this));
     }

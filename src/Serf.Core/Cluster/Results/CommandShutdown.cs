@@ -110,6 +110,8 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
 
     public override void Advance(Instant now)
     {
+        Invariant.Holds(_onCompleted is not null, "the timer runs only while the agent waits");
+
         // A rollout through this agent goes on with other commands, and would end with the agent.
         if (results.IsWatching(static watch => watch.Command is not null))
         {
@@ -120,9 +122,24 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
         DueAt = now + _interval;
         if (_commands.Count == 0)
         {
-            Node.Later(_onCompleted!);
+            Node.Later(_onCompleted);
             _onCompleted = null;
             DueAt = Instant.Never;
+        }
+    }
+
+    public override void Verify()
+    {
+        bool isFinishing = _onCompleted is not null;
+        Invariant.Holds(isFinishing == (DueAt != Instant.Never), "the timer runs while the agent waits");
+        foreach (Entry entry in _commands)
+        {
+            Invariant.Holds(entry.Event.Admission is { Rejection: null }, "a refused command delays no agent");
+            Invariant.Holds(entry.CallCount >= 0, "a call closes once");
+            if (isFinishing || !entry.IsRunning)
+            {
+                Invariant.Holds(entry.Limit != Instant.Never, "each wait for a command has a time limit");
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Primitives;
 
 namespace Serf.Cluster.Results;
 
@@ -134,6 +135,40 @@ internal sealed class EventOutcome(Expectation expectation)
     /// <returns>The names of the nodes with such an outcome, in order.</returns>
     public List<string> Nodes(Predicate<NodeOutcome> isWanted) =>
         [.. _reports.Keys.Where(node => isWanted(Of(node)))];
+
+    /// <summary>
+    /// Asserts that a success follows from the runs, whatever the nodes have reported. Only the simulator and tests
+    /// call it.
+    /// </summary>
+    public void Verify()
+    {
+        int successCount = 0;
+        foreach ((string node, EventReport report) in _reports)
+        {
+            if (report.State is RunState.Ended or RunState.Waiting or RunState.Taken or RunState.Silent)
+            {
+                Invariant.Holds(Of(node) != NodeOutcome.Excused, "a node that has run, or may have, counts");
+            }
+
+            if (report is { State: RunState.Ended, IsOutOfOrder: false }
+                && report.LastResults.TrueForAll(static result => result.IsSuccess))
+            {
+                successCount++;
+            }
+        }
+
+        Invariant.Holds(SucceededCount == successCount);
+        if (Verdict != OutcomeVerdict.Success)
+        {
+            return;
+        }
+
+        Invariant.Holds(successCount > 0 || expectation.Number == 0, "a success needs a successful run");
+        if (expectation is { IsShare: true, Number: 100 })
+        {
+            Invariant.Holds(successCount == CountedCount, "a successful verdict has a success for each counted node");
+        }
+    }
 
     private bool MayBeAway(string node)
     {

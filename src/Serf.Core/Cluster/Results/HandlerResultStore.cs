@@ -125,6 +125,38 @@ internal sealed partial class HandlerResultStore(
     /// <inheritdoc cref="ISerfEffects.JobEnded"/>
     public void OnJobEnded(EventId id) => node.OnResultsChanged(id, clock.Now);
 
+    /// <summary>
+    /// Asserts that each event waits for something or may be forgotten. Only the simulator and tests call it.
+    /// </summary>
+    public void Verify()
+    {
+        _order.Verify();
+        HashSet<EventRuns> ended = [.. _ended];
+        Invariant.Holds(ended.Count == _ended.Count, "an event is among the ended ones once");
+        Invariant.Holds(_entries.Count <= EventCountMax);
+        foreach ((EventId id, EventRuns entry) in _entries)
+        {
+            Invariant.Holds(entry.Event.Id == id);
+            Invariant.Holds(entry.IsSettled == ended.Contains(entry));
+            Invariant.Holds(entry.IsOpen || entry.IsSettled, "an event that waits for nothing may be forgotten");
+            Invariant.Holds(entry.RepeatCount >= 0, "a run on request ends once, in the entry that has begun it");
+            if (entry.State == RunState.Waiting)
+            {
+                Invariant.Holds(_merging.GetValueOrDefault(entry.Event.MergeName, []).Contains(entry));
+            }
+
+            if (entry.State == RunState.Merged)
+            {
+                Invariant.Holds(entry.ReplacedBy.Time > id.Time, "a chain of replaced events ends");
+            }
+        }
+
+        foreach (List<EventRuns> same in _merging.Values)
+        {
+            Invariant.Holds(same.Count > 0 && same.TrueForAll(static entry => entry.State == RunState.Waiting));
+        }
+    }
+
     // The ID of an event is computed only when it is needed.
     private void Announce(UserEvent userEvent)
     {

@@ -239,6 +239,25 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
         return true;
     }
 
+    /// <summary>Asserts that a node is let off only for a report of its own.</summary>
+    public void Verify()
+    {
+        foreach ((ByteString name, EventReport? report) in _reports)
+        {
+            Invariant.Holds(!_dismissed.Contains(name), "a node is selected or dismissed, and only one of these");
+            Invariant.Holds(Only.IsEmpty || name == Only);
+            Invariant.Holds(report is not { IsFinal: true } || _finished.Contains(name), "a final report is the last");
+            Invariant.Holds(report is not { IsJob: true } || IsJob);
+        }
+
+        Invariant.Holds(_finished.All(name => LastOf(name) is not null), "a finished node has reported");
+        Invariant.Holds(_successes.TrueForAll(one => LastOf(one.Name) is { State: RunState.Ended }));
+        foreach (ByteString name in Unverified)
+        {
+            Invariant.Holds(_isVerifying && LastOf(name) is { IsSuccess: true }, "only a success is asked for again");
+        }
+    }
+
     private static bool AreSame(EventReport last, EventReport now)
     {
         if (last.State != now.State || last.ReplacedBy != now.ReplacedBy || last.Fetched != now.Fetched

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
@@ -219,6 +220,33 @@ internal sealed class ResultCollector(
         }
 
         RepeatStops(now);
+    }
+
+    public override void Verify()
+    {
+        Selection.Verify();
+        Responder.Verify();
+        Invariant.Holds(_watches.Count <= Limits.RunWatchCountMax);
+        foreach (PendingResults watch in _watches)
+        {
+            Invariant.Holds(!watch.IsEnded, "a client gets no report after the end");
+            Invariant.Holds(watch.SendAt != Instant.Never, "a watch has a time for its next round");
+            Invariant.Holds(watch.ComparisonCount is >= 0 and <= ComparisonCount);
+            watch.Verify();
+        }
+
+        Invariant.Holds(_stops.Count <= StopCountMax);
+        foreach (PendingResults watch in _unwatched.Concat(_stops.Select(static stop => stop.Watch)))
+        {
+            Invariant.Holds(watch.Retry.Stop is not null, "only a stop is repeated without a client");
+            Invariant.Holds(!_watches.Contains(watch));
+        }
+
+        Invariant.Holds(_renamed.Count <= RenamedEventCountMax);
+        foreach ((EventId sent, EventId again) in _renamed)
+        {
+            Invariant.Holds(again.Time > sent.Time, "a chain of resent events ends");
+        }
     }
 
     private int OutputSizeToAsk(int wanted, bool follows, bool hasFollower)
@@ -509,6 +537,7 @@ internal sealed class ResultCollector(
 
     private void End(PendingResults pending, Instant now)
     {
+        Invariant.Holds(!pending.IsEnded, "a watch ends once");
         _watches.Remove(pending);
         pending.IsEnded = true;
         if (pending.Retry.Stop is not null)

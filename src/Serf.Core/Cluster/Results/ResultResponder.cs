@@ -77,6 +77,14 @@ internal sealed class ResultResponder(
         _due.Clear();
     }
 
+    public override void Verify()
+    {
+        Invariant.Holds(_responseCount >= 0, "a lookup ends once");
+        Invariant.Holds(_streams.Count <= ResponseCountMax);
+        Invariant.Holds(_requesters.Count <= Limits.RunWatchCountMax);
+        Invariant.Holds((_due.Count > 0) == (DueAt != Instant.Never), "an answer is due while new results wait");
+    }
+
     // One message stands for four requests. A stop is answered with a report.
     private static void Ask(IHandlerResultStore runs, EventId id, RetryRequest retry, Action<EventReport> found)
     {

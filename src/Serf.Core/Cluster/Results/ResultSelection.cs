@@ -132,6 +132,13 @@ internal sealed class ResultSelection(
         pending.Command is null && member is { KeepsEvents: true } && WasPresent(pending)
         && member.GoneAt <= pending.Id.Time;
 
+    /// <summary>Asserts the limit of the departures, and that each has a time in which it was a member.</summary>
+    public void Verify()
+    {
+        Invariant.Holds(_departures.Count <= DepartureCountMax);
+        Invariant.Holds(_departures.TrueForAll(static one => one.KnownAt < one.GoneAt));
+    }
+
     // The member has reported that it does not know the event.
     private bool HasJoinedLater(PendingResults pending, ClusterMember member, EventReport report)
     {

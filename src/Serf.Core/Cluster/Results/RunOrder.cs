@@ -72,6 +72,20 @@ internal sealed class RunOrder
         }
     }
 
+    /// <summary>Asserts that the events of each name are few, and in order.</summary>
+    public void Verify()
+    {
+        foreach ((ByteString name, List<Place> places) in _byName)
+        {
+            Invariant.Holds(places.Count is > 0 and <= EventsPerNameMax);
+            for (int index = 0; index < places.Count; index++)
+            {
+                Invariant.Holds(places[index].Event.Name == name);
+                Invariant.Holds(index == 0 || !places[index].Event.IsBefore(places[index - 1].Event));
+            }
+        }
+    }
+
     /// <summary>One event in the order of its name.</summary>
     public sealed class Place(UserEvent userEvent)
     {

@@ -12,6 +12,7 @@ public sealed class EventOutcomeTests
     {
         EventOutcome outcome = new(Expectation.All);
         outcome.Add("a", new EventReport(state, []));
+        outcome.Verify();
         Assert.Equal(state == RunState.Ended, outcome.Verdict == OutcomeVerdict.Success);
     });
 
@@ -39,6 +40,7 @@ public sealed class EventOutcomeTests
             outcome.Add($"n{index}", new EventReport(state, []) { IsJob = word is "item" or "Queued" or "Taken" or "Elsewhere" });
         }
 
+        outcome.Verify();
         Assert.Equal(verdict, outcome.Verdict);
     }
 

@@ -291,6 +291,28 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
         Assert.Equal(failures[0], failures[1]);
     }
 
+    [Fact]
+    public void Verify_finds_the_end_of_a_retry_that_has_not_begun()
+    {
+        UserEvent deploy = Deliver("deploy", runCount: 1);
+        End(deploy, "script", Failure);
+        _store.Verify();
+
+        End(deploy, "script", isRepeat: true);
+
+        Assert.Throws<InvariantException>(_store.Verify);
+    }
+
+    [Fact]
+    public void Verify_finds_an_event_that_has_given_way_to_an_earlier_one()
+    {
+        (UserEvent older, UserEvent newer) = (Event("deploy", coalesce: true), Event("deploy", coalesce: true));
+        newer.Replacement = older;
+        _store.Merging(newer);
+
+        Assert.Throws<InvariantException>(_store.Verify);
+    }
+
     void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found) =>
         found(new(_handlerCount, 0, IsPending: false) { Commands = _commands });
 
@@ -350,6 +372,7 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
     {
         List<EventReport> reports = [];
         _store.Report(userEvent.Id, reports.Add);
+        _store.Verify();
         return Assert.Single(reports);
     }
 
@@ -357,6 +380,7 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
     {
         List<EventReport> reports = [];
         _store.Retry(userEvent.Id, new RetryRequest(number), reports.Add);
+        _store.Verify();
         return Assert.Single(reports);
     }
 }

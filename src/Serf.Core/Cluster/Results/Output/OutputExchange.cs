@@ -92,4 +92,12 @@ internal sealed class OutputExchange : NodePart
         _unread.RemoveRange(0, Math.Max(_unread.Count - FollowerCountMax, 0));
         _followers.RemoveAll(static follower => follower.IsOver);
     }
+
+    public override void Verify()
+    {
+        Responder.Verify();
+        Invariant.Holds(_followers.Count <= FollowerCountMax && _unread.Count <= FollowerCountMax);
+        Invariant.Holds(_unread.TrueForAll(static follower => follower.IsOver));
+        _followers.ForEach(static follower => follower.Verify());
+    }
 }

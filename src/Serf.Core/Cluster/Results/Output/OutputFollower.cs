@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
@@ -97,6 +98,7 @@ internal sealed class OutputFollower(
 
     public void Ended()
     {
+        Invariant.Holds(!_hasAllReports, "a watch ends once");
         _hasAllReports = true;
         foreach (OutputSource source in _open.ToArray())
         {
@@ -176,6 +178,30 @@ internal sealed class OutputFollower(
         {
             IsOver = true;
             sink.Ended();
+        }
+    }
+
+    public override void Verify()
+    {
+        Invariant.Holds(_open.Count == _sources.Values.Count(static source => !source.IsDone));
+        Invariant.Holds(
+            _sources.Values.All(static source => source.Held is null || source is { IsEnding: true, IsDone: false }),
+            "a last report waits only for the rest of its node's output");
+        foreach (OutputSource source in _open)
+        {
+            Invariant.Holds(!source.IsDone && _sources[source.Name] == source);
+            Invariant.Holds(!_hasAllReports || source.IsEnding, "after the last report, only rests are fetched");
+            bool hasRequest = source.AskAt != Instant.Never;
+            Invariant.Holds(hasRequest == (source.Token != 0 && !source.IsCalled), "an output has a request or a call");
+            Invariant.Holds(!hasRequest || DueAt != Instant.Never);
+        }
+
+        Invariant.Holds(_callCount is >= 0 and <= CallCountMax);
+        Invariant.Holds(_uncalled.All(static source => source.IsCalled));
+        Invariant.Holds(_open.Count(static source => source.IsCalled) <= _callCount + _uncalled.Count);
+        if (_hasAllReports && _open.Count == 0)
+        {
+            Invariant.Holds(IsOver || DueAt != Instant.Never, "the client is told of the end");
         }
     }
 

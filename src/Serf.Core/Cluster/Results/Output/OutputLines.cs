@@ -92,6 +92,9 @@ internal sealed class OutputLines(ILineSink sink, int sizeMax)
 
     public void EndAll() => _unfinished.Nodes.ForEach(End);
 
+    /// <inheritdoc cref="UnfinishedLines.Verify"/>
+    public void Verify() => _unfinished.Verify();
+
     private void Keep(string node, ReadOnlySpan<byte> bytes)
     {
         _unfinished.Add(node, bytes);

@@ -117,6 +117,14 @@ internal sealed class OutputResponder(
         _due.Clear();
     }
 
+    public override void Verify()
+    {
+        Invariant.Holds(_openSize is >= 0 and <= OpenSizeMax);
+        Invariant.Holds(_held.Count <= Limits.RunWatchCountMax);
+        Invariant.Holds(!_held.Exists(static request => request.IsImmediate), "a request for the rest is never held");
+        Invariant.Holds((_due.Count > 0) == (DueAt != Instant.Never), "a response is due while new output waits");
+    }
+
     private void Read(OutputRequest request, int size, Action<OutputPiece, Instant> found)
     {
         if (Node.Effects.Outputs is { } outputs)

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results.Output;
@@ -71,6 +72,13 @@ internal sealed class UnfinishedLines(int sizeMax)
 
         _taken.Write(end);
         return _taken.Written;
+    }
+
+    /// <summary>Recomputes the sizes, and asserts that the owner has kept to the limit.</summary>
+    public void Verify()
+    {
+        Invariant.Holds(Size == _lines.Values.Sum(static line => line.Size) && Size <= sizeMax);
+        Invariant.Holds(_lines.Values.All(static line => line.Blocks.Count == (line.Size + BlockSize - 1) / BlockSize));
     }
 
     private sealed class Line
