@@ -49,7 +49,7 @@ demo: out/serf ## start three local agents, send an event and show the handlers'
 run: out/serf ## build if needed and start an agent; ARGS= takes its flags
 	@exec out/serf agent $(ARGS)
 
-test: prerequisites-test ## run the unit tests, in about three minutes
+test: prerequisites-test ## run the unit tests, in up to five minutes on two slow cores
 	@sh build/test-units.sh 'Category!=Long'
 
 lint: prerequisites-test ## compile everything with the analyzers on
@@ -64,8 +64,9 @@ help: ## list the targets
 
 ##@ Before a merge; .ci/run runs these and installs what they need
 
-test-long: prerequisites-test ## run the unit tests that take long: simulations, fuzzing, soak tests and samples
-	@sh build/test-units.sh Category=Long
+# Under the JIT, each start of an agent takes a second or more of CPU time.
+test-long: prerequisites-test out/serf ## run the unit tests that take long: simulations, fuzzing, soak tests, samples and the library beside agents
+	@SERF_BINARY="$(CURDIR)/out/serf" sh build/test-units.sh Category=Long
 
 blackbox: prerequisites-test out/serf ## run the end-to-end tests, with HashiCorp Serf if it is installed
 	SERF_BINARY="$(CURDIR)/out/serf" sh build/test.sh tests/Serf.Blackbox.Tests
@@ -84,7 +85,7 @@ install-test: prerequisites-aot packages ## install the library's packages into 
 build: prerequisites-test ## compile everything, including the tests
 	dotnet build Serf.Native.sln $(QUIET)
 
-check: build lint test test-long aot blackbox ## run build, lint, test, test-long, aot and blackbox
+check: build lint test aot test-long blackbox ## run build, lint, test, aot, test-long and blackbox
 
 ##@ Install and package
 

@@ -24,6 +24,7 @@ public sealed class FailureTrialTests
     }
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(FailureKind.Loss)]
     [InlineData(FailureKind.Starved)]
     [InlineData(FailureKind.Pauses)]

@@ -14,6 +14,7 @@ public sealed class JobCostTests(ITestOutputHelper output)
     private const int WorkerCount = 29;
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Nine_distant_workers_finish_five_times_as_many_jobs_as_one()
     {
         double ratio = TimeOfBacklog(1) / TimeOfBacklog(9);
@@ -23,6 +24,7 @@ public sealed class JobCostTests(ITestOutputHelper output)
     }
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(2.0, 20, 135)]
     [InlineData(0.01, 500, 65)]
     public void A_job_takes_few_packets_among_thirty_nodes(double interval, int count, int packetCountMax)

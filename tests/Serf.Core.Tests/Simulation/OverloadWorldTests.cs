@@ -7,6 +7,7 @@ namespace Serf.Core.Tests.Simulation;
 public sealed class OverloadWorldTests
 {
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(0)]
     [InlineData(1)]
     public void An_overloaded_cluster_recovers_from_a_partition_with_few_connections(ulong seed) =>

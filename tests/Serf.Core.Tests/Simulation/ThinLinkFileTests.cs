@@ -26,6 +26,7 @@ public sealed class ThinLinkFileTests
     private List<Machine> Machines => Cluster.Machines;
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(5, 200_000, Thin, 0)]
     [InlineData(5, 200_000, Thin, 400)]
     [InlineData(20, 200_000, Thin, 40)]

@@ -11,6 +11,7 @@ using Xunit;
 
 namespace Serf.Library.Tests.Client;
 
+[Trait("Category", "Long")]
 public sealed class NativeAgentFaultTests() : AgentFaultTests(AgentProcess.Ours)
 {
     [Fact]
@@ -97,6 +98,7 @@ public sealed class NativeAgentFaultTests() : AgentFaultTests(AgentProcess.Ours)
     }
 }
 
+[Trait("Category", "Long")]
 public sealed class PeerAgentFaultTests() : AgentFaultTests(AgentProcess.Peer);
 
 /// <summary>A client whose agent dies, hangs or refuses it.</summary>

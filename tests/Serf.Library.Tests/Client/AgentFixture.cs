@@ -4,11 +4,13 @@ using System.Linq;
 using System.Threading.Tasks;
 using Serf.Library.Tests.Contract;
 using Serf.Native;
+using Xunit;
 
 namespace Serf.Library.Tests.Client;
 
 public sealed class NativeAgentContractTests() : ClusterContract(new AgentFixture(AgentProcess.Ours));
 
+[Trait("Category", "Long")]
 public sealed class PeerAgentContractTests() : ClusterContract(new AgentFixture(AgentProcess.Peer));
 
 /// <summary>Each member is an agent with a client.</summary>

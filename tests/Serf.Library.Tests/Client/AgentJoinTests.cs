@@ -8,6 +8,7 @@ using Xunit;
 namespace Serf.Library.Tests.Client;
 
 /// <summary>A hosted client whose agent is not in its cluster yet.</summary>
+[Trait("Category", "Long")]
 public sealed class AgentJoinTests : IAsyncDisposable
 {
     private readonly AgentFixture _fixture = new(AgentProcess.Ours);

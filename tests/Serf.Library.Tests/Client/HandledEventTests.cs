@@ -13,6 +13,7 @@ using Xunit;
 namespace Serf.Library.Tests.Client;
 
 /// <summary>Which of the events that a client receives become jobs when their name becomes a queue.</summary>
+[Trait("Category", "Long")]
 public sealed class HandledEventTests : IAsyncDisposable
 {
     private readonly AgentFixture _fixture = new(AgentProcess.Ours);

@@ -20,6 +20,7 @@ using Xunit;
 namespace Serf.Library.Tests.Client;
 
 /// <summary>Handlers for jobs, with real agents.</summary>
+[Trait("Category", "Long")]
 public sealed class JobTests : IAsyncDisposable
 {
     private static readonly TimeSpan _long = TimeSpan.FromMinutes(2);

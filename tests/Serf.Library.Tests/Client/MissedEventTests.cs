@@ -14,6 +14,7 @@ namespace Serf.Library.Tests.Client;
 /// A client whose agent has an event store. It reaches the agent through a link to the socket, so that a test can keep
 /// it away while another client sends events.
 /// </summary>
+[Trait("Category", "Long")]
 public sealed class MissedEventTests : IAsyncDisposable
 {
     private readonly AgentFixture _fixture = new(AgentProcess.Ours);

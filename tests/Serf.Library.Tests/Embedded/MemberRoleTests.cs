@@ -16,6 +16,7 @@ using Xunit;
 namespace Serf.Library.Tests.Embedded;
 
 /// <summary>An embedded node must not spoil what the agents of its cluster do.</summary>
+[Trait("Category", "Long")]
 public sealed class MemberRoleTests
 {
     [Fact]

@@ -11,6 +11,7 @@ using Xunit;
 
 namespace Serf.Library.Tests.Embedded;
 
+[Trait("Category", "Long")]
 public sealed class PeerClusterTests
 {
     [Fact]
@@ -56,6 +57,7 @@ public sealed class PeerClusterTests
 }
 
 /// <summary>The commands of an agent, with an embedded node in its cluster.</summary>
+[Trait("Category", "Long")]
 public sealed class MixedClusterTests
 {
     internal const string Key = "AQEBAQEBAQEBAQEBAQEBAQ==";

@@ -73,6 +73,7 @@ public sealed class NodeMailboxTests
     }
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(2, 1)]
     [InlineData(4, 4)]
     [InlineData(1024, 3)]

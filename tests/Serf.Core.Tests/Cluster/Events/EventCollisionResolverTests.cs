@@ -19,6 +19,7 @@ public class EventCollisionResolverTests
     private static readonly SerfOptions _options = ClusterWorld.Plain;
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(1, 2, 2, 0)]
     [InlineData(2, 5, 5, 0.2)]
     [InlineData(3, 5, 4, 0.4)]
@@ -60,6 +61,7 @@ public class EventCollisionResolverTests
     }
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(2, 200, 0.05)]
     [InlineData(2, 1000, 0.05)]
     [InlineData(3, 1000, 0.05)]
@@ -83,6 +85,7 @@ public class EventCollisionResolverTests
     }
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(3, 0, 2, 1)]
     [InlineData(3, 1, 2, 1)]
     [InlineData(3, 2, 2, 1)]

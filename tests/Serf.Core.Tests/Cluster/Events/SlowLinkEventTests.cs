@@ -55,6 +55,7 @@ public sealed class SlowLinkEventTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_join_keeps_the_missed_events_although_a_shorter_state_has_arrived_first()
     {
         Trial trial = new(bitRate: 1e6);

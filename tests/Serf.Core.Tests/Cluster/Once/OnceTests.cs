@@ -145,6 +145,7 @@ public sealed class OnceTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_call_needs_no_more_packets_in_a_large_cluster()
     {
         Machine caller = Form(80)[^1];

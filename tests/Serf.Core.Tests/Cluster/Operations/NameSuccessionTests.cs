@@ -43,6 +43,7 @@ public sealed class NameSuccessionTests
     }
 
     [Theory]
+    [Trait("Category", "Long")]
     [MemberData(nameof(Renames))]
     public void No_member_or_voter_of_the_old_name_remains_and_keys_stay_taken(
         int size, int renamedCount, Ending ending, bool moves)

@@ -13,6 +13,7 @@ namespace Serf.Core.Tests.Cluster.Reconnect;
 public sealed class ClusterReturnTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void Everybody_hears_of_the_other_half_soon_after_the_first_exchange()
     {
         List<double> times = [];
@@ -91,6 +92,7 @@ public sealed class ClusterReturnTests
     }
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(60, 6)]
     [InlineData(300, 15)]
     public void Whoever_failed_is_found_soon_after_its_return(double secondsAway, double secondsMax)

@@ -90,6 +90,7 @@ public class DamagedStoreTests
     }
 
     [Theory]
+    [Trait("Category", "Long")]
     [MemberData(nameof(Faults))]
     public void Events_that_nobody_has_any_more_leave_the_others_where_they_are(int which, string fault)
     {

@@ -125,6 +125,7 @@ public class ReorderBufferTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void After_a_restart_the_store_shows_whether_the_previous_event_came()
     {
         Begin(3, 47);
@@ -153,6 +154,7 @@ public class ReorderBufferTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void After_a_restart_a_sender_that_was_silent_for_long_is_heard_at_once()
     {
         Begin(3, 48);

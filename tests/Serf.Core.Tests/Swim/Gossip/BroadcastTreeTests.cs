@@ -14,6 +14,7 @@ namespace Serf.Core.Tests.Swim.Gossip;
 public sealed class BroadcastTreeTests(ITestOutputHelper output)
 {
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(5)]
     [InlineData(30)]
     [InlineData(70)]
@@ -34,6 +35,7 @@ public sealed class BroadcastTreeTests(ITestOutputHelper output)
     }
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(5, 0.05, 0.01)]
     [InlineData(5, 0.4, 0.5)]
     [InlineData(30, 0.05, 0.01)]

@@ -56,13 +56,13 @@ public sealed class HintTests : IDisposable
     }
 
     [Theory]
-    [InlineData("query -tag=role=web", "web", "web")]
+    [InlineData("query -timeout=100ms -tag=role=web", "web", "web")]
     [InlineData("event -tag=role=web", "web", "web")]
     [InlineData("event -wait -tag=role=db|web", "db|web", "(db|web)")]
     [InlineData("event -batch=1 -tag=role=web", "web", "web")]
-    [InlineData("query -tag=role=^web", null, null)]
-    [InlineData("query -tag=role=web.*", null, null)]
-    [InlineData("query -tag=role=web -node=m1", null, null)]
+    [InlineData("query -timeout=100ms -tag=role=^web", null, null)]
+    [InlineData("query -timeout=100ms -tag=role=web.*", null, null)]
+    [InlineData("query -timeout=100ms -tag=role=web -node=m1", null, null)]
     public void A_tag_filter_that_selects_a_longer_value_says_it(string command, string? pattern, string? exact)
     {
         _server.AddMember("m3", 3, MemberStatus.Alive, ("role", "webmail"));

@@ -88,6 +88,7 @@ public sealed class RpcServerTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_refused_client_that_goes_on_sending_holds_up_nobody()
     {
         using Socket refused = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -248,6 +249,7 @@ public sealed class RpcServerTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Stopping_writes_what_is_queued_and_closes()
     {
         using Client client = new(_server.Address);
