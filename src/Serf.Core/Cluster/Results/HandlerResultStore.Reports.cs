@@ -72,7 +72,8 @@ internal sealed partial class HandlerResultStore
     private static EventReport WithReplacement(
         EventId newerId, EventReport own, EventReport newer, EventHandling handling) => newer with
         {
-            ReplacedBy = newerId,
+            // The newer event may have been replaced in turn. The report names the one whose runs it has.
+            ReplacedBy = newer.ReplacedBy ?? newerId,
             Target = own.Target,
             HasFiles = own.HasFiles || newer.HasFiles,
             HasRunJob = own.HasRunJob,

@@ -271,6 +271,19 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
     }
 
     [Fact]
+    public void After_two_replacements_the_report_names_the_event_whose_runs_it_has()
+    {
+        (UserEvent first, UserEvent second) = (Event("deploy", coalesce: true), Event("deploy", coalesce: true));
+        UserEvent third = Deliver("deploy", runCount: 1, coalesce: true);
+        End(third, "script");
+        (first.Replacement, second.Replacement) = (second, third);
+        _store.Merging(first);
+        _store.Merging(second);
+
+        Assert.Equal((third.Id, true), (Report(first).ReplacedBy, Report(first).IsSuccess));
+    }
+
+    [Fact]
     public void A_probe_reports_the_same_of_two_simultaneous_events_in_either_order_of_arrival()
     {
         ByteString name = ByteString.FromText("deploy");
