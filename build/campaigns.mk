@@ -69,11 +69,12 @@ fuzz: prerequisites-test ## fuzz one target, or all in turn: TARGET= SECONDS=60 
 
 ##@ Real agents under faults; these take minutes, and most need root
 
-upgrade-test: prerequisites-partition artifacts/releases/1.12.33 artifacts/releases/1.18.0 $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of earlier releases, and roll them back; needs the Git history
+upgrade-test: prerequisites-partition artifacts/releases/1.12.33 artifacts/releases/1.18.0 artifacts/releases/1.19.0 $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of earlier releases, and roll them back; needs the Git history
 	sh build/isolated.sh sh tests/system/upgrade/run.sh '$(or $(SERF_BINARY),out/serf)' $(filter artifacts/releases/%,$^)
 
 COMMIT_1.12.33 := 026319d8
 COMMIT_1.18.0 := bdf2613d
+COMMIT_1.19.0 := 864c7b32
 artifacts/releases/%:
 	@sh build/release.sh $(COMMIT_$*) $* $@
 

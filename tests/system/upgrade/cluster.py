@@ -24,14 +24,18 @@ class Program:
         self.path = Path(path).resolve()
         version = run(self.path, "version")
         self.release = re.search(r"Serf\.Native (\d+\.\d+\.\d+)", version)[1]
-        # Release 1.18 has brought `serf init`, files and agreed voters.
-        self.is_at_least_118 = [int(number) for number in self.release.split(".")] >= [1, 18]
+        number = [int(part) for part in self.release.split(".")]
+        # Release 1.18 has brought `serf init`, files and agreed voters. The new one shares no work with those before.
+        self.is_supported = number >= [1, 18]
+        self.knows_lifetimes = number >= [1, 19]
 
 
 class Node(Agent):
     def __init__(self, root: Path, number: int, program: Program):
         self.binary = root / f"n{number}.serf"
         super().__init__(self.binary, f"n{number}", f"127.0.41.{number}", root)
+        self.is_worker = True
+        self.has_store = True
         self.install(program)
 
     def __str__(self) -> str:
@@ -70,6 +74,7 @@ class Cluster:
     def __init__(self, root: Path, count: int, program: Program):
         self.root = root
         self.nodes = [Node(root, number, program) for number in range(1, count + 1)]
+        self.nodes[-1].is_worker = False
 
     def set_up(self) -> None:
         """All nodes have handlers for events and files. All but the last are workers."""
@@ -80,10 +85,10 @@ class Cluster:
         key = first.run("keygen").strip()
         for node in self.nodes:
             handlers = [f"user:event={script} event", f"user:file={script} file", "user:probe=true"]
-            if node is not self.nodes[-1]:
+            if node.is_worker:
                 handlers.append(f"one:job={script} job")
             flags = [f"-event-handler={handler}" for handler in handlers]
-            if not node.program.is_at_least_118:
+            if not node.program.is_supported:
                 self._configure_by_hand(node, handlers, key)
             elif node is first:
                 node.init(*flags)
@@ -103,7 +108,7 @@ class Cluster:
             "encrypt_key": key,
             "rpc_addr": node.rpc_address,
             "event_handlers": handlers,
-            "event_store": f"{node.directory}/events",
+            "event_store": f"{node.directory}/events" if node.has_store else "",
             "snapshot_path": f"{node.directory}/snapshot",
             "retry_join": [other.host for other in self.nodes if other is not node],
             "retry_interval": "1s",

@@ -28,6 +28,10 @@ class Ledger:
             self.accepted["once"] += exit_code == 0
             self._calls.append((key, node, exit_code))
 
+    def count(self, kind: str, node: str) -> int:
+        """The runs on a node so far."""
+        return sum(line[0] == kind and line[2] == node for line in self._lines())
+
     def missing(self) -> list[tuple[str, str, str]]:
         with self._lock:
             owed = set(self._owed)

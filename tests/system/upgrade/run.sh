@@ -1,5 +1,5 @@
 #!/bin/sh
-# run.sh PROGRAM EARLIER...: runs scenario.py and invites.py for each earlier program, as a user other than root.
+# run.sh PROGRAM EARLIER...: runs the scenarios for each earlier program, as a user other than root.
 set -eu
 
 # That user may not be able to read the source tree.
@@ -25,7 +25,7 @@ for earlier; do
     rm -f "$work/old"
     cp "$earlier" "$work/old"
     chmod a+rx "$work"/*
-    for script in scenario.py invites.py; do
+    for script in scenario.py invites.py outdated.py; do
         # Unquoted on purpose, for word splitting.
         (cd "$work" && HOME=$work $user python3 -Bu $script old new) || status=1
     done

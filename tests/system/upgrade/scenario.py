@@ -9,6 +9,7 @@ from pathlib import Path
 from cluster import Cluster, Node, Program
 from harness import Failure, holds_within, kill, wait_for
 from ledger import Ledger
+from outdated import check_pause, check_targets
 from workload import Workload
 
 NODE_COUNT = 4
@@ -33,7 +34,7 @@ class Scenario:
             self.cluster.set_up()
             self.check_service()
             for node in self.nodes:
-                self.workload.expect_files(node, self.old.is_at_least_118)
+                self.workload.expect_files(node, self.old.is_supported)
             self.workload.start()
             self.replace_all("upgrade", self.nodes, self.new)
             self.replace_all("rollback of most nodes", self.nodes[1:], self.old)
@@ -69,26 +70,46 @@ class Scenario:
         node.stop()
         if not is_rollback:
             self.workload.expect_files(node, True)
-        elif not program.is_at_least_118:
+        elif not program.is_supported:
             node.delete_files_and_output()
 
         # It must fetch what it misses now.
         for other in self.nodes:
             if other is not node and not (self.workload.send_event(other) and self.workload.send_job(other)):
                 raise Failure(f"{other.name} refuses work while {node.name} is down")
+        if not is_rollback and not self.old.is_supported:
+            # Its leave does not say whether it returns, so the upgraded nodes go on waiting for it.
+            for other in self.nodes:
+                if other is not node and other.program is self.new:
+                    check_pause(other, node, self.ledger)
         time.sleep(1)
         node.start()
         self.cluster.await_agreement()
-        self.workload.expect_files(node, program.is_at_least_118)
+        self.workload.expect_files(node, program.is_supported)
 
     def check_service(self) -> None:
-        """Each mix of releases does all that its oldest release can do."""
+        """Releases that share work do all that the older one can do."""
         self.cluster.await_agreement()
+        outdated = [node for node in self.nodes if not node.program.is_supported]
+        if 0 < len(outdated) < NODE_COUNT:
+            self.check_beside(outdated)
+            return
+
         for node in self.nodes:
             node.run("event", "-coalesce=false", "-wait=30s", f"-expect={NODE_COUNT}", "probe", node.name)
-            if all(one.program.is_at_least_118 for one in self.nodes) and not self.workload.send_file(node):
+            if not outdated and not self.workload.send_file(node):
                 raise Failure(f"{node.name} refuses a file")
         wait_for("a new key of `serf once` runs", self.workload.race, 30)
+
+    def check_beside(self, outdated: list[Node]) -> None:
+        """The upgraded nodes wait for those with release 1.12, which go on deciding keys if they are a majority."""
+        upgraded = [node for node in self.nodes if node not in outdated]
+        for node in upgraded:
+            check_pause(node, outdated[0], self.ledger)
+            check_targets(node)
+            node.run("event", "-coalesce=false", "-wait=30s", f"-expect={len(upgraded)}", "probe", node.name)
+        if len(outdated) > NODE_COUNT / 2:
+            wait_for("a new key of `serf once` runs", self.workload.race, 30)
 
     def await_work(self) -> list[str]:
         """Returns the accepted work that does not run."""
