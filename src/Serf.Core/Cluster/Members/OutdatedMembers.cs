@@ -37,15 +37,8 @@ internal sealed class OutdatedMembers(NodeContext node, IMemberView members, Abs
     /// <summary>The members that may yet turn out to block.</summary>
     public IReadOnlyCollection<ByteString> Unchecked => _unchecked;
 
-    /// <summary>What this node waits for, beginning with the word "until"; null if no member blocks.</summary>
-    public string? Obstacle => _blocking.Count switch
-    {
-        0 => null,
-        1 => $"until {_blocking.Min} is upgraded from Serf.Native 1.12, or stopped and removed with "
-            + $"'serf force-leave {_blocking.Min}'",
-        _ => $"until {_blocking.Min} and {_blocking.Count - 1} more are upgraded from Serf.Native 1.12, or stopped "
-            + "and removed with 'serf force-leave NAME'",
-    };
+    /// <summary>What this node waits for, beginning with the word "until"; null if it waits for no member.</summary>
+    public string? Obstacle => _blocking.Count == 0 ? null : Describe([.. _blocking.Where(IsInCluster)]);
 
     public bool Blocks(ByteString name) => _blocking.Contains(name);
 
@@ -107,6 +100,20 @@ internal sealed class OutdatedMembers(NodeContext node, IMemberView members, Abs
         DueAt = _blocking.Count + _unchecked.Count > 0 ? now + _interval : Instant.Never;
     }
 
+    private static string? Describe(List<ByteString> names) => names switch
+    {
+        [] => null,
+        [{ } only] => $"until {only} is upgraded from Serf.Native 1.12, or stopped and removed with "
+            + $"'serf force-leave {only}'",
+        _ => $"until {names[0]} and {names.Count - 1} more are upgraded from Serf.Native 1.12, or stopped and removed "
+            + "with 'serf force-leave NAME'",
+    };
+
+    // A name that only the file of votes has may be long gone. It holds up nothing but the first set of voters.
+    private bool IsInCluster(ByteString name) =>
+        members.Find(name.Span) is not null || absent.Of(name, Node.Swim.Now) == Presence.Expected
+        || absent.Intents.TryGet(name, IntentKind.Leave, out _);
+
     private bool IsGone(ByteString name, Instant now)
     {
         if (members.Find(name.Span) is { } member)
@@ -164,12 +171,12 @@ internal sealed class OutdatedMembers(NodeContext node, IMemberView members, Abs
             _isLogged = false;
             Node.Log.Write(LogLevel.Info, "serf: No member blocks 'serf once' and the workers any more");
         }
-        else if (!_isLogged && _blocking.Any(IsCertain))
+
+        bool isCertain = now >= _startedAt + _joinTime || _blocking.Any(name => members.Find(name.Span) is not null);
+        if (!_isLogged && isCertain && Obstacle is { } obstacle)
         {
             _isLogged = true;
-            Node.Log.Write(LogLevel.Warn, $"serf: 'serf once' and the workers of this node are paused {Obstacle}");
+            Node.Log.Write(LogLevel.Warn, $"serf: 'serf once' and the workers of this node are paused {obstacle}");
         }
-
-        bool IsCertain(ByteString name) => members.Find(name.Span) is not null || now >= _startedAt + _joinTime;
     }
 }

@@ -191,7 +191,7 @@ public sealed class AbsentMembersTests
         Assert.Equal(500UL, Machines[0].Agent!.Host.Serf.ClockTimes.Event);
     }
 
-    private void Form(NodeLifetime lifetime, Action<Machine>? changeFirst = null)
+    private void Form(NodeLifetime lifetime)
     {
         while (Machines.Count < Count)
         {
@@ -199,7 +199,6 @@ public sealed class AbsentMembersTests
         }
 
         Last.Lifetime = lifetime;
-        changeFirst?.Invoke(Machines[0]);
         _cluster.Form(Count);
         _cluster.Run(3);
     }

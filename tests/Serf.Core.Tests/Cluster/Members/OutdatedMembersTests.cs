@@ -117,17 +117,43 @@ public sealed class OutdatedMembersTests
     }
 
     [Fact]
-    public void A_store_from_release_1_12_waits_for_its_peer_and_keeps_its_keys()
+    public void A_peer_that_only_the_votes_of_release_1_12_name_holds_up_keys_but_no_jobs()
     {
-        _worker.Votes.Content = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes"));
+        InheritVotes();
         _worker.Start();
-        _cluster.Run(20);
-        Assert.Contains("until n1 is upgraded", Call("done"), StringComparison.Ordinal);
+        _cluster.Run(70);
+        _ = SendJob();
+
+        Assert.Single(_worker.Runs);
+        Assert.Equal("NoMajority", Call("key"));
 
         StartAll();
 
         Assert.Equal(("Taken", "Won"), (Call("done"), Call("key")));
     }
+
+    [Fact]
+    public void Such_a_peer_blocks_if_the_cluster_expects_it()
+    {
+        (Machine peer, Machine other) = (_cluster.Machines[1], _cluster.Add());
+        peer.Start();
+        other.Start();
+        other.Join([peer]);
+        _cluster.Run(5);
+        peer.Kill();
+        _cluster.Run(60);
+
+        InheritVotes();
+        _worker.Start();
+        _worker.Join([other]);
+        _cluster.Run(20);
+
+        Assert.Contains("until n1 is upgraded", Call("key"), StringComparison.Ordinal);
+    }
+
+    // The file names n1, and has the key "done".
+    private void InheritVotes() =>
+        _worker.Votes.Content = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes"));
 
     private Machine AddOld(Machine machine)
     {

@@ -334,12 +334,9 @@ public sealed class ResultCollectorTests
 
         public bool HasEnded { get; private set; }
 
-        public bool HasFailure { get; private set; }
-
         public void Reported(ByteString node, EventReport report)
         {
             _states[node.ToString()] = report.State;
-            HasFailure |= report.Outcome == NodeOutcome.Failed;
         }
 
         public void Ended() => HasEnded = true;
