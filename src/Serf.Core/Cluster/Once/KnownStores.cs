@@ -27,8 +27,8 @@ internal sealed class KnownStores(
         }
         else if (member.Status != MemberStatus.Failed)
         {
-            bool hasLeft = isReaped || (member.Status == MemberStatus.Left && absent.Of(member) == Presence.Gone);
-            Set(member.Name, member.SharesWork && !hasLeft);
+            bool isGone = member.Status == MemberStatus.Left && absent.Of(member) == Presence.Gone;
+            Set(member.Name, member.SharesWork && !isReaped && !isGone);
         }
         else if (member.Lifetime == NodeLifetime.Ephemeral && absent.Of(member) == Presence.Gone)
         {

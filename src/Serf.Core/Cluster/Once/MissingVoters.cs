@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -28,7 +29,7 @@ internal sealed class MissingVoters(
             return stores.Missing();
         }
 
-        List<Voter> lost = [.. Array.FindAll(set.Voters, voter => IsAbsent(voter.Name, now) || HasLostVotes(voter))];
+        List<Voter> lost = [.. set.Voters.Where(voter => IsAbsent(voter.Name, now) || HasLostVotes(voter))];
         return set.Voters.Length - lost.Count < VoterSet.MajorityOf(set.Voters.Length)
             ? lost.ConvertAll(static voter => voter.Name)
             : [];
@@ -44,9 +45,8 @@ internal sealed class MissingVoters(
             MemberInfo info = peers.Find(name)?.Info ?? absent.InfoOf(name, now);
             if (IsAbsent(name, now) && info.Since > 0 && facts.Count < ShownNameCountMax)
             {
-                string verb = info.Status == MemberStatus.Failed ? "failed" : info.IsExpected ? "stopped" : "left";
                 TimeSpan age = TimeSpan.FromSeconds(Math.Max((node.WallTime - info.Since) / 1000, 1));
-                facts.Add($"{name} {verb} {GoDuration.ToText(age)} ago");
+                facts.Add($"{name} {VerbOf(info)} {GoDuration.ToText(age)} ago");
                 mayReturn |= !absent.IsRetired(name);
             }
             else if (IsAbsent(name, now) && absent.IsRetired(name) && facts.Count < ShownNameCountMax)
@@ -55,14 +55,36 @@ internal sealed class MissingVoters(
             }
         }
 
+        string text = facts.Count > 0 ? ". " + string.Join(", ", facts) : "";
+        if (!mayReturn)
+        {
+            return text;
+        }
+
         List<ByteString> startable = names.FindAll(name => IsAbsent(name, now) && !absent.IsRetired(name));
-        return (facts.Count > 0 ? ". " + string.Join(", ", facts) : "")
-            + (mayReturn ? $". Start {(startable.Count == names.Count ? "them" : Names(startable))} again" : "");
+        return $"{text}. Start {(startable.Count == names.Count ? "them" : Names(startable))} again";
+    }
+
+    private static string VerbOf(MemberInfo info)
+    {
+        if (info.Status == MemberStatus.Failed)
+        {
+            return "failed";
+        }
+
+        return info.IsExpected ? "stopped" : "left";
     }
 
     private bool IsAbsent(ByteString name, Instant now) =>
         name != node.Name && absent.Of(name, now) != Presence.Present;
 
-    private bool HasLostVotes(Voter voter) =>
-        (voter.Name == node.Name ? store.Id : peers.StatusOf(voter.Name)?.Id ?? voter.Id) != voter.Id;
+    private bool HasLostVotes(Voter voter)
+    {
+        if (voter.Name == node.Name)
+        {
+            return store.Id != voter.Id;
+        }
+
+        return peers.StatusOf(voter.Name) is { } status && status.Id != voter.Id;
+    }
 }

@@ -53,8 +53,12 @@ internal sealed class OnceCoordinator : NodePart
             return;
         }
 
-        store.IsNew |= store is { Id: 0, IsInherited: false, Set: null };
-        store.Id = store.Id != 0 ? store.Id : node.Random.NextUInt64() | 1;
+        if (store.Id == 0)
+        {
+            store.IsNew |= store is { IsInherited: false, Set: null };
+            store.Id = node.Random.NextUInt64() | 1;
+        }
+
         KnownStores stores = new(node, store, members, absent, outdated);
         store.Voters.Where(store.IsEarlier).ToList().ForEach(outdated.Recall);
         outdated.OnChanged = OnOutdatedChanged;
@@ -87,10 +91,7 @@ internal sealed class OnceCoordinator : NodePart
     {
         get
         {
-            Instant next = _voting?.Store is not { } store ? Instant.Never
-                : store.Error is not null ? _savedAt + _retryInterval
-                : store.Count > 0 ? _savedAt + _clockInterval
-                : Instant.Never;
+            Instant next = SaveAt;
             foreach (NodePart part in _parts)
             {
                 next = Instant.Min(next, part.Deadline);
@@ -103,19 +104,33 @@ internal sealed class OnceCoordinator : NodePart
     // Other members see the release only in this node's metadata.
     private bool Agrees => _peers.Find(Node.Name) is { SharesWork: true };
 
+    private Instant SaveAt => _voting?.Store switch
+    {
+        { Error: not null } => _savedAt + _retryInterval,
+        { Count: > 0 } => _savedAt + _clockInterval,
+        _ => Instant.Never,
+    };
+
     /// <summary>The section <c>once</c> of <c>serf info</c>; empty if there is nothing to say.</summary>
     public List<KeyValuePair<string, string>> Stats()
     {
-        List<ByteString> missing = _voting?.Store is { Set: null } or { HasEarlierVoters: true }
-            ? _voting!.Stores.Missing()
-            : [];
-        missing.Sort(static (left, right) => left.CompareTo(right));
-        List<KeyValuePair<string, string>> stats = missing is [{ } first, ..]
-                ? [new("voters", $"not agreed, until {first} is upgraded, back or removed")]
-            : _voting?.Store is { Set: { } set } store
-                ? [new("epoch", $"{set.Epoch}"), new("keys", $"{store.Count}"), new("voters", $"{set}")]
-            : [];
-        if (_voting?.Missing.Blocking(Node.Swim.Now) is [_, ..] blocking)
+        List<KeyValuePair<string, string>> stats = [];
+        if (_voting?.Store is not { } store)
+        {
+            return stats;
+        }
+
+        List<ByteString> missing = store.Set is null || store.HasEarlierVoters ? _voting.Stores.Missing() : [];
+        if (missing.Count > 0)
+        {
+            stats.Add(new("voters", $"not agreed, until {missing.Min()} is upgraded, back or removed"));
+        }
+        else if (store.Set is { } set)
+        {
+            stats.AddRange([new("epoch", $"{set.Epoch}"), new("keys", $"{store.Count}"), new("voters", $"{set}")]);
+        }
+
+        if (_voting.Missing.Blocking(Node.Swim.Now) is [_, ..] blocking)
         {
             stats.Add(new("missing_voters", MissingVoters.Names(blocking)));
         }
@@ -126,8 +141,12 @@ internal sealed class OnceCoordinator : NodePart
     /// <summary>A member has changed. This is first called for the node itself, at its start.</summary>
     public void OnMemberChanged(SerfEventKind kind, ClusterMember member, Instant now)
     {
-        (_runs.StartedAt, _savedAt) =
-            _runs.StartedAt == Instant.Never ? (now, now) : (_runs.StartedAt, _savedAt);
+        if (_runs.StartedAt == Instant.Never)
+        {
+            _runs.StartedAt = now;
+            _savedAt = now;
+        }
+
         if (kind is SerfEventKind.MemberJoin or SerfEventKind.MemberReap)
         {
             _peers.Forget(member.Name);
@@ -176,9 +195,10 @@ internal sealed class OnceCoordinator : NodePart
         if (_voting is null)
         {
             onCompleted(now);
+            return;
         }
 
-        _voting?.Handover.Begin(onCompleted, now);
+        _voting.Handover.Begin(onCompleted, now);
     }
 
     /// <returns>Null, or the reason why the call was refused. The client gets no result then.</returns>
@@ -205,18 +225,26 @@ internal sealed class OnceCoordinator : NodePart
         in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere,
         Instant now)
     {
-        string? error = ErrorOf(parameters)
-            ?? (ticket.Instance is < 0 or > InstanceCountMax ? "no such run" : null);
-        if (error is null && state == OnceRunState.Running)
+        if (ErrorOf(parameters) is { } error)
+        {
+            return error;
+        }
+
+        if (ticket.Instance is < 0 or > InstanceCountMax)
+        {
+            return "no such run";
+        }
+
+        if (state == OnceRunState.Running)
         {
             _runs.Resume(parameters, ticket, isThere, now);
         }
-        else if (error is null)
+        else
         {
             _runs.End(parameters, ticket, hasStarted: state != OnceRunState.Released, detail, now);
         }
 
-        return error;
+        return null;
     }
 
     /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
@@ -324,16 +352,40 @@ internal sealed class OnceCoordinator : NodePart
         return _outdated.Obstacle is { } obstacle ? EventRejection.Invalid($"'serf once' is paused {obstacle}") : null;
     }
 
-    private string? ErrorOf(in OnceParameters parameters) => _voting is null ? NoStore
-        : !_peers.Find(Node.Name)!.SharesWork
-            ? "the agent cannot vote: disable_eager_gossip is set, or its tags are too long"
-        : parameters.Key.Length is 0 or > Limits.OnceKeySizeMax ? $"a key has 1 to {Limits.OnceKeySizeMax} bytes"
-        : parameters.NameSize < 0 || parameters.NameSize > parameters.Key.Length ? "the name is not a part of the key"
-        : parameters.Timeout <= TimeSpan.Zero || parameters.Timeout.TotalSeconds > Limits.OnceWaitSecondsMax
-            ? "the timeout must be above 0 and at most 1h"
-        : parameters.Keep <= TimeSpan.Zero || parameters.Keep.TotalSeconds > KeepSecondsMax
-            ? "a key is kept for more than 0 and at most 87600h"
-        : null;
+    private string? ErrorOf(in OnceParameters parameters)
+    {
+        if (_voting is null)
+        {
+            return NoStore;
+        }
+
+        if (!_peers.Find(Node.Name)!.SharesWork)
+        {
+            return "the agent cannot vote: disable_eager_gossip is set, or its tags are too long";
+        }
+
+        if (parameters.Key.Length is 0 or > Limits.OnceKeySizeMax)
+        {
+            return $"a key has 1 to {Limits.OnceKeySizeMax} bytes";
+        }
+
+        if (parameters.NameSize < 0 || parameters.NameSize > parameters.Key.Length)
+        {
+            return "the name is not a part of the key";
+        }
+
+        if (parameters.Timeout <= TimeSpan.Zero || parameters.Timeout.TotalSeconds > Limits.OnceWaitSecondsMax)
+        {
+            return "the timeout must be above 0 and at most 1h";
+        }
+
+        if (parameters.Keep <= TimeSpan.Zero || parameters.Keep.TotalSeconds > KeepSecondsMax)
+        {
+            return "a key is kept for more than 0 and at most 87600h";
+        }
+
+        return null;
+    }
 
     private void OnOutdatedChanged(ByteString name, Instant now)
     {

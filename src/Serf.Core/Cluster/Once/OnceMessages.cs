@@ -153,6 +153,9 @@ internal sealed record VoterStatus(ulong Id, ulong ReadyEpoch, VoterTraits Trait
 
     public bool Has(VoterTraits trait) => (Traits & trait) != 0;
 
+    /// <summary>The node knows this set as the latest, and has fetched the votes for it.</summary>
+    public bool IsReadyIn(VoterSet set) => Set?.Stamp == set.Stamp && ReadyEpoch == set.Epoch;
+
     internal static VoterStatus Read(ref VarintReader parts) =>
         new(parts.Number(), parts.Number(), (VoterTraits)parts.Number(int.MaxValue),
             VoterSet.Read(ref parts));

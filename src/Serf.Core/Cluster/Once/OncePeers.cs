@@ -78,10 +78,15 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
     }
 
     /// <param name="since">Earlier requests do not count.</param>
-    public bool IsSilent(ByteString name, Instant since, Instant now) =>
-        _requests.GetValueOrDefault(name) is { } request
-            ? request.SendCount >= SilentRequestCount && Instant.Max(since, request.Since) + PatienceWith(name) <= now
-            : since + PatienceWith(name) <= now;
+    public bool IsSilent(ByteString name, Instant since, Instant now)
+    {
+        if (_requests.GetValueOrDefault(name) is not { } request)
+        {
+            return since + PatienceWith(name) <= now;
+        }
+
+        return request.SendCount >= SilentRequestCount && Instant.Max(since, request.Since) + PatienceWith(name) <= now;
+    }
 
     public void Record(ByteString name, VoterStatus status, Instant now)
     {
@@ -122,9 +127,14 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
 
         sender.Send(member, message, now);
 
+        // A call would gain nothing for this node itself, or for a request that wants no answer.
+        if (name == node.Name || message is BallotRequest { Token: 0 })
+        {
+            return true;
+        }
+
         // Each phase of a ballot begins with a first attempt, and none would outlast the wait for a packet.
-        if ((attempt > 0 || member.Status == MemberStatus.Alive) && name != node.Name
-            && message is not BallotRequest { Token: 0 })
+        if (attempt > 0 || member.Status == MemberStatus.Alive)
         {
             sender.CallIfSilent(member, message, (message as BallotRequest)?.Token ?? 0, now);
         }

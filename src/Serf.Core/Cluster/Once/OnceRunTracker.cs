@@ -61,9 +61,13 @@ internal sealed class OnceRunTracker(
             return result with { Ticket = ticket };
         }
 
+        if (result.Outcome == OnceOutcome.Won || store?.Set is null)
+        {
+            return result;
+        }
+
         // The call may be chosen although it has given up.
-        if (result.Outcome != OnceOutcome.Won && store?.Set is not null
-            && (call.Wanted.Winner.Call == ticket.Call || result.Outcome == OnceOutcome.Busy))
+        if (call.Wanted.Winner.Call == ticket.Call || result.Outcome == OnceOutcome.Busy)
         {
             string text =
                 result.Outcome == OnceOutcome.Busy ? $"skipped on {Node.Name}: {result.Detail}" : "";
@@ -103,10 +107,14 @@ internal sealed class OnceRunTracker(
     public bool? IsRunning(OpenRun run, Instant since, bool asks, Instant now)
     {
         ClusterMember? member = members.Find(run.Winner.Node.Span);
-        if (_responses.TryGetValue(run.Winner.Call, out (bool IsRunning, Instant At) response)
-            && (!response.IsRunning || response.At >= since))
+        if (HasEnded(run.Winner.Call))
         {
-            return response.IsRunning;
+            return false;
+        }
+
+        if (_responses.TryGetValue(run.Winner.Call, out (bool IsRunning, Instant At) response) && response.At >= since)
+        {
+            return true;
         }
 
         if (!OncePeers.IsLive(member))
@@ -115,7 +123,8 @@ internal sealed class OnceRunTracker(
             return member is null && now < StartedAt + _reconnectTime ? null : false;
         }
 
-        if (_asked.Add(run.Winner.Call ^ (ulong)since.Nanoseconds) || asks)
+        bool isFirstQuestion = _asked.Add(run.Winner.Call ^ (ulong)since.Nanoseconds);
+        if (isFirstQuestion || asks)
         {
             peers.Send(member!.Name, new OnceRunUpdate(OnceRunState.Request, run.Winner.Call, run.Key, default), now);
         }
@@ -144,7 +153,12 @@ internal sealed class OnceRunTracker(
                 update.Key, update.Call, update.State == OnceRunState.Ended ? WinnerState.Ended : WinnerState.Released);
         }
 
-        if (!update.Text.IsEmpty && _recorded.Add(update.Call + (ulong)update.State))
+        if (update.Text.IsEmpty)
+        {
+            return;
+        }
+
+        if (_recorded.Add(update.Call + (ulong)update.State))
         {
             Node.Effects.Audit(
                 new HistoryEntry(
@@ -158,7 +172,11 @@ internal sealed class OnceRunTracker(
         {
             _updates.Remove(due);
             Instant next = now + Node.Requests.RetryDelay(default, due.SendCount);
-            _updates.AddRange(due.SendCount + 1 < SendCount ? [(due.Update, due.SendCount + 1, next)] : []);
+            if (due.SendCount + 1 < SendCount)
+            {
+                _updates.Add((due.Update, due.SendCount + 1, next));
+            }
+
             ReceiversOf(due.Update).ForEach(name => peers.Send(name, due.Update, now));
         }
 

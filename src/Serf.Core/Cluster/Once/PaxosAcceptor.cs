@@ -14,15 +14,20 @@ internal sealed class PaxosAcceptor(
     /// <param name="call">Null if the request has come in a packet.</param>
     public void HandleBallot(BallotRequest request, ClusterMember from, IncomingCall? call, Instant now)
     {
-        // A final winner holds in all sets of its lineage.
-        bool isFinal = request.Wanted.IsFinal && !request.Key.IsEmpty;
-        bool isCurrent = request.Stamp == store.Set?.Stamp && gossip.Votes;
-        if (request.Stamp != store.Set?.Stamp || !store.Set.Has(gossip.Self) || (call is not null && !isCurrent))
+        bool isSameSet = request.Stamp == store.Set?.Stamp;
+        bool isCurrent = isSameSet && gossip.Votes;
+
+        // A voter that still fetches its votes leaves a packet unanswered, but a call always needs an answer.
+        bool staysSilent = isSameSet && store.Set!.Has(gossip.Self) && call is null;
+        if (!isCurrent && !staysSilent)
         {
-            peers.Respond(from.Name, gossip.Status(now, wantsReply: request.Stamp != store.Set?.Stamp), call, now);
+            peers.Respond(from.Name, gossip.Status(now, wantsReply: !isSameSet), call, now);
         }
 
-        if (!isCurrent && !(isFinal && request.Stamp.Lineage == store.Set?.Lineage))
+        // A final winner holds in all sets of its lineage.
+        bool isFinal = request.Wanted.IsFinal && !request.Key.IsEmpty;
+        bool holdsHere = isFinal && request.Stamp.Lineage == store.Set?.Lineage;
+        if (!isCurrent && !holdsHere)
         {
             return;
         }

@@ -109,7 +109,8 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
     /// <param name="token">Also the number in its ballots. It changes with the instance and with the voters.</param>
     public void Restart(VoterSet? set, ulong token, Instant now)
     {
-        (Set, Token) = (set, token);
+        Set = set;
+        Token = token;
         Responses.Clear();
         Want(Wanted.IsFinal ? Wanted : PromiseAfter(Wanted.Promised), now);
     }
@@ -122,7 +123,8 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
 
     public void Want(in Vote vote, Instant now)
     {
-        (Wanted, OutbidAt) = (vote, Instant.Never);
+        Wanted = vote;
+        OutbidAt = Instant.Never;
         SendAnew(now);
     }
 

@@ -75,12 +75,19 @@ internal sealed class PaxosProposer(
 
     public void HandleResponse(BallotResponse response, ByteString from)
     {
-        // An earlier answer may arrive later.
-        if (_calls.Find(one => one.Token == response.Token) is { Set: { } set } call && set.Has(from)
-            && call.Responses.GetValueOrDefault(from)?.Vote.Accepted.IsAbove(response.Vote.Accepted) != true)
+        if (_calls.Find(one => one.Token == response.Token) is not { Set: { } set } call || !set.Has(from))
         {
-            (call.Responses[from], call.HasUpdates) = (response, true);
+            return;
         }
+
+        // An earlier answer may arrive later.
+        if (call.Responses.GetValueOrDefault(from) is { } last && last.Vote.Accepted.IsAbove(response.Vote.Accepted))
+        {
+            return;
+        }
+
+        call.Responses[from] = response;
+        call.HasUpdates = true;
     }
 
     public override void Advance(Instant now)
@@ -104,8 +111,11 @@ internal sealed class PaxosProposer(
             if (now >= call.End)
             {
                 End(call, new OnceResult(OnceOutcome.NoMajority, Explain(call, now)), now);
+                continue;
             }
-            else if (!(call.Wanted.IsFinal ? TryStart(call, now) : TryDecide(call, now)) && call.SendAt <= now)
+
+            bool hasEnded = call.Wanted.IsFinal ? TryStart(call, now) : TryDecide(call, now);
+            if (!hasEnded && call.SendAt <= now)
             {
                 Ask(call, call.Wanted, call.Token, now);
                 call.Postpone(RetryDelayOf(call), now);
@@ -123,7 +133,15 @@ internal sealed class PaxosProposer(
         {
             TimeSpan delay = peers.RetryDelay(voter.Name, call.SendCount);
             bool hasGranted = call.Responses.GetValueOrDefault(voter.Name) is { } last && call.IsGranted(last.Vote);
-            least = voter.Name == Node.Name || hasGranted || least < delay ? least : delay;
+            if (voter.Name == Node.Name || hasGranted)
+            {
+                continue;
+            }
+
+            if (least is null || delay < least)
+            {
+                least = delay;
+            }
         }
 
         return least ?? Node.Requests.RetryDelay(default, call.SendCount, isUrgent: true);
@@ -135,8 +153,12 @@ internal sealed class PaxosProposer(
     {
         bool isTold = call.Parameters.VoterCountMin > 0 || call.Decided is not null;
         int needed = VoterSet.MajorityOf(isTold ? call.Parameters.VoterCountMin : Node.Options.JoinAddressCount);
-        return call.Set?.PeakCount < Math.Min(needed, Limits.VoterCountMax)
-            && (isTold || peers.MemberCount < needed);
+        if (!isTold && peers.MemberCount >= needed)
+        {
+            return false;
+        }
+
+        return call.Set?.PeakCount < Math.Min(needed, Limits.VoterCountMax);
     }
 
     private static bool HasMajority(PaxosProposal call, Func<BallotResponse, bool> counts) =>
@@ -146,14 +168,7 @@ internal sealed class PaxosProposer(
     /// <returns>Whether the call has ended.</returns>
     private bool TryDecide(PaxosProposal call, Instant now)
     {
-        (Vote latest, Ballot rival) =
-            (store.Find(call.Key) is { IsFinal: true } known ? known : default, default);
-        foreach ((_, _, Vote vote, _) in call.Responses.Values)
-        {
-            latest = vote.Accepted.IsAbove(latest.Accepted) ? vote : latest;
-            rival = vote.Promised.IsAbove(rival) ? vote.Promised : rival;
-        }
-
+        (Vote latest, Ballot rival) = HighestOf(call);
         Ballot own = call.Wanted.Promised;
         bool hasMajority = HasMajority(call, response => call.IsGranted(response.Vote));
         bool isChosen = hasMajority && call.Wanted.Accepted == own;
@@ -169,12 +184,13 @@ internal sealed class PaxosProposer(
         }
 
         // A call that would be busy does not take the key.
-        bool? isBusy = call.AvoidsOverlap && latest.Accepted == default && HasMajority(call, static _ => true)
-            ? IsBusy(call, now)
-            : false;
-        if (isBusy != false)
+        if (call.AvoidsOverlap && latest.Accepted == default && HasMajority(call, static _ => true))
         {
-            return isBusy == true;
+            bool? isBusy = IsBusy(call, now);
+            if (isBusy != false)
+            {
+                return isBusy == true;
+            }
         }
 
         if (hasMajority)
@@ -196,22 +212,48 @@ internal sealed class PaxosProposer(
         return false;
     }
 
+    /// <returns>The vote with the highest accepted ballot, and the highest promise in the answers.</returns>
+    private (Vote Latest, Ballot Rival) HighestOf(PaxosProposal call)
+    {
+        Vote latest = store.Find(call.Key) is { IsFinal: true } known ? known : default;
+        Ballot rival = default;
+        foreach ((_, _, Vote vote, _) in call.Responses.Values)
+        {
+            if (vote.Accepted.IsAbove(latest.Accepted))
+            {
+                latest = vote;
+            }
+
+            if (vote.Promised.IsAbove(rival))
+            {
+                rival = vote.Promised;
+            }
+        }
+
+        return (latest, rival);
+    }
+
     // New nodes may make a set just before they meet their cluster. A member that has just come may bring its set.
-    private bool MayBeReplaced(PaxosProposal call) =>
-        call is { Set: { } set, Decided: null } && set.Has(gossip.Self) && !gossip.IsEstablished(set)
-        && peers.Live.Exists(member => member.Since > (long)set.FoundedAt && peers.StatusOf(member.Name) is null
+    private bool MayBeReplaced(PaxosProposal call)
+    {
+        if (call is not { Set: { } set, Decided: null } || !set.Has(gossip.Self) || gossip.IsEstablished(set))
+        {
+            return false;
+        }
+
+        return peers.Live.Exists(member => member.Since > (long)set.FoundedAt && peers.StatusOf(member.Name) is null
             && Node.WallTime < member.Since + peers.PatienceWith(member.Name).TotalMilliseconds);
+    }
 
     // A voter may have accepted a call that has lost. That call's release says nothing about the winner.
     private bool IsReleased(PaxosProposal call, Winner winner)
     {
-        bool isReleased = store.StateOf(call.Key) == WinnerState.Released && store.Find(call.Key).Winner == winner;
-        foreach ((_, WinnerState state, Vote vote, _) in call.Responses.Values)
+        if (store.StateOf(call.Key) == WinnerState.Released && store.Find(call.Key).Winner == winner)
         {
-            isReleased |= state == WinnerState.Released && vote.Winner == winner;
+            return true;
         }
 
-        return isReleased;
+        return call.Responses.Values.Any(one => one.State == WinnerState.Released && one.Vote.Winner == winner);
     }
 
     private bool Conclude(PaxosProposal call, Winner winner, bool isReleased, Instant now)
@@ -254,7 +296,12 @@ internal sealed class PaxosProposer(
     // The call has won. Once a majority knows that, it has also named the winners of the other periods.
     private bool TryStart(PaxosProposal call, Instant now)
     {
-        bool? isBusy = HasMajority(call, static response => response.Vote.IsFinal) ? IsBusy(call, now) : null;
+        if (!HasMajority(call, static response => response.Vote.IsFinal))
+        {
+            return false;
+        }
+
+        bool? isBusy = IsBusy(call, now);
         if (isBusy == false)
         {
             End(call, new OnceResult(OnceOutcome.Won, $"{call.Proposal.Node}"), now);
@@ -323,11 +370,7 @@ internal sealed class PaxosProposer(
         string error = store.Error is null ? "" : "; this agent cannot store its vote: " + store.Error;
         if (call.Set is null)
         {
-            return "the members have not agreed on voters yet" + (stores.Missing() is { Count: > 0 } awaited
-                ? $"; they wait for {MissingVoters.Names(awaited)}{missing.Absences(awaited, now)}. If they are gone "
-                    + "for good, use 'serf force-leave'"
-                : peers.Live.Count == 0 ? "; this node has not met its cluster. If there is none, use -of=1"
-                : "; a member does not answer, or waits for one that is down") + error;
+            return $"the members have not agreed on voters yet; {WhyNoSet(now)}{error}";
         }
 
         if (IsTooSmall(call) && call.Parameters.VoterCountMin == 0)
@@ -345,17 +388,47 @@ internal sealed class PaxosProposer(
         List<ByteString> silent = [.. call.Set.Voters.Select(static voter => voter.Name)];
         int count = silent.RemoveAll(call.Responses.ContainsKey);
         int voterCount = call.Set.Voters.Length;
-        string progress = count < VoterSet.MajorityOf(voterCount) ? ""
-            : !HasMajority(call, static response => response.Vote != default)
-                ? ", but keep too many keys like this one already: use a shorter -keep"
-            : call.AvoidsOverlap && OpenRunsOf(call).Count > 0
-                ? ", but the node of an earlier period does not say whether its command has ended"
-            : ", but have not agreed in time";
-        bool needsReset = progress.Length == 0 && silent.Exists(name => name != Node.Name || error.Length == 0);
-        return $"{count} of {voterCount} voters have answered{progress}"
-            + (silent.Count > 0 ? "; no answer from " + MissingVoters.Names(silent) : "") + error
-            + (progress.Length == 0 ? missing.Absences(silent, now) : "")
-            + (needsReset ? ResetAdvice : "");
+        string answered = $"{count} of {voterCount} voters have answered";
+        string unanswered = silent.Count > 0 ? "; no answer from " + MissingVoters.Names(silent) : "";
+        if (count >= VoterSet.MajorityOf(voterCount))
+        {
+            return $"{answered}, but {WhyUndecided(call)}{unanswered}{error}";
+        }
+
+        // A reset does not help if only this node's own disk is in the way.
+        bool needsReset = silent.Exists(name => name != Node.Name || error.Length == 0);
+        return answered + unanswered + error + missing.Absences(silent, now) + (needsReset ? ResetAdvice : "");
+    }
+
+    private string WhyNoSet(Instant now)
+    {
+        if (stores.Missing() is { Count: > 0 } awaited)
+        {
+            return $"they wait for {MissingVoters.Names(awaited)}{missing.Absences(awaited, now)}. If they are gone "
+                + "for good, use 'serf force-leave'";
+        }
+
+        if (peers.Live.Count == 0)
+        {
+            return "this node has not met its cluster. If there is none, use -of=1";
+        }
+
+        return "a member does not answer, or waits for one that is down";
+    }
+
+    private static string WhyUndecided(PaxosProposal call)
+    {
+        if (!HasMajority(call, static response => response.Vote != default))
+        {
+            return "keep too many keys like this one already: use a shorter -keep";
+        }
+
+        if (call.AvoidsOverlap && OpenRunsOf(call).Count > 0)
+        {
+            return "the node of an earlier period does not say whether its command has ended";
+        }
+
+        return "have not agreed in time";
     }
 
     private void End(PaxosProposal call, OnceResult result, Instant now)
@@ -364,15 +437,17 @@ internal sealed class PaxosProposer(
         if (call.Decided is null)
         {
             result = runs.Conclude(call, result, now);
-            bool isDecided = result.Outcome != OnceOutcome.NoMajority;
-            string words =
-                result.Outcome == OnceOutcome.Busy ? "skipped:" : isDecided ? "taken by" : "no majority:";
             if (!call.Client.IsWaiting())
             {
                 return;
             }
 
-            LogLevel level = isDecided ? LogLevel.Info : LogLevel.Warn;
+            (LogLevel level, string words) = result.Outcome switch
+            {
+                OnceOutcome.NoMajority => (LogLevel.Warn, "no majority:"),
+                OnceOutcome.Busy => (LogLevel.Info, "skipped:"),
+                _ => (LogLevel.Info, "taken by"),
+            };
             Node.Log.Write(level, $"serf: Once: {call.Parameters.Key}: {words} {result.Detail}");
         }
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Store.Format;
 using Serf.Primitives;
@@ -74,7 +75,8 @@ internal sealed class VoteStore
         if (content.IsDamaged)
         {
             // A voter that may have forgotten a promise must not vote again under its old identity.
-            (Id, ReadyEpoch) = (0, 0);
+            Id = 0;
+            ReadyEpoch = 0;
         }
     }
 
@@ -124,16 +126,27 @@ internal sealed class VoteStore
     /// <param name="isEarlier">See <see cref="HasEarlierVoters"/>.</param>
     public void SetVoter(ByteString name, bool isVoter, bool isEarlier = false)
     {
-        bool isNew =
-            isVoter ? _voters.Count < Limits.OnceVoterCountMax && _voters.Add(name) : _voters.Remove(name);
-        isNew |=
-            isEarlier && _voters.Contains(name) ? _earlierVoters.Add(name) : _earlierVoters.Remove(name);
+        (bool, bool) before = (_voters.Contains(name), IsEarlier(name));
         if (!isVoter)
         {
+            _voters.Remove(name);
             _ids.Remove(name);
         }
+        else if (_voters.Count < Limits.OnceVoterCountMax)
+        {
+            _voters.Add(name);
+        }
 
-        if (isNew)
+        if (isEarlier && _voters.Contains(name))
+        {
+            _earlierVoters.Add(name);
+        }
+        else
+        {
+            _earlierVoters.Remove(name);
+        }
+
+        if ((_voters.Contains(name), IsEarlier(name)) != before)
         {
             WriteVoter(name, _journal.Unwritten);
             _journal.Flush();
@@ -162,7 +175,7 @@ internal sealed class VoteStore
     {
         if (!_votes.HasRoomFor(request.Key, nameSize) && _purgedAt != Now)
         {
-            _votes.Purge(_purgedAt = Now);
+            Purge();
         }
 
         // The caller repeats a request that gets no answer.
@@ -176,7 +189,8 @@ internal sealed class VoteStore
             return false;
         }
 
-        (KeptVote old, Vote wanted) = (_votes.Find(request.Key, Now), request.Wanted);
+        KeptVote old = _votes.Find(request.Key, Now);
+        Vote wanted = request.Wanted;
         bool isGranted = !old.Vote.IsFinal && !old.Vote.Promised.IsAbove(wanted.Promised);
         KeptVote kept =
             old.Merge(new KeptVote(isGranted ? wanted : default, Now + request.KeepSeconds, nameSize));
@@ -206,21 +220,18 @@ internal sealed class VoteStore
     public void Adopt(VoterSet set, ulong freshId)
     {
         _votes.Remove(default);
-        bool isOtherLineage = Set is not null && Set.Lineage != set.Lineage;
-        List<KeyValuePair<ByteString, KeptVote>> foreign = isOtherLineage ? [.. _votes.All] : [];
-        foreach ((ByteString key, KeptVote kept) in foreign)
+        if (Set is not null && Set.Lineage != set.Lineage)
         {
-            // The other voters have not decided this key with these ballots. It is taken, and no call has
-            // won.
-            if (kept.Vote.Accepted != default && kept.State != WinnerState.Released)
+            CloseForeignVotes();
+            ReadyEpoch = 0;
+            if (HasLeft(set) || !Array.Exists(set.Voters, voter => voter.Id == Id))
             {
-                Vote taken = new(Ballot.Final, Ballot.Final, kept.Vote.Winner with { Call = 0 });
-                Keep(key, kept, kept with { Vote = taken, State = WinnerState.Ended });
+                Id = freshId;
             }
         }
 
-        Id = isOtherLineage && (HasLeft(set) || !Array.Exists(set.Voters, voter => voter.Id == Id)) ? freshId : Id;
-        (Set, ReadyEpoch, IsNew) = (set, isOtherLineage ? 0 : ReadyEpoch, false);
+        Set = set;
+        IsNew = false;
         WriteStanding(_journal.Unwritten);
         _journal.Flush();
     }
@@ -228,7 +239,8 @@ internal sealed class VoteStore
     /// <summary>Makes this node another voter, which keeps the votes.</summary>
     public void ChangeId(ulong id)
     {
-        (Id, ReadyEpoch) = (id, 0);
+        Id = id;
+        ReadyEpoch = 0;
         WriteStanding(_journal.Unwritten);
         _journal.Flush();
     }
@@ -246,9 +258,13 @@ internal sealed class VoteStore
     /// <returns>The last key that has fitted; empty if all have.</returns>
     public ByteString Export(ByteString after, int pieceSize, ByteBuffer output)
     {
-        pieceSize = pieceSize < Limits.StorePieceSize ? pieceSize : Math.Max(pieceSize, FullPieceSize);
-        List<KeyValuePair<ByteString, KeptVote>> votes = [.. _votes.All];
-        votes.RemoveAll(one => one.Key <= after || one.Value.Until < Now);
+        if (pieceSize >= Limits.StorePieceSize)
+        {
+            pieceSize = Math.Max(pieceSize, FullPieceSize);
+        }
+
+        List<KeyValuePair<ByteString, KeptVote>> votes =
+            [.. _votes.All.Where(one => one.Key > after && one.Value.Until >= Now)];
         votes.Sort(static (left, right) => left.Key.CompareTo(right.Key));
         foreach ((ByteString key, KeptVote kept) in votes)
         {
@@ -272,13 +288,10 @@ internal sealed class VoteStore
         {
             ByteString key = ByteString.Copy(parts.Text());
             KeptVote other = ReadDetails(Vote.Read(ref parts), ref parts);
-            KeptVote old = _votes.Find(key, Now);
-            long until = Now + Math.Min(other.Until, OnceCoordinator.KeepSecondsMax);
-            if (!parts.IsDamaged && key.Length is > 0 and <= OnceMessage.InstanceKeySizeMax
-                && (wantsOpen || other.Vote.IsFinal) && _votes.Count < ImportedKeyCountMax)
+            bool isWanted = wantsOpen || other.Vote.IsFinal;
+            if (isWanted && !parts.IsDamaged)
             {
-                until = until <= old.Until + RoundingSeconds ? old.Until : until;
-                Keep(key, old, old.Merge(other with { Until = until }));
+                ImportVote(key, other);
             }
         }
 
@@ -313,6 +326,42 @@ internal sealed class VoteStore
         (int)parts.Number(Limits.OnceKeySizeMax),
         (WinnerState)parts.Number((ulong)WinnerState.Released));
 
+    // The other lineage has not decided these keys with these ballots. They are taken, and no call has won.
+    private void CloseForeignVotes()
+    {
+        foreach ((ByteString key, KeptVote kept) in _votes.All.ToList())
+        {
+            if (kept.Vote.Accepted != default && kept.State != WinnerState.Released)
+            {
+                Vote taken = new(Ballot.Final, Ballot.Final, kept.Vote.Winner with { Call = 0 });
+                Keep(key, kept, kept with { Vote = taken, State = WinnerState.Ended });
+            }
+        }
+    }
+
+    private void ImportVote(ByteString key, KeptVote other)
+    {
+        if (key.Length is 0 or > OnceMessage.InstanceKeySizeMax || _votes.Count >= ImportedKeyCountMax)
+        {
+            return;
+        }
+
+        KeptVote old = _votes.Find(key, Now);
+        long until = Now + Math.Min(other.Until, OnceCoordinator.KeepSecondsMax);
+        if (until <= old.Until + RoundingSeconds)
+        {
+            until = old.Until;
+        }
+
+        Keep(key, old, old.Merge(other with { Until = until }));
+    }
+
+    private void Purge()
+    {
+        _purgedAt = Now;
+        _votes.Purge(_purgedAt);
+    }
+
     private void Keep(ByteString key, KeptVote old, KeptVote kept)
     {
         if (kept != old)
@@ -327,8 +376,9 @@ internal sealed class VoteStore
     {
         if (isForced || _savedClock != Now)
         {
+            _savedClock = Now;
             int start = StoreRecord.Begin(ClockKind, output);
-            Varint.Write((ulong)(_savedClock = Now), output);
+            Varint.Write((ulong)_savedClock, output);
             StoreRecord.End(start, output);
         }
     }
@@ -373,7 +423,7 @@ internal sealed class VoteStore
 
     private void WriteAll(ByteBuffer output)
     {
-        _votes.Purge(_purgedAt = Now);
+        Purge();
         WriteClock(output, isForced: true);
         WriteStanding(output);
         foreach (ByteString name in _voters)
@@ -393,7 +443,8 @@ internal sealed class VoteStore
         switch (record.Kind)
         {
             case VoteKind:
-                (ByteString key, Vote vote) = (ByteString.Copy(parts.Text()), Vote.Read(ref parts));
+                ByteString key = ByteString.Copy(parts.Text());
+                Vote vote = Vote.Read(ref parts);
                 long left = (long)parts.Number(long.MaxValue / 2) - (_wallTime() / 1000);
                 _votes.Set(
                     key, parts.Rest.IsEmpty ? new(vote, _savedClock + left) : ReadDetails(vote, ref parts));
@@ -419,7 +470,9 @@ internal sealed class VoteStore
                 break;
             case StandingKind:
                 VoterStamp? before = Set?.Stamp;
-                (Id, ReadyEpoch, IsInherited) = (parts.Number(), parts.Number(), parts.Number() != 0);
+                Id = parts.Number();
+                ReadyEpoch = parts.Number();
+                IsInherited = parts.Number() != 0;
                 Set = VoterSet.Read(ref parts);
                 IsNew = parts.Rest is [1, ..];
                 if (Set?.Stamp != before)

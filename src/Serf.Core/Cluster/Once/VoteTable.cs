@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Once;
@@ -93,22 +94,35 @@ internal sealed class VoteTable
             _groupCounts.Remove(group);
         }
 
-        if (IsOpen(kept) && _open[group].Remove(key) && _open[group].Count == 0)
+        if (IsOpen(kept))
         {
-            _open.Remove(group);
+            _open[group].Remove(key);
+            if (_open[group].Count == 0)
+            {
+                _open.Remove(group);
+            }
         }
     }
 
-    public void Purge(long now) => new List<ByteString>(_votes.Keys)
-        .FindAll(key => _votes[key].Until < now)
-        .ForEach(Remove);
+    public void Purge(long now) => _votes.Keys.Where(key => _votes[key].Until < now).ToList().ForEach(Remove);
 
     /// <summary>Beyond the usual limit, only keys that have few others like them get a vote.</summary>
-    public bool HasRoomFor(ByteString key, int nameSize) =>
-        _votes.Count < Limits.OnceKeyCountMax || key.IsEmpty
-        || _votes.ContainsKey(key)
-        || (_votes.Count < Limits.OnceKeyReserveCountMax - (nameSize > 0 ? 0 : PeriodReserveCount)
-            && _groupCounts.GetValueOrDefault(GroupOf(key, nameSize)) < GroupKeyCountMax);
+    public bool HasRoomFor(ByteString key, int nameSize)
+    {
+        if (_votes.Count < Limits.OnceKeyCountMax)
+        {
+            return true;
+        }
+
+        // A change of the voters is never refused, and a known key needs no more room.
+        if (key.IsEmpty || _votes.ContainsKey(key))
+        {
+            return true;
+        }
+
+        int countMax = Limits.OnceKeyReserveCountMax - (nameSize > 0 ? 0 : PeriodReserveCount);
+        return _votes.Count < countMax && _groupCounts.GetValueOrDefault(GroupOf(key, nameSize)) < GroupKeyCountMax;
+    }
 
     /// <summary>The open winners of the other periods of a key. If there are too many, the latest.</summary>
     public List<OpenRun> OpenRunsBeside(ByteString key, int nameSize, long now)
@@ -125,9 +139,13 @@ internal sealed class VoteTable
     // The keys of one application usually begin with the same word: order-1, order-2.
     private static ByteString GroupOf(ByteString key, int nameSize)
     {
+        if (nameSize > 0)
+        {
+            return ByteString.Copy(key.Span[..Math.Min(nameSize, key.Length)]);
+        }
+
         int size = 0;
-        while (size < key.Length
-            && (nameSize > 0 ? size < nameSize : char.IsAsciiLetter((char)key.Span[size])))
+        while (size < key.Length && char.IsAsciiLetter((char)key.Span[size]))
         {
             size++;
         }

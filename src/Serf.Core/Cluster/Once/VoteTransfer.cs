@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -29,14 +30,18 @@ internal sealed class VoteTransfer(
     private bool IsNeeded => store.Set is { } set && set.Has(gossip.Self) && !gossip.Votes;
 
     /// <summary>The set or the members have changed.</summary>
-    public void Wake(Instant now) => DueAt = IsNeeded ? now : DueAt;
+    public void Wake(Instant now)
+    {
+        if (IsNeeded)
+        {
+            DueAt = now;
+        }
+    }
 
     /// <summary>A member has sent its status.</summary>
     public void HandleStatus(VoterStatus status, ByteString from, Instant now)
     {
-        if (status.Has(VoterTraits.HasForeignVotes) && gossip.Votes
-            && status.Set?.Lineage == store.Set!.Lineage
-            && !(_imported.TryGetValue(new Voter(from, status.Id), out Instant until) && now < until))
+        if (WantsForeignVotes(status, from, now))
         {
             Add(from, isForeign: true, now);
         }
@@ -83,17 +88,22 @@ internal sealed class VoteTransfer(
         DueAt = now;
 
         // Only a source that was ready before its first piece has handed over all that it has fetched.
-        VoterStatus first = pull.First = pull.After.IsEmpty ? piece.Status : pull.First!;
-        Voter source = new(from.Name, piece.Status.Id);
-        bool hasMore = piece.Last > pull.After && (pull.IsForeign || IsReady(first) || Counts(source));
+        if (pull.After.IsEmpty)
+        {
+            pull.First = piece.Status;
+        }
 
-        // One source that has become ready saves the votes of several others.
-        bool startsOver = first.Id != source.Id || (hasMore && !pull.IsForeign && !IsReady(first)
-            && IsReady(piece.Status) && (store.Set!.Epoch == 1 || _fetched.Count + 1 < store.Set.SourceCount));
+        VoterStatus first = pull.First!;
+        Voter source = new(from.Name, piece.Status.Id);
+        bool isUseful = pull.IsForeign || IsReady(first) || Counts(source);
+        bool hasMore = isUseful && piece.Last > pull.After;
+        bool startsOver = StartsOver(pull, piece.Status, hasMore);
         if (hasMore || startsOver)
         {
-            (pull.After, pull.Token) = (startsOver ? default : piece.Last, Node.Random.NextUInt64());
-            (pull.FailureCount, pull.AskAt) = (0, now);
+            pull.After = startsOver ? default : piece.Last;
+            pull.Token = Node.Random.NextUInt64();
+            pull.FailureCount = 0;
+            pull.AskAt = now;
             TryAsk(pull, now);
             return;
         }
@@ -101,9 +111,7 @@ internal sealed class VoteTransfer(
         _pulls.Remove(pull);
         if (pull.IsForeign)
         {
-            new List<Voter>(_imported.Keys)
-                .FindAll(one => _imported[one] <= now)
-                .ForEach(one => _imported.Remove(one));
+            _imported.Keys.Where(one => _imported[one] <= now).ToList().ForEach(one => _imported.Remove(one));
             _imported[source] = now + VoterGossip.ForeignTime;
         }
         else if (IsReady(first))
@@ -132,14 +140,53 @@ internal sealed class VoteTransfer(
         List<ClusterMember> sources = IsNeeded ? Sources() : [];
         List<ClusterMember> useful = sources.FindAll(IsUseful);
         peers.Some(useful, PullCountMax).ForEach(source => Add(source.Name, isForeign: false, now));
-        _pulls.RemoveAll(pull => !pull.IsOpen && !useful.Exists(source => source.Name == pull.Source)
-            && !(pull.IsForeign && peers.Find(pull.Source) is { } member && peers.MayVote(member)
-                && OncePeers.IsLive(member)));
+        _pulls.RemoveAll(pull => !IsWorthKeeping(pull, useful));
         _pulls.ForEach(pull => TryAsk(pull, now));
 
         // A source may become ready through members that this node does not reach.
         gossip.Ask(sources.FindAll(source => store.Set?.Has(source.Name) == true && !IsUseful(source)), now);
         DueAt = _pulls.Count > 0 || IsNeeded ? now + Node.Requests.RetryDelay(default, attempt: 1) : Instant.Never;
+    }
+
+    private bool WantsForeignVotes(VoterStatus status, ByteString from, Instant now)
+    {
+        if (!status.Has(VoterTraits.HasForeignVotes) || !gossip.Votes || status.Set?.Lineage != store.Set!.Lineage)
+        {
+            return false;
+        }
+
+        // The member repeats its offer after the votes were fetched.
+        return !_imported.TryGetValue(new Voter(from, status.Id), out Instant until) || until <= now;
+    }
+
+    /// <param name="status">The source's status in its latest piece.</param>
+    private bool StartsOver(Pull pull, VoterStatus status, bool hasMore)
+    {
+        // The earlier pieces came from another voter of that name.
+        if (pull.First!.Id != status.Id)
+        {
+            return true;
+        }
+
+        bool hasBecomeReady = !IsReady(pull.First) && IsReady(status);
+        if (!hasMore || pull.IsForeign || !hasBecomeReady)
+        {
+            return false;
+        }
+
+        // One source that has become ready saves the votes of several others.
+        return store.Set!.Epoch == 1 || _fetched.Count + 1 < store.Set.SourceCount;
+    }
+
+    private bool IsWorthKeeping(Pull pull, List<ClusterMember> useful)
+    {
+        if (pull.IsOpen || useful.Exists(source => source.Name == pull.Source))
+        {
+            return true;
+        }
+
+        return pull.IsForeign && peers.Find(pull.Source) is { } member && peers.MayVote(member)
+            && OncePeers.IsLive(member);
     }
 
     private List<ClusterMember> Sources()
@@ -149,16 +196,23 @@ internal sealed class VoteTransfer(
             return peers.Live;
         }
 
-        List<Voter> voters = [.. set.Voters.Length > set.Previous.Length ? set.Voters : set.Previous];
-        return voters.ConvertAll(voter => peers.Find(voter.Name)!)
-            .FindAll(member => member is { SharesWork: true } && member.Name != Node.Name);
+        Voter[] voters = set.Voters.Length > set.Previous.Length ? set.Voters : set.Previous;
+        return [.. voters.Select(voter => peers.Find(voter.Name))
+            .OfType<ClusterMember>()
+            .Where(member => member.SharesWork && member.Name != Node.Name)];
     }
 
-    private bool IsUseful(ClusterMember source) => peers.StatusOf(source.Name) is not { } status || IsReady(status)
-        || (!_fetched.Contains(source.Name) && Counts(new Voter(source.Name, status.Id)));
+    private bool IsUseful(ClusterMember source)
+    {
+        if (peers.StatusOf(source.Name) is not { } status || IsReady(status))
+        {
+            return true;
+        }
 
-    private bool IsReady(VoterStatus status) =>
-        store.Set is { } set && status.Set?.Stamp == set.Stamp && status.ReadyEpoch == set.Epoch;
+        return !_fetched.Contains(source.Name) && Counts(new Voter(source.Name, status.Id));
+    }
+
+    private bool IsReady(VoterStatus status) => store.Set is { } set && status.IsReadyIn(set);
 
     private bool Counts(Voter source) =>
         store.Set is not { Epoch: > 1 } set || Array.IndexOf(set.Previous, source) >= 0;
@@ -171,12 +225,25 @@ internal sealed class VoteTransfer(
             return _fetched.Count >= set.SourceCount;
         }
 
-        // The first set takes what all live members know. After an upgrade they must also be a majority, as they
-        // had to be for a call. After a succession, each new voter must have left the set before.
-        bool hasAllLive = peers.Live.TrueForAll(member => _fetched.Contains(member.Name));
-        return !set.InheritsVotes || (hasAllLive && (set.Generation > 0
-            ? Array.TrueForAll(set.Voters, voter => _fetched.Contains(voter.Name) || absent.IsRetired(voter.Name))
-            : _fetched.Count >= VoterSet.MajorityOf(stores.Others().Count + 1)));
+        if (!set.InheritsVotes)
+        {
+            return true;
+        }
+
+        // The first set takes what all live members know.
+        if (!peers.Live.TrueForAll(member => _fetched.Contains(member.Name)))
+        {
+            return false;
+        }
+
+        // After a succession, each new voter must have left the set before.
+        if (set.Generation > 0)
+        {
+            return Array.TrueForAll(set.Voters, voter => _fetched.Contains(voter.Name) || absent.IsRetired(voter.Name));
+        }
+
+        // After an upgrade the sources must be a majority, as they had to be for a call.
+        return _fetched.Count >= VoterSet.MajorityOf(stores.Others().Count + 1);
     }
 
     private void ForgetOtherSet()
@@ -200,18 +267,31 @@ internal sealed class VoteTransfer(
         }
     }
 
-    // All sources have much the same votes. So only one at a time gets past its first piece: it may be enough.
     private void TryAsk(Pull pull, Instant now)
     {
+        if (pull.IsOpen || now < pull.AskAt || peers.Find(pull.Source) is not { } source)
+        {
+            return;
+        }
+
         List<Pull> open = _pulls.FindAll(static one => one.IsOpen);
-        if (pull.IsOpen || now < pull.AskAt || open.Count >= PullCountMax || peers.Find(pull.Source) is not { } source
-            || (pull.First is not null && open.Exists(static one => one is { First: not null, FailureCount: 0 })))
+        if (open.Count >= PullCountMax)
+        {
+            return;
+        }
+
+        // All sources have much the same votes. So only one at a time gets past its first piece: it may be enough.
+        if (pull.First is not null && open.Exists(static one => one is { First: not null, FailureCount: 0 }))
         {
             return;
         }
 
         pull.Fetch = new PieceFetch(source, "votes", at =>
-            (pull.AskAt, DueAt) = (at + Node.Requests.RetryDelay(source.Address, pull.FailureCount++, true), at));
+        {
+            pull.AskAt = at + Node.Requests.RetryDelay(source.Address, pull.FailureCount, isUrgent: true);
+            pull.FailureCount++;
+            DueAt = at;
+        });
         transfers.Begin(pull.Fetch, new VotePull(pull.Token, pull.After, gossip.Status(now)), now);
     }
 

@@ -42,13 +42,17 @@ internal sealed class VoterBootstrap(
     // The only voter has another name now, as a container has after each start.
     private bool IsRenamed => store.Set?.Voters is [{ } only] && only.Id == store.Id && only.Name != Node.Name;
 
+    private bool NeedsSet => store.Set is null || IsRenamed;
+
     /// <summary>A member has come, gone or changed.</summary>
     public void OnMemberChanged(Instant now)
     {
         _startedAt = Instant.Min(_startedAt, now);
         if (store.Set is null)
         {
-            (_askCount, _askAt, DueAt) = (0, Instant.Min(_askAt, now + peers.AskInterval), now);
+            _askCount = 0;
+            _askAt = Instant.Min(_askAt, now + peers.AskInterval);
+            DueAt = now;
         }
     }
 
@@ -56,7 +60,11 @@ internal sealed class VoterBootstrap(
     /// <param name="hasStore">If not, it cannot make the first set, and another member is first.</param>
     public void HandleStatus(bool hasStore, Instant now)
     {
-        DueAt = store.Set is null ? now : DueAt;
+        if (store.Set is null)
+        {
+            DueAt = now;
+        }
+
         if (!hasStore)
         {
             OnMemberChanged(now);
@@ -66,11 +74,12 @@ internal sealed class VoterBootstrap(
     /// <summary>A call needs voters. If the node is alone, it may become the only one.</summary>
     public void OnCall(in OnceParameters parameters, Instant now)
     {
-        if ((store.Set is null || IsRenamed) && parameters.VoterCountMin <= 1)
+        if (NeedsSet && parameters.VoterCountMin <= 1)
         {
             bool isTold = parameters.VoterCountMin == 1;
             Instant from = isTold ? now : Instant.Min(_startedAt + _aloneTime, now + (parameters.Timeout / 2));
-            (_alone, DueAt) = ((from, now + parameters.Timeout, isTold), now);
+            _alone = (from, now + parameters.Timeout, isTold);
+            DueAt = now;
         }
     }
 
@@ -103,7 +112,7 @@ internal sealed class VoterBootstrap(
         }
 
         List<ClusterMember> others = peers.Live;
-        if (others.Count == 0 && (store.Set is null || IsRenamed))
+        if (others.Count == 0 && NeedsSet)
         {
             AdvanceAlone(now);
         }
@@ -168,7 +177,11 @@ internal sealed class VoterBootstrap(
         }
 
         List<Voter> servers = voters.FindAll(voter => peers.Find(voter.Name)!.Lifetime != NodeLifetime.Ephemeral);
-        voters = servers.Count > 0 ? servers : voters;
+        if (servers.Count > 0)
+        {
+            voters = servers;
+        }
+
         voters = voters[..Math.Min(voters.Count, Limits.VoterCountMax)];
         voters.Sort(static (left, right) => left.Name.CompareTo(right.Name));
         if (voters.Count > 0)
@@ -226,15 +239,27 @@ internal sealed class VoterBootstrap(
         : null;
 
     private bool HasMajority(VoterSet set, Instant since) =>
-        Array.FindAll(set.Voters, voter => voter == gossip.Self ? gossip.Votes && store.Error is null
-            : peers.StatusOf(voter.Name, since) is { } status && status.Id == voter.Id
-                && status.Has(VoterTraits.Fit) && status.Set?.Stamp == set.Stamp
-                && status.ReadyEpoch == set.Epoch).Length
-        >= VoterSet.MajorityOf(set.Voters.Length);
+        VoterRoster.HasMajority(set, voter => CanVote(voter, set, since));
+
+    private bool CanVote(Voter voter, VoterSet set, Instant since)
+    {
+        if (voter == gossip.Self)
+        {
+            return gossip.Votes && store.Error is null;
+        }
+
+        if (peers.StatusOf(voter.Name, since) is not { } status || status.Id != voter.Id)
+        {
+            return false;
+        }
+
+        return status.Has(VoterTraits.Fit) && status.IsReadyIn(set);
+    }
 
     private void EndReset(string? error)
     {
-        (Action<string?, string> onCompleted, string voters) = (_reset!.OnCompleted, $"{store.Set}");
+        Action<string?, string> onCompleted = _reset!.OnCompleted;
+        string voters = $"{store.Set}";
         _reset = null;
         Node.Later(_ => onCompleted(error, voters));
     }

@@ -36,7 +36,18 @@ internal sealed class VoterGossip(
 
     /// <inheritdoc cref="VoterTraits.Fit"/>
     /// <remarks>A voter would lose its place for being unfit, so it is fit until a write has failed.</remarks>
-    public bool IsFit => Node.IsAlive && store.Error is null && (!store.IsUntested || store.Set?.Has(Self) == true);
+    public bool IsFit
+    {
+        get
+        {
+            if (!Node.IsAlive || store.Error is not null)
+            {
+                return false;
+            }
+
+            return !store.IsUntested || store.Set?.Has(Self) == true;
+        }
+    }
 
     public override Instant Deadline =>
         Instant.Min(_sampleAt, Earliest(_statusRequests, static one => one.RepeatAt));
@@ -59,7 +70,13 @@ internal sealed class VoterGossip(
     public void RecordAlive(ByteString name, Instant now)
     {
         _sampleAt = Instant.Min(_sampleAt, now + _interval);
-        if (store.Set is { } set && (set.Has(name) || set.Has(Node.Name) || (IsLasting(name) && IsSmall)))
+        if (store.Set is not { } set)
+        {
+            return;
+        }
+
+        bool wantsId = IsLasting(name) && IsSmall;
+        if (set.Has(name) || set.Has(Node.Name) || wantsId)
         {
             Greet(name, now);
         }
@@ -100,10 +117,8 @@ internal sealed class VoterGossip(
             store.RecordId(from.Name, status.Id);
         }
 
-        // Two nodes may each prefer their own lineage, and must not answer each other for ever.
-        bool isBehind = status.Id != 0 && store.Set?.Supersedes(status.Set) == true
-            && (status.Set is null || status.Set.Lineage == store.Set.Lineage);
-        if ((status.Has(VoterTraits.WantsReply) || isBehind) && !store.IsUntested)
+        bool needsReply = status.Has(VoterTraits.WantsReply) || IsBehind(status);
+        if (needsReply && !store.IsUntested)
         {
             peers.Send(from.Name, Status(now), now);
         }
@@ -116,7 +131,11 @@ internal sealed class VoterGossip(
     /// <summary>Asks the voters to fetch the keys that have been decided without them.</summary>
     public void OfferVotes(Instant now)
     {
-        _foreignUntil = store is { Set: not null, Count: > 0 } ? now + ForeignTime : _foreignUntil;
+        if (store is { Set: not null, Count: > 0 })
+        {
+            _foreignUntil = now + ForeignTime;
+        }
+
         Array.ForEach(store.Set?.Voters ?? [], voter => Greet(voter.Name, now));
     }
 
@@ -125,8 +144,11 @@ internal sealed class VoterGossip(
     {
         VoterSet? before = store.Set;
         bool isOtherLineage = before is not null && before.Lineage != set.Lineage;
-        _foreignUntil =
-            (before is null || isOtherLineage) && store.Count > 0 ? now + ForeignTime : _foreignUntil;
+        if (before?.Lineage != set.Lineage && store.Count > 0)
+        {
+            _foreignUntil = now + ForeignTime;
+        }
+
         store.Adopt(set, freshId: Node.Random.NextUInt64() | 1);
         if (set.Generation > (before?.Generation ?? 0))
         {
@@ -140,13 +162,15 @@ internal sealed class VoterGossip(
                 : $"serf: Once: the voters are {set}");
 
         // A voter that changes its lineage has been in a cluster whose other members do not know yet.
-        if (isAnnounced || (isOtherLineage && before!.Has(Node.Name)))
+        bool wasOtherVoter = isOtherLineage && before!.Has(Node.Name);
+        if (isAnnounced || wasOtherVoter)
         {
             VoterStatus status = Status(now);
             peers.Live.ForEach(member => peers.Send(member.Name, status, now));
         }
 
-        if (isAnnounced || now < _foreignUntil || (set.Has(Node.Name) && !set.Has(Self)))
+        bool hasLostVotes = set.Has(Node.Name) && !set.Has(Self);
+        if (isAnnounced || now < _foreignUntil || hasLostVotes)
         {
             Array.ForEach(set.Voters, voter => Greet(voter.Name, now));
         }
@@ -162,9 +186,7 @@ internal sealed class VoterGossip(
             Ask(peers.Some(store.Set is null ? [] : peers.Live, 1), now);
         }
 
-        _statusRequests.RemoveAll(one => one.SendCount >= StatusRequestCountMax
-            || (one.SendCount > 0 && peers.StatusOf(one.Name, one.Since) is { } status
-                && (status.Id == 0 || status.Set?.Stamp == store.Set?.Stamp)));
+        _statusRequests.RemoveAll(one => IsSettled(one.Name, one.Since, one.SendCount));
         for (int index = 0; index < _statusRequests.Count; index++)
         {
             (ByteString name, Instant since, int count, Instant repeatAt) = _statusRequests[index];
@@ -177,15 +199,65 @@ internal sealed class VoterGossip(
         }
     }
 
-    // A machine from a cluster that is long gone must not take a working cluster's voters away.
-    private bool IsPreferred(VoterSet other) => store.Set is not { } own || own.Lineage == other.Lineage
-            ? other.Supersedes(store.Set)
-        : HasLiveMajority(other) == HasLiveMajority(own) ? other.Supersedes(own)
-        : HasLiveMajority(other) ? IsEstablished(other) || other.Supersedes(own)
-        : !IsEstablished(own) && other.Supersedes(own);
+    private bool IsSettled(ByteString name, Instant since, int sendCount)
+    {
+        if (sendCount >= StatusRequestCountMax)
+        {
+            return true;
+        }
 
-    private bool HasLiveMajority(VoterSet set) => VoterRoster.HasMajority(
-        set, voter => OncePeers.IsLive(peers.Find(voter.Name)) && !(voter.Name == Node.Name && store.HasLeft(set)));
+        if (sendCount == 0 || peers.StatusOf(name, since) is not { } status)
+        {
+            return false;
+        }
+
+        return status.Id == 0 || status.Set?.Stamp == store.Set?.Stamp;
+    }
+
+    private bool IsBehind(VoterStatus status)
+    {
+        if (status.Id == 0 || store.Set is not { } own)
+        {
+            return false;
+        }
+
+        // Two nodes may each prefer their own lineage, and must not answer each other for ever.
+        if (status.Set is { } other && other.Lineage != own.Lineage)
+        {
+            return false;
+        }
+
+        return own.Supersedes(status.Set);
+    }
+
+    private bool IsPreferred(VoterSet other)
+    {
+        if (store.Set is not { } own || own.Lineage == other.Lineage)
+        {
+            return other.Supersedes(store.Set);
+        }
+
+        // A machine from a cluster that is long gone must not take a working cluster's voters away.
+        bool isOtherAlive = HasLiveMajority(other);
+        if (isOtherAlive != HasLiveMajority(own) && IsEstablished(isOtherAlive ? other : own))
+        {
+            return isOtherAlive;
+        }
+
+        return other.Supersedes(own);
+    }
+
+    private bool HasLiveMajority(VoterSet set) => VoterRoster.HasMajority(set, voter => MayVoteIn(set, voter));
+
+    private bool MayVoteIn(VoterSet set, Voter voter)
+    {
+        if (voter.Name == Node.Name && store.HasLeft(set))
+        {
+            return false;
+        }
+
+        return OncePeers.IsLive(peers.Find(voter.Name));
+    }
 
     private bool IsLasting(ByteString name) => peers.Find(name)?.Lifetime == NodeLifetime.Lasting;
 

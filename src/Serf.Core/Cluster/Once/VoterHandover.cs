@@ -30,11 +30,18 @@ internal sealed class VoterHandover(
         }
 
         _leaves.Add(onCompleted);
-        (_until, DueAt) = (now + _timeout, now);
+        _until = now + _timeout;
+        DueAt = now;
     }
 
     /// <summary>The set or a member's status has changed.</summary>
-    public void Wake(Instant now) => DueAt = _leaves.Count > 0 ? now : DueAt;
+    public void Wake(Instant now)
+    {
+        if (_leaves.Count > 0)
+        {
+            DueAt = now;
+        }
+    }
 
     public override void Advance(Instant now)
     {
@@ -52,8 +59,13 @@ internal sealed class VoterHandover(
 
     private bool IsNeeded(Instant now)
     {
-        if (store.Set is not { } set || Node.State == LifecycleState.Shutdown
-            || !(set.Has(gossip.Self) || set.Change == gossip.Self))
+        if (store.Set is not { } set || Node.State == LifecycleState.Shutdown)
+        {
+            return false;
+        }
+
+        // A voter that has just been removed is still a source of votes.
+        if (!set.Has(gossip.Self) && set.Change != gossip.Self)
         {
             return false;
         }
@@ -62,9 +74,14 @@ internal sealed class VoterHandover(
 
         bool hasHeir = peers.Live.Exists(static member => member.Status == MemberStatus.Alive)
             || roster.With(VoterStanding.Expected, now).Exists(voter => roster.Answers(voter, now));
-        if (!hasHeir || !IsSettled(set, MayAnswer))
+        if (!hasHeir)
         {
-            return hasHeir;
+            return false;
+        }
+
+        if (!IsSettled(set, MayAnswer))
+        {
+            return true;
         }
 
         if (!VoterRoster.HasMajority(set, MayAnswer))
@@ -79,17 +96,20 @@ internal sealed class VoterHandover(
 
         // A change that is due may need this node's vote, and the next server may stop as soon as this one has.
         List<ClusterMember> candidates = roster.Candidates(now);
-        return roster.Departing(now).Count > 0 || (!roster.IsFull && candidates.Exists(roster.MayBeFit))
-            || roster.Improvements(candidates, now).Exists(one => VoterRoster.HasMajority(set.Next(one), MayAnswer));
+        bool mayAdd = !roster.IsFull && candidates.Exists(roster.MayBeFit);
+        if (mayAdd || roster.Departing(now).Count > 0)
+        {
+            return true;
+        }
+
+        return roster.Improvements(candidates, now).Exists(one => VoterRoster.HasMajority(set.Next(one), MayAnswer));
     }
 
     // Each majority of the set has a ready voter, from which its others can fetch, or waiting would not help.
     private bool IsSettled(VoterSet set, Predicate<Voter> mayAnswer)
     {
-        bool IsReady(Voter voter) => voter == gossip.Self
-            ? gossip.Votes
-            : peers.StatusOf(voter.Name) is { } status && status.Set?.Stamp == set.Stamp
-                && status.ReadyEpoch == set.Epoch;
+        bool IsReady(Voter voter) =>
+            voter == gossip.Self ? gossip.Votes : peers.StatusOf(voter.Name)?.IsReadyIn(set) == true;
 
         return !VoterRoster.HasMajority(set, voter => !IsReady(voter))
             || !Array.Exists(set.Voters, voter => !IsReady(voter) && mayAnswer(voter));

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
@@ -33,12 +34,20 @@ internal sealed class VoterReconfiguration(
     private bool _isProposing;
 
     /// <summary>The set, a member or its status has changed.</summary>
-    public void Wake(Instant now) => DueAt = store.Set is null ? DueAt : now;
+    public void Wake(Instant now)
+    {
+        if (store.Set is not null)
+        {
+            DueAt = now;
+        }
+    }
 
     /// <summary>The node has a new set, has become able to vote in it, or a voter's standing has changed.</summary>
     public void Reconsider(Instant now)
     {
-        (_wantedSince, _silentSince, _askAt) = (Instant.Never, Instant.Never, now);
+        _wantedSince = Instant.Never;
+        _silentSince = Instant.Never;
+        _askAt = now;
         Wake(now);
     }
 
@@ -58,14 +67,13 @@ internal sealed class VoterReconfiguration(
             DueAt = roster.ArrivalsEnd;
         }
 
-        // A candidate that could not vote is asked again while an absent voter could be replaced.
         List<Voter> improvements = roster.Improvements(candidates, now);
         int expectedCount = roster.With(VoterStanding.Expected, now).Count;
-        bool wantsCandidate = !roster.IsFull || (expectedCount > 0 && !candidates.TrueForAll(roster.MayBeFit));
-        if (alive.Count + expectedCount == set.Voters.Length && improvements.Count == 0
-            && !(wantsCandidate && candidates.Count > 0))
+        bool mayAllStay = alive.Count + expectedCount == set.Voters.Length;
+        if (mayAllStay && improvements.Count == 0 && !WantsCandidate(candidates, expectedCount))
         {
-            (_wantedSince, _silentSince) = (Instant.Never, Instant.Never);
+            _wantedSince = Instant.Never;
+            _silentSince = Instant.Never;
             return;
         }
 
@@ -81,8 +89,25 @@ internal sealed class VoterReconfiguration(
         else if (Choose(set, candidates, improvements, turnAt, now) is { } change)
         {
             _isProposing = true;
-            proposer.Propose(change, at => (_isProposing, DueAt) = (false, at), now);
+            proposer.Propose(change, EndProposal, now);
         }
+    }
+
+    private void EndProposal(Instant now)
+    {
+        _isProposing = false;
+        DueAt = now;
+    }
+
+    private bool WantsCandidate(List<ClusterMember> candidates, int expectedCount)
+    {
+        if (!roster.IsFull)
+        {
+            return candidates.Count > 0;
+        }
+
+        // A candidate that could not vote is asked again while an absent voter could be replaced.
+        return expectedCount > 0 && !candidates.TrueForAll(roster.MayBeFit);
     }
 
     // Adding comes first, so that the set does not get smaller than it must.
@@ -115,9 +140,14 @@ internal sealed class VoterReconfiguration(
 
         bool hasHeir = fit is not null || roster.With(VoterStanding.Alive, now).Count > 0
             || roster.With(VoterStanding.Expected, now).Count > 0;
-        return hasHeir
-            ? ChooseWithoutAdding(set, fit is null && candidates.Exists(roster.MayBeFit) ? [] : improvements, now)
-            : null;
+        if (!hasHeir)
+        {
+            return null;
+        }
+
+        // No improvement counts on a candidate that has not answered.
+        bool isUncertain = fit is null && candidates.Exists(roster.MayBeFit);
+        return ChooseWithoutAdding(set, isUncertain ? [] : improvements, now);
     }
 
     // Its former name must go first. With both in the set, a majority would be harder to reach. The original of a
@@ -133,8 +163,8 @@ internal sealed class VoterReconfiguration(
     private Voter? ChooseWithoutAdding(VoterSet set, List<Voter> improvements, Instant now)
     {
         List<Voter> departing = roster.Departing(now);
-        if (roster.With(VoterStanding.Failed, now) is [Voter failed, ..]
-            && (departing.Count > 0 || set.Voters.Length > ShrinkCountMin))
+        bool mayShrink = departing.Count > 0 || set.Voters.Length > ShrinkCountMin;
+        if (mayShrink && roster.With(VoterStanding.Failed, now) is [Voter failed, ..])
         {
             return failed;
         }
@@ -148,7 +178,7 @@ internal sealed class VoterReconfiguration(
 
         if (improvements.Count > 0)
         {
-            List<Voter> silent = [.. Array.FindAll(set.Voters, voter => !roster.Answers(voter, now))];
+            List<Voter> silent = [.. set.Voters.Where(voter => !roster.Answers(voter, now))];
             AskSilent(silent, now);
             if (silent.Exists(voter => now < _silentSince + peers.PatienceWith(voter.Name)))
             {

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
@@ -76,7 +77,8 @@ internal sealed class VoterRoster(
         List<ClusterMember> successors = candidates.FindAll(MayBeFit);
         bool hasServer = HasServer(VoterStanding.Alive, now);
         List<Voter> changes = [];
-        if (hasServer || (IsFull && successors.Exists(static one => one.Lifetime != NodeLifetime.Ephemeral)))
+        bool hasNewServer = IsFull && successors.Exists(static one => one.Lifetime != NodeLifetime.Ephemeral);
+        if (hasServer || hasNewServer)
         {
             // A voter with release 1.18 would add them again.
             bool hasEarlier = Array.Exists(Set.Voters, voter =>
@@ -84,14 +86,14 @@ internal sealed class VoterRoster(
             changes = Where(voter => !hasEarlier && LifetimeOf(voter, now) == NodeLifetime.Ephemeral);
         }
 
-        if (IsFull && successors.Count > 0 && With(VoterStanding.Expected, now) is [_, ..] expected
-            && (successors.Count >= SpareCountMin || AbsentSpares(now).Count > 0 || LosesMajorityByDeparture(now)))
+        if (IsFull && With(VoterStanding.Expected, now) is [_, ..] expected && MayReplace(successors.Count, now))
         {
             changes.AddRange(expected);
         }
 
         // A server that is down votes when it is back, perhaps as a part of the only majority.
-        if (!IsFull && successors.Count == 0 && (hasServer || HasServer(VoterStanding.Expected, now)))
+        bool hasAnyServer = hasServer || HasServer(VoterStanding.Expected, now);
+        if (!IsFull && successors.Count == 0 && hasAnyServer)
         {
             // The former name of a renamed voter has that voter's ID.
             changes.AddRange(AbsentSpares(now).FindAll(
@@ -102,15 +104,36 @@ internal sealed class VoterRoster(
     }
 
     /// <summary>The voter has just shown that it votes. One that leaves does so until its process ends.</summary>
-    public bool Answers(Voter voter, Instant now) => voter.Name == node.Name
-        ? voter.Id == store.Id && store.Error is null
-        : peers.RecentStatusOf(voter.Name, now) is { } status && status.Id == voter.Id
-            && (status.Has(VoterTraits.Fit) || peers.Find(voter.Name)?.Status != MemberStatus.Alive);
+    public bool Answers(Voter voter, Instant now)
+    {
+        if (voter.Name == node.Name)
+        {
+            return voter.Id == store.Id && store.Error is null;
+        }
 
-    public static bool HasMajority(VoterSet set, Predicate<Voter> counts) =>
-        Array.FindAll(set.Voters, counts).Length >= VoterSet.MajorityOf(set.Voters.Length);
+        if (peers.RecentStatusOf(voter.Name, now) is not { } status || status.Id != voter.Id)
+        {
+            return false;
+        }
 
-    private List<Voter> Where(Predicate<Voter> match) => [.. Array.FindAll(Set.Voters, match)];
+        return status.Has(VoterTraits.Fit) || peers.Find(voter.Name)?.Status != MemberStatus.Alive;
+    }
+
+    public static bool HasMajority(VoterSet set, Func<Voter, bool> counts) =>
+        set.Voters.Count(counts) >= VoterSet.MajorityOf(set.Voters.Length);
+
+    private List<Voter> Where(Func<Voter, bool> match) => [.. Set.Voters.Where(match)];
+
+    // Whether a live server may take the place of a voter that is expected back.
+    private bool MayReplace(int successorCount, Instant now)
+    {
+        if (successorCount == 0)
+        {
+            return false;
+        }
+
+        return successorCount >= SpareCountMin || AbsentSpares(now).Count > 0 || LosesMajorityByDeparture(now);
+    }
 
     private NodeLifetime LifetimeOf(ByteString name, Instant now) =>
         peers.Find(name)?.Lifetime ?? absent.InfoOf(name, now).Lifetime;
@@ -127,15 +150,13 @@ internal sealed class VoterRoster(
         List<ByteString> names = absent.Unseen(now);
         members.FindOthers(member => absent.Of(member) == Presence.Expected && peers.MayVote(member))
             .ForEach(member => names.Add(member.Name));
-        List<Voter> spares = [];
-        names.FindAll(name => !Set.Has(name) && LifetimeOf(name, now) == NodeLifetime.Lasting)
-            .ForEach(name => spares.Add(new Voter(name, store.IdOf(name))));
-        return spares;
+        return [.. names.Where(name => !Set.Has(name) && LifetimeOf(name, now) == NodeLifetime.Lasting)
+            .Select(name => new Voter(name, store.IdOf(name)))];
     }
 
     // A voter may be dead without having failed yet.
     private bool LosesMajorityByDeparture(Instant now) => Departing(now).Count > 0
-        && With(VoterStanding.Alive, now).FindAll(voter => Answers(voter, now)).Count
+        && With(VoterStanding.Alive, now).Count(voter => Answers(voter, now))
             < VoterSet.MajorityOf(Set.Voters.Length - 1);
 
     private VoterStanding StandingOf(Voter voter, Instant now)
@@ -145,9 +166,12 @@ internal sealed class VoterRoster(
         bool isExpected = absent.Of(voter.Name, now) == Presence.Expected;
         if (voter.Name == node.Name)
         {
-            return node.IsAlive ? store.Error is null ? VoterStanding.Alive : unable
-                : isExpected ? VoterStanding.Expected
-                : VoterStanding.Leaving;
+            if (node.IsAlive)
+            {
+                return store.Error is null ? VoterStanding.Alive : unable;
+            }
+
+            return isExpected ? VoterStanding.Expected : VoterStanding.Leaving;
         }
 
         VoterStatus? status = peers.StatusOf(voter.Name);

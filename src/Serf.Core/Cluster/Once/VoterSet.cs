@@ -60,11 +60,30 @@ internal sealed record VoterSet(ulong Lineage, ulong Epoch, Voter[] Voters)
     public bool Has(ByteString name) => Array.Exists(Voters, voter => voter.Name == name);
 
     /// <summary>Of two lineages, the later reset wins, and otherwise the older one.</summary>
-    public bool Supersedes(VoterSet? other) => other is null ? true
-        : Lineage == other.Lineage ? Epoch > other.Epoch
-        : Generation != other.Generation ? Generation > other.Generation
-        : FoundedAt != other.FoundedAt ? FoundedAt < other.FoundedAt
-        : Lineage < other.Lineage;
+    public bool Supersedes(VoterSet? other)
+    {
+        if (other is null)
+        {
+            return true;
+        }
+
+        if (Lineage == other.Lineage)
+        {
+            return Epoch > other.Epoch;
+        }
+
+        if (Generation != other.Generation)
+        {
+            return Generation > other.Generation;
+        }
+
+        if (FoundedAt != other.FoundedAt)
+        {
+            return FoundedAt < other.FoundedAt;
+        }
+
+        return Lineage < other.Lineage;
+    }
 
     /// <summary>The set of the next epoch, with the voter if it is new, and without it otherwise.</summary>
     public VoterSet Next(Voter change)
@@ -118,9 +137,7 @@ internal sealed record VoterSet(ulong Lineage, ulong Epoch, Voter[] Voters)
 
         Array.ForEach(set.Voters, voter => voter.Write(output));
         foreach (ulong number in (ReadOnlySpan<ulong>)
-            [set.Lineage, set.Epoch, set.Generation, set.FoundedAt, set.InheritsVotes
-                ? 1UL
-                : 0, (ulong)set.PeakCount])
+            [set.Lineage, set.Epoch, set.Generation, set.FoundedAt, set.InheritsVotes ? 1UL : 0, (ulong)set.PeakCount])
         {
             Varint.Write(number, output);
         }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -18,8 +19,13 @@ internal sealed class VoterSuccession(
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The set, a member or its status has changed.</summary>
-    public void Wake(Instant now) =>
-        DueAt = DueAt == Instant.Never && IsSuccessor(Node.Name, store.Id) ? now : DueAt;
+    public void Wake(Instant now)
+    {
+        if (DueAt == Instant.Never && IsSuccessor(Node.Name, store.Id))
+        {
+            DueAt = now;
+        }
+    }
 
     public override void Advance(Instant now)
     {
@@ -27,8 +33,13 @@ internal sealed class VoterSuccession(
         VoterSet set = store.Set!;
         int majority = VoterSet.MajorityOf(set.Voters.Length);
         Voter[] missing = Array.FindAll(set.Voters, voter => !IsPresent(voter));
-        if (!Node.IsAlive || !IsSuccessor(Node.Name, store.Id)
-            || (set.Voters.Length - missing.Length >= majority && CanBecomeReady(set)))
+        if (!Node.IsAlive || !IsSuccessor(Node.Name, store.Id))
+        {
+            return;
+        }
+
+        // The other voters can decide the change themselves.
+        if (set.Voters.Length - missing.Length >= majority && CanBecomeReady(set))
         {
             return;
         }
@@ -53,8 +64,18 @@ internal sealed class VoterSuccession(
             }
 
             bool isSuccessor = IsSuccessor(member.Name, status.Id);
-            isFirst &= !isSuccessor || Node.Name < member.Name;
-            if ((isSuccessor || set.Has(new Voter(member.Name, status.Id))) && ids.Add(status.Id))
+            if (isSuccessor && member.Name < Node.Name)
+            {
+                isFirst = false;
+            }
+
+            if (!isSuccessor && !set.Has(new Voter(member.Name, status.Id)))
+            {
+                continue;
+            }
+
+            // A clone has the same ID as its original, and counts only once.
+            if (ids.Add(status.Id))
             {
                 holders.Add(member);
             }
@@ -73,10 +94,20 @@ internal sealed class VoterSuccession(
     }
 
     // The voters of a changed set first fetch the votes, from a ready one or from half of the previous set.
-    private bool CanBecomeReady(VoterSet set) => set.Epoch == 1 || store.ReadyEpoch == set.Epoch
-        || Array.FindAll(set.Previous, IsPresent).Length >= set.SourceCount
-        || Array.Exists(set.Voters, voter => IsPresent(voter) && peers.StatusOf(voter.Name) is { } status
-            && status.Set?.Stamp == set.Stamp && status.ReadyEpoch == set.Epoch);
+    private bool CanBecomeReady(VoterSet set)
+    {
+        if (set.Epoch == 1 || store.ReadyEpoch == set.Epoch)
+        {
+            return true;
+        }
+
+        if (set.Previous.Count(IsPresent) >= set.SourceCount)
+        {
+            return true;
+        }
+
+        return Array.Exists(set.Voters, one => IsPresent(one) && peers.StatusOf(one.Name)?.IsReadyIn(set) == true);
+    }
 
     private bool MayHoldVotes(ByteString name, VoterSet set) =>
         peers.StatusOf(name) is not { } status || Array.Exists(set.Voters, voter => voter.Id == status.Id);
@@ -84,8 +115,20 @@ internal sealed class VoterSuccession(
     private bool IsPresent(Voter voter) => OncePeers.IsLive(peers.Find(voter.Name)) && !IsReplaced(voter);
 
     // Another node has the voter's name now, so the voter cannot vote, just as if it had been removed.
-    private bool IsReplaced(Voter voter) => OncePeers.IsLive(peers.Find(voter.Name))
-        && (voter.Name == Node.Name ? store.Id : peers.StatusOf(voter.Name)?.Id ?? voter.Id) != voter.Id;
+    private bool IsReplaced(Voter voter)
+    {
+        if (!OncePeers.IsLive(peers.Find(voter.Name)))
+        {
+            return false;
+        }
+
+        if (voter.Name == Node.Name)
+        {
+            return store.Id != voter.Id;
+        }
+
+        return peers.StatusOf(voter.Name) is { } status && status.Id != voter.Id;
+    }
 
     private bool IsSuccessor(ByteString name, ulong id) =>
         store.Set is { } set && !set.Has(new Voter(name, id)) && Array.Exists(set.Voters, voter => voter.Id == id);
