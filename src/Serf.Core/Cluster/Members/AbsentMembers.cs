@@ -69,14 +69,31 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
 
     public void Start(Instant now) => _startedAt = now;
 
-    public Presence Of(ClusterMember member) =>
-        member.Status == MemberStatus.Alive ? Presence.Present
-        : member.IsExpected || (member.Status == MemberStatus.Failed && !members.HasOtherAlive) ? Presence.Expected
-        : Presence.Gone;
+    public Presence Of(ClusterMember member)
+    {
+        if (member.Status == MemberStatus.Alive)
+        {
+            return Presence.Present;
+        }
 
-    public Presence Of(ByteString name, Instant now) => members.Find(name.Span) is { } member ? Of(member)
-        : IsUnseenExpected(name, now) ? Presence.Expected
-        : Presence.Gone;
+        if (member.IsExpected)
+        {
+            return Presence.Expected;
+        }
+
+        // A node that is alone may itself be cut off.
+        return member.Status == MemberStatus.Failed && !members.HasOtherAlive ? Presence.Expected : Presence.Gone;
+    }
+
+    public Presence Of(ByteString name, Instant now)
+    {
+        if (members.Find(name.Span) is { } member)
+        {
+            return Of(member);
+        }
+
+        return IsUnseenExpected(name, now) ? Presence.Expected : Presence.Gone;
+    }
 
     /// <summary>
     /// This node is all that remains of its cluster. Only a lasting node concludes that: without lifetimes, members
@@ -160,10 +177,8 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
     }
 
     /// <summary>Those of <see cref="Unseen"/> that <c>serf members</c> shows beside the member list.</summary>
-    public List<ByteString> Listed(Instant now) => Intents.UnverifiedMembers(now + -RecentIntents.JoinTime).FindAll(
-        name => members.Find(name.Span) is null && IsUnseenExpected(name, now)
-            && (Intents.LifetimeOf(name) == NodeLifetime.Lasting
-                || (Lost.Find(name.Span) is { } peer && !members.HasAliveAt(peer.Address))));
+    public List<ByteString> Listed(Instant now) =>
+        Intents.UnverifiedMembers(now + -RecentIntents.JoinTime).FindAll(name => IsListed(name, now));
 
     /// <summary>Those of <see cref="Unseen"/> that this node tells its peers of, who may not know them.</summary>
     public List<ByteString> Described(Instant now) =>
@@ -206,7 +221,8 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
         ClusterMember lost = ClusterMember.Lost(peer, now);
         if (_formerlyLost.TryGetValue(peer.Name, out ClusterMember? former))
         {
-            (lost.LeaveTime, lost.Lifetime) = (former.LeaveTime, former.Lifetime);
+            lost.LeaveTime = former.LeaveTime;
+            lost.Lifetime = former.Lifetime;
         }
 
         Lost.Add(lost, node.Swim.Address);
@@ -246,7 +262,12 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
         }
 
         // A node that is alone has nobody else to look for.
-        for (int index = members.HasOtherAlive ? Lost.Count - 1 : -1; index >= 0; index--)
+        if (!members.HasOtherAlive)
+        {
+            return;
+        }
+
+        for (int index = Lost.Count - 1; index >= 0; index--)
         {
             ClusterMember peer = Lost.All[index];
             TimeSpan timeout = node.Options.ReconnectTimeout
@@ -262,22 +283,48 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
     public long WallTimeOf(Instant instant, Instant now) =>
         Math.Max(node.Effects.WallTime - (long)(now - instant).TotalMilliseconds, 0);
 
-    private bool IsUnseenExpected(ByteString name, Instant now)
+    private bool IsListed(ByteString name, Instant now)
     {
-        bool isEphemeral = Intents.LifetimeOf(name) == NodeLifetime.Ephemeral;
-        if (IsRetired(name) || (isEphemeral && !_lastPeers.Contains(name)))
+        if (members.Find(name.Span) is not null || !IsUnseenExpected(name, now))
         {
             return false;
         }
 
+        if (Intents.LifetimeOf(name) == NodeLifetime.Lasting)
+        {
+            return true;
+        }
+
+        // A live member at its address has taken its place.
+        return Lost.Find(name.Span) is { } peer && !members.HasAliveAt(peer.Address);
+    }
+
+    private bool IsUnseenExpected(ByteString name, Instant now)
+    {
+        if (IsRetired(name))
+        {
+            return false;
+        }
+
+        bool isEphemeral = Intents.LifetimeOf(name) == NodeLifetime.Ephemeral;
         if (_lastPeers.Contains(name))
         {
             return !isEphemeral || now - Instant.Min(_startedAt, now) < EphemeralTimeout;
         }
 
-        // Some peers still name a member, without saying since when it is absent, after this node has reaped it.
         TimeSpan timeout = node.Options.ReconnectTimeout;
-        return Intents.TryGet(name, IntentKind.Join, out _) && !Intents.IsGoneLongerThan(name, timeout, now)
-            && (Intents.GoneSince(name) is not null || !(now - Lost.Find(name.Span)?.LeaveTime > timeout));
+        if (isEphemeral || !Intents.TryGet(name, IntentKind.Join, out _))
+        {
+            return false;
+        }
+
+        if (Intents.IsGoneLongerThan(name, timeout, now))
+        {
+            return false;
+        }
+
+        // Some peers still name a member, without saying since when it is absent, after this node has reaped it.
+        bool wasReaped = now - Lost.Find(name.Span)?.LeaveTime > timeout;
+        return !wasReaped || Intents.GoneSince(name) is not null;
     }
 }

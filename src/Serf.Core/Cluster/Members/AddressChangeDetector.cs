@@ -34,8 +34,12 @@ internal sealed class AddressChangeDetector(NodeContext node, PeerClient peers)
             now,
             LogLevel.Warn,
             $"serf: Name conflict for '{member.Name}' both {member.Address} and {claimed} are claiming");
-        if (node.IsAlive && !member.IsGone && _names.Count < MoveCountMax
-            && !_names.Contains(member.Name) && _claims.Allows(member.Name, now))
+        if (!node.IsAlive || member.IsGone || _names.Count >= MoveCountMax || _names.Contains(member.Name))
+        {
+            return;
+        }
+
+        if (_claims.Allows(member.Name, now))
         {
             // Probes have pinged a suspect at its old address already.
             int done = member.State == MemberState.Suspect ? PingCount : 0;
@@ -48,8 +52,14 @@ internal sealed class AddressChangeDetector(NodeContext node, PeerClient peers)
     /// <param name="done">Pings sent so far. The first <see cref="PingCount"/> go to the old address.</param>
     private void Ask(Move move, int done, Instant now)
     {
+        if (!node.IsAlive || done >= 2 * PingCount)
+        {
+            _names.Remove(move.Name);
+            return;
+        }
+
         bool asksNew = done >= PingCount;
-        bool isAsked = node.IsAlive && done < 2 * PingCount && peers.Ping(
+        bool isAsked = peers.Ping(
             move.Name,
             asksNew ? move.Claimed : move.Known,
             now,

@@ -42,18 +42,27 @@ internal sealed class ClusterMember(ByteString name)
     public NodeLifetime Lifetime
     {
         get;
-        set => (field, _info) = (value, null);
+        set
+        {
+            field = value;
+            _info = null;
+        }
     }
 
     /// <summary>It is leaving or has left, and is not retired although it is lasting.</summary>
     public bool HasStopped
     {
         get;
-        set => (field, _info) = (value, null);
+        set
+        {
+            field = value;
+            _info = null;
+        }
     }
 
     /// <summary>Its part in <see cref="AbsentMembers.Of(ClusterMember)"/> that depends on no other member.</summary>
-    public bool IsExpected => HasStopped || (Status == MemberStatus.Failed && Lifetime != NodeLifetime.Ephemeral);
+    public bool IsExpected =>
+        this is { HasStopped: true } or { Status: MemberStatus.Failed, Lifetime: not NodeLifetime.Ephemeral };
 
     /// <summary>
     /// Lamport time of the newest intent about the member; 0 before any. An older intent changes nothing.
@@ -171,7 +180,8 @@ internal sealed class ClusterMember(ByteString name)
     /// <summary>Notes when and why the status has changed.</summary>
     public void Explain(long since, string reason)
     {
-        (Since, Reason) = (since, reason);
+        Since = since;
+        Reason = reason;
         _info = null;
     }
 

@@ -171,8 +171,14 @@ internal sealed class ClusterMemberTable : IMemberView
         CollectionsMarshal.SetCount(_ordered, _ordered.Count + _fresh.Count);
         for (int index = _ordered.Count - 1; fresh >= 0; index--)
         {
-            bool isOld = old >= 0 && _nameOrder.Compare(_ordered[old], _fresh[fresh]) > 0;
-            _ordered[index] = isOld ? _ordered[old--] : _fresh[fresh--];
+            if (old >= 0 && _nameOrder.Compare(_ordered[old], _fresh[fresh]) > 0)
+            {
+                _ordered[index] = _ordered[old--];
+            }
+            else
+            {
+                _ordered[index] = _fresh[fresh--];
+            }
         }
 
         _fresh.Clear();

@@ -33,7 +33,11 @@ internal sealed class CoordinateTracker
         if (node.Snapshot is { } snapshot)
         {
             // The node starts at the origin if the snapshot's coordinate is unusable, as the original does.
-            _ = snapshot.Coordinate is { } known && _client.TryRestore(known);
+            if (snapshot.Coordinate is { } known)
+            {
+                _ = _client.TryRestore(known);
+            }
+
             snapshot.Follow(_client.Own, _client.CanRestore);
         }
     }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -28,7 +29,8 @@ internal sealed class ForcedLeaves(NodeContext node)
     public void HandleLeave(in LeaveIntent intent, Instant now)
     {
         // Originals and earlier releases name no sender. But no node prunes itself.
-        if ((intent.Sender.IsEmpty && !intent.Prune) || intent.Node.Length is 0 or > Limits.NameSizeMax)
+        bool isForced = !intent.Sender.IsEmpty || intent.Prune;
+        if (!isForced || intent.Node.Length is 0 or > Limits.NameSizeMax)
         {
             return;
         }
@@ -76,12 +78,8 @@ internal sealed class ForcedLeaves(NodeContext node)
     }
 
     /// <returns>The nodes that were forced to leave and are no members any more, the latest first.</returns>
-    public List<ByteString> Pruned(IMemberView members)
-    {
-        List<ByteString> names = new List<Entry>(_entries).ConvertAll(static entry => entry.Name);
-        names.Reverse();
-        return names.FindAll(name => members.Find(name.Span) is null);
-    }
+    public List<ByteString> Pruned(IMemberView members) =>
+        [.. _entries.Select(static entry => entry.Name).Where(name => members.Find(name.Span) is null).Reverse()];
 
     /// <param name="IsRename">The sender has removed its own former name, which anybody may take again.</param>
     private sealed record Entry(ByteString Name, ByteString Sender, ulong Time, Instant At, bool IsRename);

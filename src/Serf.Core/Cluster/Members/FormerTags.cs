@@ -22,8 +22,12 @@ internal readonly record struct FormerTags(Tags Tags, ulong From, ulong Until)
 
         bool Selects(Tags tags) => target.Selects(member.Name, tags);
         int index = all.FindIndex(one => one.From <= time && time < one.Until);
-        return index >= 0 && Selects(all[index].Tags)
-            && (!Selects(member.Tags) || all.FindIndex(index, one => !Selects(one.Tags)) >= 0);
+        if (index < 0 || !Selects(all[index].Tags))
+        {
+            return false;
+        }
+
+        return !Selects(member.Tags) || all.FindIndex(index, one => !Selects(one.Tags)) >= 0;
     }
 
     /// <summary>Writes the latest sets of tags.</summary>
@@ -45,7 +49,8 @@ internal readonly record struct FormerTags(Tags Tags, ulong From, ulong Until)
         List<FormerTags> all = [];
         for (ulong left = parts.Number(Limits.FormerTagsCountMax); left > 0; left--)
         {
-            (ulong from, ulong until) = (parts.Number(), parts.Number());
+            ulong from = parts.Number();
+            ulong until = parts.Number();
             if (GoneMember.ReadTags(ref parts) is not { } tags)
             {
                 break;

@@ -168,7 +168,11 @@ internal sealed class IntentTracker(
             ulong time = Math.Max(intent.LamportTime, record?.StatusTime ?? Math.Max(leaveTime, stopTime));
             absent.Removals.Add(new Removal(name, time, at, intent.Prune));
             persisted.Record();
-            isNew |= record is not null;
+            if (record is not null)
+            {
+                // The member may have a later status time, which state exchanges have derived from this leave.
+                isNew = true;
+            }
 
             // A member that is still heard may refute its removal. The snapshot follows its events.
             if (record is not { Status: MemberStatus.Alive or MemberStatus.Leaving })
@@ -273,7 +277,12 @@ internal sealed class IntentTracker(
             absent.Dismiss(peer.Name);
         }
 
-        bool isNew = name.Length is > 0 and <= Limits.NameSizeMax && absent.Intents.Offer(name, kind, time, now);
+        if (name.Length is 0 or > Limits.NameSizeMax)
+        {
+            return false;
+        }
+
+        bool isNew = absent.Intents.Offer(name, kind, time, now);
         if (isNew && kind == IntentKind.Leave)
         {
             Node.Observer.OnLeaveIntent(name, isMember: false, now);
@@ -295,11 +304,20 @@ internal sealed class IntentTracker(
         return isNew;
     }
 
-    private GoneMember? UnseenLasting(ByteString name) =>
-        members.Find(name.Span) is null && absent.Intents.LifetimeOf(name) == NodeLifetime.Lasting
-            && !absent.IsRetired(name) && absent.Intents.FailedWith(name) is { } tags
-            ? absent.DescriptionOf(name) ?? new GoneMember(tags, 0) { Lifetime = NodeLifetime.Lasting }
-            : null;
+    private GoneMember? UnseenLasting(ByteString name)
+    {
+        if (members.Find(name.Span) is not null || absent.Intents.LifetimeOf(name) != NodeLifetime.Lasting)
+        {
+            return null;
+        }
+
+        if (absent.IsRetired(name) || absent.Intents.FailedWith(name) is not { } tags)
+        {
+            return null;
+        }
+
+        return absent.DescriptionOf(name) ?? new GoneMember(tags, 0) { Lifetime = NodeLifetime.Lasting };
+    }
 
     /// <summary>Whether a final leave is news here, and the node has not announced its return since.</summary>
     private bool Removes(ByteString name, ulong time, bool prune)
@@ -312,19 +330,45 @@ internal sealed class IntentTracker(
             return false;
         }
 
-        // State exchanges raise the time of a leave, perhaps beyond that of the removal. While the member is still
-        // leaving, they pass the removal's own time on as that of a join.
         if (members.Find(name.Span) is { } record)
         {
-            bool isSameTime = time == record.StatusTime && record.Status == MemberStatus.Failed;
-            return time > record.StatusTime || isSameTime || (record.HasStopped
-                ? record.StatusTime < time + DerivedLeaveDistance && record.Status == MemberStatus.Left
-                : record.Status == MemberStatus.Left && record.ReturnsSince == Instant.Never);
+            return RemovesMember(record, time);
         }
 
         ulong distance = absent.DescriptionOf(name) is { HasStopped: true } ? DerivedLeaveDistance : 1UL;
-        bool hasJoined = absent.Intents.TryGet(name, IntentKind.Join, out ulong last) && last >= time + distance;
-        return !hasJoined && !(absent.Lost.Find(name.Span)?.StatusTime >= time + distance);
+        if (absent.Intents.TryGet(name, IntentKind.Join, out ulong last) && last >= time + distance)
+        {
+            return false;
+        }
+
+        return absent.Lost.Find(name.Span) is not { } peer || peer.StatusTime < time + distance;
+    }
+
+    private static bool RemovesMember(ClusterMember record, ulong time)
+    {
+        if (time > record.StatusTime)
+        {
+            return true;
+        }
+
+        // While the member is still leaving, state exchanges pass the removal's own time on as that of a join.
+        if (record.Status == MemberStatus.Failed)
+        {
+            return time == record.StatusTime;
+        }
+
+        if (record.Status != MemberStatus.Left)
+        {
+            return false;
+        }
+
+        // State exchanges raise the time of a leave, perhaps beyond that of the removal.
+        if (record.HasStopped)
+        {
+            return record.StatusTime < time + DerivedLeaveDistance;
+        }
+
+        return record.ReturnsSince == Instant.Never;
     }
 
     private void SendJoin(ulong time, Instant now)
@@ -344,10 +388,14 @@ internal sealed class IntentTracker(
         {
             ClusterMember member = members.All[index];
 
-            // HashiCorp Serf may return after its removal without a join intent.
-            bool isInDoubt = member.Status == MemberStatus.Leaving
-                ? now - member.LeaveTime > longest
-                : member.Status == MemberStatus.Alive && absent.Removals.TimeOf(member.Name.Span) is not null;
+            bool isInDoubt = member.Status switch
+            {
+                MemberStatus.Leaving => now - member.LeaveTime > longest,
+
+                // HashiCorp Serf may return after its removal without a join intent.
+                MemberStatus.Alive => absent.IsRetired(member.Name),
+                _ => false,
+            };
             if (isInDoubt && member.Name != Node.Name && Node.IsHeard(member))
             {
                 asked++;

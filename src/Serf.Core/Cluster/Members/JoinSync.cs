@@ -52,16 +52,13 @@ internal sealed class JoinSync(
     {
         // The original does none of this. If there are eager members, only they update other members.
         bool mayMissUpdates = !member.IsEager && !Node.Swim.IsJoining;
-        if (before == MemberStatus.Failed
-            || (mayMissUpdates && member.Name != Node.Name && HasOtherUpdates(member.Name, now)))
+        bool hasMissedUpdates = mayMissUpdates && member.Name != Node.Name && HasOtherUpdates(member.Name, now);
+        if (before == MemberStatus.Failed || hasMissedUpdates)
         {
             Node.Swim.SendMembersTo(member, now);
         }
 
-        int eagerCount = mayMissUpdates ? Node.Swim.EagerCount : 0;
-        int helperCount = eagerCount > 0 ? eagerCount : Node.Swim.AliveCount;
-        bool isHelper = record.Status == MemberStatus.Leaving || Node.Swim.IsAnswering
-            || Node.Random.Next(Math.Max(1, helperCount)) < ExchangePeerCount;
+        bool isHelper = ChoosesToHelp(record, mayMissUpdates);
         if (isHelper && member.Name != Node.Name && _newcomers.Count < NewcomerCountMax)
         {
             _newcomers.Enqueue(new Newcomer(member.Name, now + _spreadTime, mayMissUpdates));
@@ -74,8 +71,8 @@ internal sealed class JoinSync(
         {
             // Skip a newcomer that is gone again.
             Newcomer newcomer = _newcomers.Dequeue();
-            if ((newcomer.IsPostponed || now - events.LastAt < 2 * _spreadTime || HasMissedUpdates(newcomer, now))
-                && Node.Swim.Find(newcomer.Name.Span) is { State: MemberState.Alive } member)
+            bool needsExchange = ChoosesExchange(newcomer, now);
+            if (needsExchange && Node.Swim.Find(newcomer.Name.Span) is { State: MemberState.Alive } member)
             {
                 if (Node.Requests.MayDial(now))
                 {
@@ -97,8 +94,31 @@ internal sealed class JoinSync(
         }
     }
 
-    private bool HasMissedUpdates(in Newcomer newcomer, Instant now) => newcomer.MayMissUpdates
-        && HasOtherUpdates(newcomer.Name, now) && _exchanges.Allows(newcomer.Name, now);
+    private bool ChoosesToHelp(ClusterMember record, bool mayMissUpdates)
+    {
+        if (record.Status == MemberStatus.Leaving || Node.Swim.IsAnswering)
+        {
+            return true;
+        }
+
+        int helperCount = mayMissUpdates && Node.Swim.EagerCount > 0 ? Node.Swim.EagerCount : Node.Swim.AliveCount;
+        return Node.Random.Next(Math.Max(1, helperCount)) < ExchangePeerCount;
+    }
+
+    private bool ChoosesExchange(in Newcomer newcomer, Instant now)
+    {
+        if (newcomer.IsPostponed || now - events.LastAt < 2 * _spreadTime)
+        {
+            return true;
+        }
+
+        if (!newcomer.MayMissUpdates || !HasOtherUpdates(newcomer.Name, now))
+        {
+            return false;
+        }
+
+        return _exchanges.Allows(newcomer.Name, now);
+    }
 
     private bool HasOtherUpdates(ByteString name, Instant now) => changes.HasOther(name, 2 * _spreadTime, now);
 
@@ -123,12 +143,18 @@ internal sealed class RecentMemberChanges(NodeContext node)
     public void Record(ByteString name, Instant now)
     {
         // The members that a node learns of while it joins are not new to the rest of the cluster.
-        if (!node.Swim.IsJoining)
+        if (node.Swim.IsJoining)
         {
-            _otherAt = name == _name ? _otherAt : _at;
-            _name = name;
-            _at = now;
+            return;
         }
+
+        if (name != _name)
+        {
+            _otherAt = _at;
+        }
+
+        _name = name;
+        _at = now;
     }
 
     /// <summary>

@@ -44,7 +44,8 @@ internal sealed class LostPeers(ClusterMemberTable members)
             return;
         }
 
-        if (!Forget(peer.Name.Span) && IsFull)
+        Forget(peer.Name.Span);
+        if (IsFull)
         {
             Forget(_peers[0].Name.Span);
         }

@@ -94,8 +94,27 @@ internal sealed class MemberStateExchange(
         }
     }
 
-    private static bool IsIn(ulong buckets, ByteString name) =>
-        buckets == ulong.MaxValue || (buckets != 0 && ((buckets >> BucketChecksums.BucketOf(name.Span)) & 1) != 0);
+    // The first two cases save the hash.
+    private static bool IsIn(ulong buckets, ByteString name) => buckets switch
+    {
+        0 => false,
+        ulong.MaxValue => true,
+        _ => ((buckets >> BucketChecksums.BucketOf(name.Span)) & 1) != 0,
+    };
+
+    private bool NeedsDescription(ClusterMember member)
+    {
+        // A member that an operator has given up is of no concern to anybody.
+        if (member.Status == MemberStatus.Failed
+            || member is { Status: MemberStatus.Left, GoneAt: > 0 } or { HasStopped: true })
+        {
+            return true;
+        }
+
+        // A peer that does not know a suspect or leaving member never learns its metadata.
+        return member.Lifetime == NodeLifetime.Ephemeral
+            && node.Swim.Find(member.Name.Span) is not { State: MemberState.Alive };
+    }
 
     private void AddAbsent(ulong buckets)
     {
@@ -108,13 +127,7 @@ internal sealed class MemberStateExchange(
 
         foreach (ClusterMember member in members.All)
         {
-            // A member that an operator has given up is of no concern to anybody. A peer that does not know a
-            // suspect or leaving member never learns its metadata.
-            bool isGone = member.Status == MemberStatus.Failed
-                || member is { Status: MemberStatus.Left, GoneAt: > 0 } or { HasStopped: true };
-            bool isGoing = member.Lifetime == NodeLifetime.Ephemeral
-                && node.Swim.Find(member.Name.Span) is not { State: MemberState.Alive };
-            if ((isGone || isGoing) && IsIn(buckets, member.Name))
+            if (NeedsDescription(member) && IsIn(buckets, member.Name))
             {
                 GoneMember.Of(member).Write(member.Name, _gone);
                 bool isAbsent = member.Status is MemberStatus.Failed or MemberStatus.Left;
@@ -194,8 +207,13 @@ internal sealed class MemberStateExchange(
             // A state may name a million nodes. Unknown nodes are accepted as long as there is room for their
             // intents.
             bool isKnown = members.Find(name) is not null || absent.Lost.Find(name) is not null;
-            if (isKnown || Left.ContainsKey(name) || unverifiedMembers++ < Limits.RecentIntentCountMax)
+            if (isKnown || Left.ContainsKey(name))
             {
+                left[name] = 0;
+            }
+            else if (unverifiedMembers < Limits.RecentIntentCountMax)
+            {
+                unverifiedMembers++;
                 left[name] = 0;
             }
         }
@@ -220,7 +238,12 @@ internal sealed class MemberStateExchange(
         {
             ReadOnlySpan<byte> name = member.Value;
 
-            if (Left.TryGetValue(name, out ulong time) && time < Limits.LamportTimeMax && !KnowsLeaveOf(name))
+            if (!Left.TryGetValue(name, out ulong time) || time >= Limits.LamportTimeMax || KnowsLeaveOf(name))
+            {
+                continue;
+            }
+
+            if (!intents.TryMarkStopped(name))
             {
                 _ = intents.HandleLeave(new LeaveIntent { LamportTime = time + 1, Node = name }, now);
             }
@@ -231,8 +254,7 @@ internal sealed class MemberStateExchange(
     private bool KnowsLeaveOf(ReadOnlySpan<byte> name) => members.Find(name)?.Status switch
     {
         MemberStatus.Left => true,
-        MemberStatus.Leaving => absent.Removals.TimeOf(name) is not null,
-        null => absent.Removals.TimeOf(name) is not null || intents.TryMarkStopped(name),
+        MemberStatus.Leaving or null => absent.Removals.TimeOf(name) is not null,
         _ => false,
     };
 

@@ -82,17 +82,27 @@ internal sealed class MembershipTracker(
 
         // If the gossip layer reports a leave, accept it even if the intent has not arrived.
         bool hasLeft = record.Status == MemberStatus.Leaving || member.State == MemberState.Left;
-        record.GoneAt = record.Status == MemberStatus.Alive ? events.Clock.Time : record.GoneAt;
+        if (record.Status == MemberStatus.Alive)
+        {
+            record.GoneAt = events.Clock.Time;
+        }
+
         members.SetStatus(record, hasLeft ? MemberStatus.Left : MemberStatus.Failed);
         record.LeaveTime = now;
-        record.FailedUntil = hasLeft ? record.FailedUntil : Instant.Never;
         record.TriedAt = now;
-        record.HasStopped = hasLeft && MayReturn(record);
-        record.Explain(
-            Node.Effects.WallTime,
-            record.HasStopped ? ClusterMember.StoppedReason : hasLeft ? "left" : member.GoneReason);
-        if (record.PruneAt == Instant.Never
-            && (absent.Removals.IsPruned(record.Name.Span) || (!hasLeft && absent.IsRetired(record.Name))))
+        if (hasLeft)
+        {
+            record.HasStopped = MayReturn(record);
+            record.Explain(Node.Effects.WallTime, record.HasStopped ? ClusterMember.StoppedReason : "left");
+        }
+        else
+        {
+            record.FailedUntil = Instant.Never;
+            record.Explain(Node.Effects.WallTime, member.GoneReason);
+        }
+
+        bool isRemoved = hasLeft ? absent.Removals.IsPruned(record.Name.Span) : absent.IsRetired(record.Name);
+        if (isRemoved && record.PruneAt == Instant.Never)
         {
             // A peer that was behind has called it alive. Had it run, it would have refuted its removal.
             record.PruneAt = now;
@@ -128,7 +138,8 @@ internal sealed class MembershipTracker(
     {
         bool hadStopped = record.HasStopped;
         record.ReturnsSince = Instant.Never;
-        record.HasStopped = !isFinal && MayReturn(record) && (hadStopped || record.Status != MemberStatus.Left);
+        bool wasGoneForGood = record.Status == MemberStatus.Left && !hadStopped;
+        record.HasStopped = !isFinal && !wasGoneForGood && MayReturn(record);
         if (record.Status == MemberStatus.Alive)
         {
             members.SetStatus(record, MemberStatus.Leaving);
@@ -138,10 +149,16 @@ internal sealed class MembershipTracker(
         else if (record.Status == MemberStatus.Failed)
         {
             members.SetStatus(record, MemberStatus.Left);
-            record.GoneAt = record.HasStopped ? record.GoneAt : 0;
-            record.Explain(
-                record.HasStopped ? record.Since : Node.Effects.WallTime,
-                record.HasStopped ? ClusterMember.StoppedReason : "given up after it had failed");
+            if (record.HasStopped)
+            {
+                record.Explain(record.Since, ClusterMember.StoppedReason);
+            }
+            else
+            {
+                record.GoneAt = 0;
+                record.Explain(Node.Effects.WallTime, "given up after it had failed");
+            }
+
             Announce("EventMemberLeave (forced)", SerfEventKind.MemberLeave, record, now);
         }
         else if (record.Status == MemberStatus.Left && hadStopped && !record.HasStopped)
@@ -200,9 +217,15 @@ internal sealed class MembershipTracker(
         }
     }
 
-    private bool MayReturn(ClusterMember record) =>
-        record.Lifetime == NodeLifetime.Lasting && !absent.IsRetired(record.Name)
-        && !(record.Name == Node.Name && Node.IsRetiring);
+    private bool MayReturn(ClusterMember record)
+    {
+        if (record.Name == Node.Name && Node.IsRetiring)
+        {
+            return false;
+        }
+
+        return record.Lifetime == NodeLifetime.Lasting && !absent.IsRetired(record.Name);
+    }
 
     private ClusterMember NewRecord(ByteString name, Instant now)
     {
@@ -315,7 +338,11 @@ internal sealed class MembershipTracker(
         }
 
         // A repeated request does not postpone the first.
-        record.PruneAt = record.PruneAt > now ? Instant.Min(record.PruneAt, now + delay) : now + delay;
+        if (record.PruneAt <= now || record.PruneAt > now + delay)
+        {
+            record.PruneAt = now + delay;
+        }
+
         _pruneAt = Instant.Min(_pruneAt, record.PruneAt);
     }
 

@@ -34,8 +34,12 @@ internal static class LifetimeTag
             return tags;
         }
 
-        ReadOnlySpan<byte> value =
-            lifetime == NodeLifetime.Ephemeral ? "ephemeral"u8 : hasStopped ? "stopped"u8 : "lasting"u8;
+        ReadOnlySpan<byte> value = lifetime switch
+        {
+            NodeLifetime.Ephemeral => "ephemeral"u8,
+            _ when hasStopped => "stopped"u8,
+            _ => "lasting"u8,
+        };
         List<KeyValuePair<ByteString, ByteString>> entries =
             [.. tags.Entries, new(ByteString.Copy(Key), ByteString.Copy(value))];
         return Tags.From(entries);
@@ -46,16 +50,15 @@ internal static class LifetimeTag
     {
         ByteString value = tags[Key];
         hasStopped = value.Equals("stopped"u8);
-        NodeLifetime lifetime = hasStopped || value.Equals("lasting"u8) ? NodeLifetime.Lasting
-            : value.Equals("ephemeral"u8) ? NodeLifetime.Ephemeral
-            : NodeLifetime.Unspecified;
-        if (lifetime != NodeLifetime.Unspecified)
+        bool isLasting = hasStopped || value.Equals("lasting"u8);
+        if (!isLasting && !value.Equals("ephemeral"u8))
         {
-            List<KeyValuePair<ByteString, ByteString>> entries = [.. tags.Entries];
-            entries.RemoveAll(static entry => entry.Key.Equals(Key));
-            tags = Tags.From(entries);
+            return NodeLifetime.Unspecified;
         }
 
-        return lifetime;
+        List<KeyValuePair<ByteString, ByteString>> entries = [.. tags.Entries];
+        entries.RemoveAll(static entry => entry.Key.Equals(Key));
+        tags = Tags.From(entries);
+        return isLasting ? NodeLifetime.Lasting : NodeLifetime.Ephemeral;
     }
 }

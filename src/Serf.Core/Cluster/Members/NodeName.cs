@@ -26,8 +26,13 @@ internal static class NodeName
             return "Node name contains invalid characters: a newline or NUL";
         }
 
-        return isStrict ? Error(name)
-            : name.Length <= Limits.NameSizeMax ? null
+        if (isStrict)
+        {
+            return Error(name);
+        }
+
+        return name.Length <= Limits.NameSizeMax
+            ? null
             : $"Node name is {name.Length} bytes long, and members accept at most {Limits.NameSizeMax}";
     }
 

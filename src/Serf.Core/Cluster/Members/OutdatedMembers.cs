@@ -157,7 +157,8 @@ internal sealed class OutdatedMembers(NodeContext node, IMemberView members, Abs
     private void Dismiss(ByteString name, Instant now)
     {
         bool wasUnchecked = _unchecked.Remove(name);
-        if (_blocking.Remove(name) || wasUnchecked)
+        bool wasBlocking = _blocking.Remove(name);
+        if (wasBlocking || wasUnchecked)
         {
             DueAt = now;
             OnChanged?.Invoke(name, now);

@@ -143,7 +143,12 @@ internal sealed class PersistedMembers(
 
         foreach (Removal removal in absent.Removals.Read(stored.Removals, AgeOf(stored.WrittenAt), now))
         {
-            if (removal.Name != Node.Name && TryWitness(removal.Time, now))
+            if (removal.Name == Node.Name)
+            {
+                continue;
+            }
+
+            if (TryWitness(removal.Time, now))
             {
                 absent.Removals.Add(removal);
             }
@@ -173,7 +178,8 @@ internal sealed class PersistedMembers(
     {
         Instant since = now + -absence;
         absent.RecallAbsence(entry.Name, entry.Gone.Lifetime, now);
-        if (entry.Name == Node.Name || (absence > Node.Options.ReconnectTimeout && !entry.IsLastPeer))
+        bool hasExpired = absence > Node.Options.ReconnectTimeout && !entry.IsLastPeer;
+        if (entry.Name == Node.Name || hasExpired)
         {
             return;
         }
@@ -203,7 +209,8 @@ internal sealed class PersistedMembers(
         foreach (ClusterMember member in members.All)
         {
             bool isAlive = member.Status == MemberStatus.Alive;
-            if (member.Name != Node.Name && (isAlive ? KeepsPeers : member.IsExpected))
+            bool isKept = isAlive ? KeepsPeers : member.IsExpected;
+            if (isKept && member.Name != Node.Name)
             {
                 long at = isAlive || member.Status == MemberStatus.Leaving ? 0 : member.Since;
                 entries.Add(new Entry(member.Name, GoneMember.Of(member), at, member.StatusTime, member.HasStopped));

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -80,9 +81,9 @@ internal sealed class RecentIntents(int countMax)
     }
 
     /// <summary>Nodes that a peer lists as left, and that this node has never seen alive.</summary>
-    public List<ByteString> Left() => new List<Intent>(_byArrival)
-        .FindAll(static intent => intent is { Kind: IntentKind.Leave, Gone: not null })
-        .ConvertAll(static intent => intent.Name);
+    public List<ByteString> Left() => [.. _byArrival
+        .Where(static intent => intent is { Kind: IntentKind.Leave, Gone: not null })
+        .Select(static intent => intent.Name)];
 
     /// <summary>A peer lists the node as failed or left.</summary>
     /// <param name="since">When it went; null if the peer does not say. The latest of all reports counts.</param>
@@ -98,9 +99,12 @@ internal sealed class RecentIntents(int countMax)
                 Kind = kind,
                 Lifetime = gone.Lifetime,
                 Gone = gone,
-                GoneSince = since is null || known.Value.GoneSince > since ? known.Value.GoneSince : since,
                 FailedWith = kind == IntentKind.Join ? gone.Tags : null,
             };
+            if (known.Value.GoneSince is null || since > known.Value.GoneSince)
+            {
+                known.Value = known.Value with { GoneSince = since };
+            }
         }
     }
 

@@ -33,8 +33,7 @@ internal sealed class Removals(NodeContext node)
     {
         removal = removal with { IsPruned = removal.IsPruned || IsPruned(removal.Name.Span) };
         _ = Forget(removal.Name.Span);
-        int index = _all.FindLastIndex(
-            other => other.Time < removal.Time || (other.Time == removal.Time && other.Name < removal.Name));
+        int index = _all.FindLastIndex(other => IsBefore(other, removal));
         _all.Insert(index + 1, removal);
         _byName.Add(removal.Name, removal);
         _sums.Replace(BucketChecksums.BucketOf(removal.Name.Span), 0, HashOf(removal));
@@ -127,6 +126,9 @@ internal sealed class Removals(NodeContext node)
 
     private Removal? Find(ReadOnlySpan<byte> name) =>
         _byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Removal? removal) ? removal : null;
+
+    private static bool IsBefore(Removal left, Removal right) =>
+        left.Time == right.Time ? left.Name < right.Name : left.Time < right.Time;
 
     private static ulong HashOf(Removal removal)
     {
