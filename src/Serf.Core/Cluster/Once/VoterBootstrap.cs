@@ -214,9 +214,7 @@ internal sealed class VoterBootstrap(
         }
         else if (now >= reset.BegunAt + _resetTimeout)
         {
-            EndReset(reset.Lineage is null
-                ? $"{silent[0].Name} is alive, but does not answer"
-                : "the new voters have not confirmed it in time");
+            EndReset(WhyTimedOut(reset, silent));
         }
         else if (reset.Lineage is null && silent.Count == 0)
         {
@@ -232,6 +230,19 @@ internal sealed class VoterBootstrap(
                 EndReset(rejection ?? "no member can vote");
             }
         }
+    }
+
+    private static string WhyTimedOut(Reset reset, List<ClusterMember> silent)
+    {
+        if (reset.Lineage is not null)
+        {
+            return "the new voters have not confirmed it in time";
+        }
+
+        // The last silent member may have answered or failed since the previous check.
+        return silent is [{ } first, ..]
+            ? $"{first.Name} is alive, but does not answer"
+            : "the members have not answered in time; try again";
     }
 
     private string? RejectionOf(Reset reset) => store.Set is { } set && HasMajority(set, reset.BegunAt)

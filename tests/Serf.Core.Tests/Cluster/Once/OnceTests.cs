@@ -175,6 +175,21 @@ public sealed class OnceTests
     }
 
     [Fact]
+    public void A_reset_fails_and_changes_nothing_if_the_last_answer_comes_at_its_timeout()
+    {
+        Machine[] machines = Form(3);
+        VoterSet before = machines[0].Set!;
+        List<string?> errors = machines[0].ResetVoters();
+        _cluster.Run(0.1);
+
+        machines[0].Agent!.Freeze(10);
+        _cluster.Run(11);
+
+        Assert.Equal("the members have not answered in time; try again", Assert.Single(errors));
+        Assert.Equal(before.Lineage, machines[0].Set!.Lineage);
+    }
+
+    [Fact]
     public void The_keys_of_two_clusters_stay_taken_when_they_are_joined()
     {
         Machine[] all = [.. Enumerable.Range(0, 12).Select(_ => _cluster.Add())];
