@@ -64,6 +64,12 @@ internal sealed class VoteStore
             Load(record);
         }
 
+        // The node cannot have fetched the votes for a set that it does not know.
+        if (ReadyEpoch > (Set?.Epoch ?? 0))
+        {
+            ReadyEpoch = 0;
+        }
+
         _clockOffset = _savedClock - (steadyTime() / 1000);
         IsInherited |= Id == 0 && _votes.Count + _voters.Count > 0;
         if (Id == 0 && !content.IsDamaged)
@@ -454,10 +460,13 @@ internal sealed class VoteStore
                 _earlierVoters.Remove(ByteString.Copy(record.Body));
                 break;
             case EarlierVoterKind:
+                // This record and the next kind imply the one before them, which may be damaged.
+                _voters.Add(ByteString.Copy(record.Body));
                 _earlierVoters.Add(ByteString.Copy(record.Body));
                 break;
             case VoterIdKind:
                 Voter voter = Voter.Read(ref parts);
+                _voters.Add(voter.Name);
                 _ids[voter.Name] = voter.Id;
                 break;
             case NoVoterKind:

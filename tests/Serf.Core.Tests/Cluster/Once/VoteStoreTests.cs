@@ -120,6 +120,35 @@ public sealed class VoteStoreTests : ILog
     }
 
     [Fact]
+    public void A_member_with_an_earlier_release_stays_known_if_its_first_record_is_damaged()
+    {
+        VoteStore book = Open();
+        book.SetVoter(Text("old-server"), isVoter: true, isEarlier: true);
+        Sync();
+
+        Stored[Stored.AsSpan().IndexOf("old-server"u8)] ^= 1;
+        book = Open();
+
+        Assert.Equal([Text("old-server")], book.Voters);
+        Assert.True(book.IsEarlier(Text("old-server")));
+    }
+
+    [Fact]
+    public void A_voter_whose_stored_set_cannot_be_read_is_not_ready()
+    {
+        VoteStore book = Open();
+        book.ChangeId(7);
+        book.Adopt(new VoterSet(Lineage: 1, Epoch: uint.MaxValue + 1UL, [new(Text("web1"), 7)]), freshId: 9);
+        book.RecordReady();
+        Sync();
+
+        book = Open();
+
+        Assert.Null(book.Set);
+        Assert.Equal(0UL, book.ReadyEpoch);
+    }
+
+    [Fact]
     public void A_repeated_request_waits_for_the_disk_too_and_a_failed_write_gives_no_vote()
     {
         VoteStore book = Open();
