@@ -62,7 +62,9 @@ internal sealed class VoteTarget : FuzzTarget, ILog
                 byte[] body = Body(message);
                 FuzzException.Check(
                     OnceMessage.Read(body, out _) is { } again && Body(again).AsSpan().SequenceEqual(body), "a message reads otherwise");
-                Open(new MemoryDirectory()).Import((message as VotePullResponse)?.Votes, wantsOpen: true);
+                VoteStore importer = Open(new MemoryDirectory());
+                importer.Import((message as VotePullResponse)?.Votes, wantsOpen: true);
+                importer.Verify();
                 if (message is BallotRequest { Key.IsEmpty: false } ballot)
                 {
                     _ = Cast(null, new VoteRequest(ballot.Key, ballot.Wanted, ballot.KeepSeconds));
@@ -108,11 +110,13 @@ internal sealed class VoteTarget : FuzzTarget, ILog
             return folder;
         }
 
+        book.Verify();
         bool isDamaged = folder.Files.Remove(VoteStore.FileName + StateFile.DamagedSuffix);
         FuzzException.Check(!isDamaged || book.Id == 0, "a voter that may have lost a vote keeps its ID");
         Vote? given = null;
         book.ChangeId(7);
         book.Cast(request, vote => given = vote);
+        book.Verify();
         book = Open(folder);
         FuzzException.Check(given == book.Find(request.Key) && book.Id == 7, "another vote or ID after a restart");
         return folder;

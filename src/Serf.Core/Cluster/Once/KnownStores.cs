@@ -101,6 +101,14 @@ internal sealed class KnownStores(
         }
     }
 
+    public override void Verify()
+    {
+        foreach (ByteString name in store.Voters)
+        {
+            Invariant.Holds(store.IsEarlier(name) == outdated.Blocks(name), "the file says which members block");
+        }
+    }
+
     private void ForgetAll(Func<ByteString, bool> isGone) => store.Voters.Where(isGone).ToList().ForEach(Forget);
 
     // A node that blocks stays in the file, so that it still does after a restart of this one.

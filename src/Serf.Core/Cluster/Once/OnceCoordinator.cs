@@ -334,6 +334,19 @@ internal sealed class OnceCoordinator : NodePart
         }
     }
 
+    public override void Verify()
+    {
+        Array.ForEach(_parts, static part => part.Verify());
+        if (_voting is not null)
+        {
+            _voting.Store.Verify();
+            Invariant.Holds(_voting.Store.Id != 0, "a node with a store has a voter ID");
+
+            // A change of the voters is a call beyond those of the clients.
+            Invariant.Holds(_voting.Proposer.Count <= CallCountMax + (_voting.Proposer.IsChanging ? 1 : 0));
+        }
+    }
+
     private ClusterMember? SenderOf(ByteString name) =>
         Agrees && name != Node.Name && _peers.Find(name) is { SharesWork: true } member ? member : null;
 

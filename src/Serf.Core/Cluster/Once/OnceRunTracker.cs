@@ -188,6 +188,12 @@ internal sealed class OnceRunTracker(
         }
     }
 
+    public override void Verify()
+    {
+        Invariant.Holds(_running.Count <= ResponseCountMax && _responses.Count <= ResponseCountMax);
+        Invariant.Holds(_running.Count == 0 || DueAt != Instant.Never, "the votes of running commands are renewed");
+    }
+
     // The voters are told as well, so that they stop naming a run whose client has died.
     private void Respond(OnceRunUpdate request, ClusterMember requester, Instant now)
     {

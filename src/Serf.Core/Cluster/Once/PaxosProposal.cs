@@ -123,6 +123,11 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
 
     public void Want(in Vote vote, Instant now)
     {
+        if (vote.Accepted != default && !vote.IsFinal)
+        {
+            Invariant.Holds(Wanted == new Vote(vote.Accepted, default, default), "a promised ballot gets one winner");
+        }
+
         Wanted = vote;
         OutbidAt = Instant.Never;
         SendAnew(now);
@@ -136,4 +141,24 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
 
     public bool IsGranted(in Vote response) =>
         Wanted.Accepted == default ? response.Promised == Wanted.Promised : response.Accepted == Wanted.Accepted;
+
+    /// <summary>Asserts that the call uses only its own ballots, and counts only the voters of its set.</summary>
+    public void Verify()
+    {
+        if (Wanted.IsFinal)
+        {
+            Invariant.Holds(Wanted.Winner.Call == Proposal.Call, "only a call that has won goes on to start");
+        }
+        else
+        {
+            Invariant.Holds(Wanted.Promised.Round > 0 && Wanted.Promised.Call == Token, "a call uses its own ballots");
+            Invariant.Holds(Wanted.Accepted == default || Wanted.Accepted == Wanted.Promised);
+        }
+
+        foreach ((ByteString name, BallotResponse response) in Responses)
+        {
+            Invariant.Holds(Set is not null && Set.Has(name), "only the voters of a call's set count");
+            Invariant.Holds(response.Token == Token, "no answer counts after a change of the set or the instance");
+        }
+    }
 }

@@ -31,6 +31,9 @@ internal sealed class PaxosProposer(
 
     public int Count => _calls.Count;
 
+    /// <summary>A call proposes a change of the voters.</summary>
+    public bool IsChanging => _calls.Exists(static call => call.Decided is not null);
+
     public override Instant Deadline => Earliest(_calls, static call => call.Deadline);
 
     private TimeSpan TravelTime => RoundTripsPerCall * peers.RoundTripTo(store.Set);
@@ -48,6 +51,7 @@ internal sealed class PaxosProposer(
     /// <param name="onCompleted">Runs when the set has changed, or after a timeout.</param>
     public void Propose(Voter change, Action<Instant> onCompleted, Instant now)
     {
+        Invariant.Holds(!IsChanging, "a node proposes one change at a time");
         VoterSet set = store.Set!;
 
         // This vote is dropped with its set, and must not expire before.
@@ -122,6 +126,8 @@ internal sealed class PaxosProposer(
             }
         }
     }
+
+    public override void Verify() => _calls.ForEach(static call => call.Verify());
 
     private ulong NewToken() => Node.Random.NextUInt64() | 1;
 
@@ -433,7 +439,8 @@ internal sealed class PaxosProposer(
 
     private void End(PaxosProposal call, OnceResult result, Instant now)
     {
-        _calls.Remove(call);
+        bool wasInProgress = _calls.Remove(call);
+        Invariant.Holds(wasInProgress, "a call ends once");
         if (call.Decided is null)
         {
             result = runs.Conclude(call, result, now);

@@ -225,6 +225,7 @@ internal sealed class VoteStore
     /// <param name="freshId">Taken in another lineage, because the node may return to this one.</param>
     public void Adopt(VoterSet set, ulong freshId)
     {
+        Invariant.Holds(set.Lineage != Set?.Lineage || set.Epoch > Set.Epoch, "the epoch of a lineage only rises");
         _votes.Remove(default);
         if (Set is not null && Set.Lineage != set.Lineage)
         {
@@ -254,7 +255,8 @@ internal sealed class VoteStore
     /// <summary>This node has the votes that it needs for the current set.</summary>
     public void RecordReady()
     {
-        ReadyEpoch = Set!.Epoch;
+        Invariant.Holds(Set is not null && Set.Voters.Any(voter => voter.Id == Id), "only a voter becomes ready");
+        ReadyEpoch = Set.Epoch;
         WriteStanding(_journal.Unwritten);
         _journal.Flush();
     }
@@ -310,6 +312,16 @@ internal sealed class VoteStore
     {
         WriteClock(_journal.Unwritten);
         _journal.Flush(stored ?? (static () => { }));
+    }
+
+    /// <summary>Asserts the invariants of the tables in memory (<c>docs/protocol/once.md#invariants</c>).</summary>
+    public void Verify()
+    {
+        _votes.Verify();
+        Invariant.Holds(ReadyEpoch <= (Set?.Epoch ?? 0), "a node is ready only for a set that it knows");
+        Invariant.Holds(Set is null or { Epoch: > 0, Voters.Length: > 0 and <= Limits.VoterCountMax });
+        Invariant.Holds(_earlierVoters.All(_voters.Contains), "only known stores have an earlier release");
+        Invariant.Holds(_ids.Keys.All(_voters.Contains), "only known stores have an ID");
     }
 
     private static void WriteRecord(byte kind, ReadOnlySpan<byte> body, ByteBuffer output)
@@ -368,8 +380,18 @@ internal sealed class VoteStore
         _votes.Purge(_purgedAt);
     }
 
+    /// <param name="old">The default if the vote has expired.</param>
     private void Keep(ByteString key, KeptVote old, KeptVote kept)
     {
+        Invariant.Holds(!old.Vote.Promised.IsAbove(kept.Vote.Promised), "a promise never falls");
+        Invariant.Holds(!old.Vote.Accepted.IsAbove(kept.Vote.Accepted), "an accepted ballot never falls");
+        Invariant.Holds(old.Until <= kept.Until, "no vote expires earlier than promised");
+        if (old.Vote.Accepted == kept.Vote.Accepted)
+        {
+            // In another lineage, a final winner loses the number of its call.
+            Invariant.Holds(old.Vote.Winner.Node == kept.Vote.Winner.Node, "a ballot keeps its winner");
+        }
+
         if (kept != old)
         {
             _votes.Set(key, kept);

@@ -133,6 +133,39 @@ internal sealed class VoteTable
             .ConvertAll(other => new OpenRun(other, _votes[other].Vote.Winner));
     }
 
+    /// <summary>Asserts that both indexes follow from the votes.</summary>
+    public void Verify()
+    {
+        Dictionary<ByteString, int> counts = new(ByteString.Comparer);
+        int openCount = 0;
+        foreach ((ByteString key, KeptVote kept) in _votes)
+        {
+            ByteString group = GroupOf(key, kept.NameSize);
+            counts[group] = counts.GetValueOrDefault(group) + 1;
+            openCount += IsOpen(kept) ? 1 : 0;
+        }
+
+        Invariant.Holds(counts.Count == _groupCounts.Count, "only groups with keys are counted");
+        foreach ((ByteString group, int count) in counts)
+        {
+            Invariant.Holds(_groupCounts.GetValueOrDefault(group) == count, "the count of a group is that of its keys");
+        }
+
+        foreach ((ByteString group, List<ByteString> keys) in _open)
+        {
+            Invariant.Holds(keys.Count > 0);
+            foreach (ByteString key in keys)
+            {
+                KeptVote kept = _votes.GetValueOrDefault(key);
+                Invariant.Holds(IsOpen(kept) && GroupOf(key, kept.NameSize) == group, "a listed run is open");
+            }
+
+            openCount -= keys.Count;
+        }
+
+        Invariant.Holds(openCount == 0, "each open run is listed once");
+    }
+
     private static bool IsOpen(KeptVote kept) =>
         kept is { NameSize: > 0, State: WinnerState.Open } && kept.Vote.Accepted != default;
 

@@ -148,6 +148,23 @@ internal sealed class VoteTransfer(
         DueAt = _pulls.Count > 0 || IsNeeded ? now + Node.Requests.RetryDelay(default, attempt: 1) : Instant.Never;
     }
 
+    public override void Verify()
+    {
+        Invariant.Holds(_pulls.Count(static pull => pull.IsOpen) <= PullCountMax);
+        Invariant.Holds(_pulls.Count == 0 || DueAt != Instant.Never, "a pull will be repeated");
+        foreach (Pull pull in _pulls)
+        {
+            Invariant.Holds(_pulls.Find(one => one.Source == pull.Source) == pull, "a source has one pull");
+            Invariant.Holds(pull.After.IsEmpty || pull.First is not null);
+        }
+
+        // A node whose metadata lacks its release takes no part.
+        if (IsNeeded && peers.Find(Node.Name) is { SharesWork: true })
+        {
+            Invariant.Holds(DueAt != Instant.Never, "a voter that is not ready keeps fetching");
+        }
+    }
+
     private bool WantsForeignVotes(VoterStatus status, ByteString from, Instant now)
     {
         if (!status.Has(VoterTraits.HasForeignVotes) || !gossip.Votes || status.Set?.Lineage != store.Set!.Lineage)

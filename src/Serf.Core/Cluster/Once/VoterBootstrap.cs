@@ -143,6 +143,9 @@ internal sealed class VoterBootstrap(
         DueAt = _askAt;
     }
 
+    public override void Verify() =>
+        Invariant.Holds(_reset is null || DueAt != Instant.Never, "a reset will end");
+
     private void AdvanceAlone(Instant now)
     {
         if (_alone is not { } alone || now >= alone.Until)
@@ -186,7 +189,14 @@ internal sealed class VoterBootstrap(
         voters.Sort(static (left, right) => left.Name.CompareTo(right.Name));
         if (voters.Count > 0)
         {
-            VoterSet set = new(Node.Random.NextUInt64(), Epoch: 1, [.. voters])
+            // A peer that predicts the random number could have given it to the current lineage.
+            ulong lineage = Node.Random.NextUInt64();
+            if (lineage == store.Set?.Lineage)
+            {
+                lineage++;
+            }
+
+            VoterSet set = new(lineage, Epoch: 1, [.. voters])
             {
                 Generation = generation,
                 FoundedAt = (ulong)Node.WallTime,

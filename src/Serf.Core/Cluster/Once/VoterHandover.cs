@@ -57,6 +57,9 @@ internal sealed class VoterHandover(
         gossip.Ask(new List<Voter>(store.Set!.Voters), now);
     }
 
+    public override void Verify() =>
+        Invariant.Holds((_leaves.Count > 0) == (DueAt != Instant.Never), "a leave waits only for a limited time");
+
     private bool IsNeeded(Instant now)
     {
         if (store.Set is not { } set || Node.State == LifecycleState.Shutdown)

@@ -93,6 +93,10 @@ internal sealed class VoterReconfiguration(
         }
     }
 
+    // The end of a proposal is reported as later work.
+    public override void Verify() => Invariant.Holds(
+        _isProposing == proposer.IsChanging || Node.HasLaterWork, "changes wait only for a proposal in progress");
+
     private void EndProposal(Instant now)
     {
         _isProposing = false;

@@ -149,6 +149,57 @@ public sealed class VoteStoreTests : ILog
     }
 
     [Fact]
+    public void A_set_that_is_no_later_than_the_stored_one_fails_an_assertion()
+    {
+        VoteStore book = Open();
+        VoterSet first = new(Lineage: 1, Epoch: 1, [new(Text("web1"), 7)]);
+        book.Adopt(first.Next(new(Text("web2"), 9)), freshId: 11);
+
+        Assert.Throws<InvariantException>(() => book.Adopt(first, freshId: 13));
+    }
+
+    [Fact]
+    public void A_set_without_voters_is_found()
+    {
+        VoteStore book = Open();
+        Voter only = new(Text("web1"), 7);
+        book.Adopt(new VoterSet(Lineage: 1, Epoch: 1, [only]), freshId: 11);
+        book.Verify();
+
+        book.Adopt(book.Set!.Next(only), freshId: 13);
+
+        Assert.Throws<InvariantException>(book.Verify);
+    }
+
+    [Fact]
+    public void No_order_of_requests_and_transfers_fails_an_assertion()
+    {
+        Prng random = new(1);
+        VoteStore book = Open();
+        Ballot AnyBallot() => random.Next(40) == 0 ? Ballot.Final : new((ulong)random.Next(4), (ulong)random.Next(3));
+        for (int step = 0; step < 2000; step++, _seconds += random.Next(3))
+        {
+            ByteString key = Text($"{(char)('a' + random.Next(3))}@{random.Next(4)}");
+            Winner winner = new((ulong)random.Next(3), Text($"n{random.Next(3)}"));
+            Vote wanted = new(AnyBallot(), AnyBallot(), winner);
+            book.Cast(new VoteRequest(key, wanted, random.Next(30)), _given.Add, nameSize: random.Next(5));
+            book.RecordWinner(key, winner.Call, (WinnerState)random.Next(3));
+            if (step % 50 == 0)
+            {
+                using ByteBuffer stored = new();
+                _ = Open().Export(default, Limits.StorePieceSize, stored);
+                book.Adopt(new VoterSet((ulong)step, Epoch: 1, [new(Text("n0"), 7)]), freshId: 7);
+                book.Import(stored.Written, wantsOpen: true);
+                Sync();
+            }
+
+            book.Verify();
+        }
+
+        Assert.Contains(_given, static vote => vote.IsFinal);
+    }
+
+    [Fact]
     public void A_repeated_request_waits_for_the_disk_too_and_a_failed_write_gives_no_vote()
     {
         VoteStore book = Open();
