@@ -283,6 +283,16 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
     public long WallTimeOf(Instant instant, Instant now) =>
         Math.Max(node.Effects.WallTime - (long)(now - instant).TotalMilliseconds, 0);
 
+    /// <summary>Asserts the invariants of what is known about nodes outside of the member list.</summary>
+    public void Verify()
+    {
+        Intents.Verify(members);
+        Removals.Verify();
+        Lost.Verify();
+        Invariant.Holds(FormerNames.Count <= FormerNameCountMax && !FormerNames.Contains(node.Name));
+        Invariant.Holds(!_lastPeers.Contains(node.Name), "a node does not wait for itself");
+    }
+
     private bool IsListed(ByteString name, Instant now)
     {
         if (members.Find(name.Span) is not null || !IsUnseenExpected(name, now))

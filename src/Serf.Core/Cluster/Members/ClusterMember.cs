@@ -202,4 +202,17 @@ internal sealed class ClusterMember(ByteString name)
         IsReleaseSeenByAll = EagerFlag.IsIn(meta);
         _info = null;
     }
+
+    /// <summary>Asserts that the fields agree with the status, and the cached copy with the fields.</summary>
+    public void Verify()
+    {
+        Invariant.Holds(Status != MemberStatus.None);
+        Invariant.Holds(!HasStopped || Status is MemberStatus.Leaving or MemberStatus.Left, "a stop is a leave");
+        Invariant.Holds(ReturnsSince == Instant.Never || Status == MemberStatus.Left);
+        if (_info is { } info)
+        {
+            Invariant.Holds(info.Status == Status && info.IsExpected == IsExpected && info.Lifetime == Lifetime);
+            Invariant.Holds(info.Address == Address && ReferenceEquals(info.Tags, Tags) && info.Since == Since);
+        }
+    }
 }

@@ -83,6 +83,7 @@ internal sealed class ClusterMemberTable : IMemberView
 
     public void Remove(ClusterMember member)
     {
+        Invariant.Holds(!member.IsErased, "a member is erased once");
         Unlist(member);
         _byName.Remove(member.Name);
         Sums.Remove(member.Name, member.Status, member.StatusTime);
@@ -92,6 +93,12 @@ internal sealed class ClusterMemberTable : IMemberView
 
     public void SetStatus(ClusterMember member, MemberStatus status)
     {
+        Invariant.Holds(!member.IsErased, "an erased member does not change");
+        if (status is MemberStatus.Leaving or MemberStatus.Failed)
+        {
+            Invariant.Holds(member.Status == MemberStatus.Alive, "only a live member fails or begins to leave");
+        }
+
         Unlist(member);
         Sums.Remove(member.Name, member.Status, member.StatusTime);
         member.SetStatus(status);
@@ -101,6 +108,8 @@ internal sealed class ClusterMemberTable : IMemberView
 
     public void SetStatusTime(ClusterMember member, ulong time)
     {
+        Invariant.Holds(!member.IsErased, "an erased member does not change");
+        Invariant.Holds(time >= member.StatusTime, "a status time never falls");
         Sums.Remove(member.Name, member.Status, member.StatusTime);
         member.StatusTime = time;
         Sums.Add(member.Name, member.Status, time);
@@ -118,6 +127,51 @@ internal sealed class ClusterMemberTable : IMemberView
         }
 
         return others;
+    }
+
+    /// <summary>All members, for checks. Unlike <see cref="All"/> and <see cref="At"/>, it reorders nothing.</summary>
+    public Dictionary<ByteString, ClusterMember>.ValueCollection Unordered() => _byName.Values;
+
+    /// <summary>Asserts that the lists and the sums follow from the members.</summary>
+    /// <param name="lost">The sums count these as failed.</param>
+    public void Verify(IReadOnlyList<ClusterMember> lost)
+    {
+        IntentChecksums sums = new();
+        int goneCount = 0;
+        foreach (ClusterMember member in _byName.Values)
+        {
+            member.Verify();
+            sums.Add(member.Name, member.Status, member.StatusTime);
+            goneCount += ListOf(member.Status) is null ? 0 : 1;
+        }
+
+        foreach (ClusterMember peer in lost)
+        {
+            sums.Add(peer.Name, MemberStatus.Failed, peer.StatusTime);
+        }
+
+        Invariant.Holds(Sums.IsSameAs(sums), "the sums are those of the members and the lost peers");
+        Invariant.Holds(_failed.Count + _left.Count == goneCount, "each member that is gone is listed once");
+        Invariant.Holds(_failed.TrueForAll(static one => one is { Status: MemberStatus.Failed, IsErased: false }));
+        Invariant.Holds(_left.TrueForAll(static one => one is { Status: MemberStatus.Left, IsErased: false }));
+        Invariant.Holds(CountMembersIn(_ordered) + CountMembersIn(_fresh) == Count);
+        Invariant.Holds(_ordered.Count + _fresh.Count == Count + _erasedCount);
+        for (int index = 1; index < _ordered.Count; index++)
+        {
+            Invariant.Holds(_ordered[index - 1].Name < _ordered[index].Name);
+        }
+    }
+
+    private int CountMembersIn(List<ClusterMember> list)
+    {
+        int count = 0;
+        foreach (ClusterMember member in list)
+        {
+            Invariant.Holds(member.IsErased == (Find(member.Name.Span) != member));
+            count += member.IsErased ? 0 : 1;
+        }
+
+        return count;
     }
 
     private bool Exists(Predicate<ClusterMember> match)

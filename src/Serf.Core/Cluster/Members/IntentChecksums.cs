@@ -57,6 +57,9 @@ internal sealed class IntentChecksums
         return true;
     }
 
+    public bool IsSameAs(IntentChecksums other) => _present.Differing(other._present.All) == 0
+        && _failed.Differing(other._failed.All) == 0 && _left.Differing(other._left.All) == 0;
+
     private static ulong HashOf(ByteString name, MemberStatus status, ulong statusTime)
     {
         if (status is MemberStatus.Failed or MemberStatus.Left)

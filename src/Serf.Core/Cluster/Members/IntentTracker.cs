@@ -250,6 +250,16 @@ internal sealed class IntentTracker(
         }
     }
 
+    // Otherwise the node's next intent, such as a forced leave, would be ignored.
+    public override void Verify()
+    {
+        Invariant.Holds(absent.Removals.TimeMax is not { } time || time < clock.Time, "the clock is past all removals");
+        foreach (ClusterMember member in members.Unordered())
+        {
+            Invariant.Holds(member.StatusTime < clock.Time, "the clock is past all status times");
+        }
+    }
+
     /// <param name="record">The member; null if the node is not a member.</param>
     private bool IsNew(
         IntentKind kind, ReadOnlySpan<byte> name, ulong time, Instant now, out ClusterMember? record)

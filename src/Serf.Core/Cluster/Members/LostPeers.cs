@@ -68,4 +68,15 @@ internal sealed class LostPeers(ClusterMemberTable members)
         members.Sums.Remove(peer.Name, MemberStatus.Failed, peer.StatusTime);
         return _peers.Remove(peer);
     }
+
+    /// <summary>Asserts the index and the limit, and that no peer is a member.</summary>
+    public void Verify()
+    {
+        Invariant.Holds(_peers.Count == _byName.Count && Count <= LostPeerCountMax);
+        foreach (ClusterMember peer in _peers)
+        {
+            Invariant.Holds(Find(peer.Name.Span) == peer);
+            Invariant.Holds(members.Find(peer.Name.Span) is null, "a member is no lost peer");
+        }
+    }
 }

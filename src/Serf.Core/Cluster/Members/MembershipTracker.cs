@@ -217,6 +217,19 @@ internal sealed class MembershipTracker(
         }
     }
 
+    public override void Verify()
+    {
+        members.Verify(absent.Lost.All);
+        absent.Verify();
+        foreach (ClusterMember member in members.Unordered())
+        {
+            bool isPresent = member.Status is MemberStatus.Alive or MemberStatus.Leaving;
+            Invariant.Holds(isPresent == Node.IsHeard(member), "a member is gone exactly if the gossip layer says so");
+            Invariant.Holds(!member.HasStopped || !absent.IsRetired(member.Name), "a removed member has not stopped");
+            Invariant.Holds(_pruneAt <= Instant.Max(member.PruneAt, Node.Swim.Now), "the timer covers each prune");
+        }
+    }
+
     private bool MayReturn(ClusterMember record)
     {
         if (record.Name == Node.Name && Node.IsRetiring)
@@ -322,6 +335,7 @@ internal sealed class MembershipTracker(
 
     private void Erase(ClusterMember record, Instant now)
     {
+        Invariant.Holds(record.Name != Node.Name, "a node keeps its own record");
         members.Remove(record);
         Node.Observer.OnMemberGone(record.Name, now);
         dispatcher.Emit(SerfEventKind.MemberReap, record, now);

@@ -100,6 +100,15 @@ internal sealed class OutdatedMembers(NodeContext node, IMemberView members, Abs
         DueAt = _blocking.Count + _unchecked.Count > 0 ? now + _interval : Instant.Never;
     }
 
+    public override void Verify()
+    {
+        foreach (ByteString name in _unchecked)
+        {
+            Invariant.Holds(members.Find(name.Span) is { WorksApart: true }, "only outdated members are checked");
+            Invariant.Holds(DueAt != Instant.Never, "an outdated member will be checked");
+        }
+    }
+
     private static string? Describe(List<ByteString> names) => names switch
     {
         [] => null,

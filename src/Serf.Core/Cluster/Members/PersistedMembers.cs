@@ -95,6 +95,7 @@ internal sealed class PersistedMembers(
     // One write is in progress at a time. The next write includes everything that changed in the meantime.
     public override void Advance(Instant now)
     {
+        Invariant.Holds(!_isWriting, "the file has one write at a time");
         DueAt = now + _refreshInterval;
         _delayEnd = now + (_delayPerMember * members.Count);
         _isWriting = true;

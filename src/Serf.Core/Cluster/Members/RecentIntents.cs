@@ -169,6 +169,23 @@ internal sealed class RecentIntents(int countMax)
         }
     }
 
+    /// <summary>Asserts the index and the limit, and that no intent is about a member.</summary>
+    public void Verify(IMemberView members)
+    {
+        Invariant.Holds(_byArrival.Count == Count && Count <= countMax);
+        foreach ((ByteString name, LinkedListNode<Intent> entry) in _byName)
+        {
+            Invariant.Holds(entry.List == _byArrival && entry.Value.Name == name);
+            Invariant.Holds(members.Find(name.Span) is null, "a member's record has taken over its early intent");
+            if (entry.Value.Kind == IntentKind.Leave)
+            {
+                Invariant.Holds(
+                    entry.Value is { FailedWith: null, Gone: null or { HasStopped: false } },
+                    "a node that has left is neither failed nor stopped");
+            }
+        }
+    }
+
     private void Forget(LinkedListNode<Intent> intent)
     {
         _byName.Remove(intent.Value.Name);

@@ -24,6 +24,9 @@ internal sealed class Removals(NodeContext node)
     private readonly Dictionary<ByteString, Removal> _byName = new(ByteString.Comparer);
     private readonly BucketChecksums _sums = new();
 
+    /// <summary>The Lamport time of the latest removal; null if there is none.</summary>
+    public ulong? TimeMax => _all.Count > 0 ? _all[^1].Time : null;
+
     /// <returns>The Lamport time of the node's removal; null if it has none.</returns>
     public ulong? TimeOf(ReadOnlySpan<byte> name) => Find(name)?.Time;
 
@@ -31,6 +34,7 @@ internal sealed class Removals(NodeContext node)
 
     public void Add(Removal removal)
     {
+        Invariant.Holds(removal.Name != node.Name, "a node keeps no removal of its own name");
         removal = removal with { IsPruned = removal.IsPruned || IsPruned(removal.Name.Span) };
         _ = Forget(removal.Name.Span);
         int index = _all.FindLastIndex(other => IsBefore(other, removal));
@@ -119,6 +123,22 @@ internal sealed class Removals(NodeContext node)
     {
         Span<ulong> sums = stackalloc ulong[BucketChecksums.Count];
         return BucketChecksums.TryRead(ref source, sums) ? _sums.Differing(sums) : 0;
+    }
+
+    /// <summary>Asserts the order, the index, the sums and the limit.</summary>
+    public void Verify()
+    {
+        Invariant.Holds(_all.Count == _byName.Count && _all.Count <= CountMax);
+        BucketChecksums sums = new();
+        for (int index = 0; index < _all.Count; index++)
+        {
+            Removal removal = _all[index];
+            Invariant.Holds(index == 0 || IsBefore(_all[index - 1], removal));
+            Invariant.Holds(ReferenceEquals(Find(removal.Name.Span), removal));
+            sums.Replace(BucketChecksums.BucketOf(removal.Name.Span), 0, HashOf(removal));
+        }
+
+        Invariant.Holds(_sums.Differing(sums.All) == 0, "the sums are those of the removals");
     }
 
     // By then no peer lists the node any more, even one that was down all the time.
