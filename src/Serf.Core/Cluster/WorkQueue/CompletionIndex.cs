@@ -61,7 +61,8 @@ internal sealed class CompletionIndex(long countMax)
         if (!_blocks.TryGetValue(block, out List<ulong>? keys))
         {
             Trim();
-            _blocks.Add(block, keys = []);
+            keys = [];
+            _blocks.Add(block, keys);
             _blockOrder.Enqueue(block);
         }
 
@@ -82,22 +83,38 @@ internal sealed class CompletionIndex(long countMax)
     /// <summary>The job has another ID now, and a job of another node may have this one.</summary>
     public void Remove(EventId id)
     {
-        ulong block = BlockChecksums.BlockOf(id.Time);
-        if (_blocks.TryGetValue(block, out List<ulong>? keys) && keys.Remove(KeyOf(id)))
+        if (!Contains(id))
         {
-            Sums.Subtract(block, Mix(KeyOf(id)));
-            Count--;
+            return;
         }
+
+        ulong block = BlockChecksums.BlockOf(id.Time);
+        _blocks[block].Remove(KeyOf(id));
+        Sums.Subtract(block, Mix(KeyOf(id)));
+        Count--;
     }
 
     /// <returns>The completions of a recent job, in the order of their arrival.</returns>
     public JobCompletion[] CompletionsOf(EventId id) => _completions.GetValueOrDefault(id, []);
 
     /// <returns>Null without a tombstone. The completion of an old job has no node, time or outcome.</returns>
-    public JobCompletion? Find(EventId id) => !Contains(id) ? null
-        : Array.FindIndex(CompletionsOf(id), static completion => completion.IsFinal) is >= 0 and int index
-            ? CompletionsOf(id)[index]
-        : new JobCompletion(id, JobOutcome.Skipped, Node: 0, At: 0);
+    public JobCompletion? Find(EventId id)
+    {
+        if (!Contains(id))
+        {
+            return null;
+        }
+
+        foreach (JobCompletion completion in CompletionsOf(id))
+        {
+            if (completion.IsFinal)
+            {
+                return completion;
+            }
+        }
+
+        return new JobCompletion(id, JobOutcome.Skipped, Node: 0, At: 0);
+    }
 
     /// <returns>False if the completion is known.</returns>
     public bool Remember(JobCompletion completion)

@@ -64,7 +64,12 @@ internal sealed class JobAntiEntropy(
             _candidates.RemoveAt(_candidates.Count - 1);
         }
 
-        DueAt = _transfer is not null || (DueAt != Instant.Never && !handsOver) ? DueAt : now;
+        // A running fetch ends first. Only a member that stops cuts the pause after a fetch short.
+        bool isPausing = DueAt != Instant.Never && !handsOver;
+        if (_transfer is null && !isPausing)
+        {
+            DueAt = now;
+        }
     }
 
     /// <summary>A member is gone. It is asked only if it sends another hello.</summary>
@@ -74,7 +79,8 @@ internal sealed class JobAntiEntropy(
         if (_transfer is { Peer.Member: { Status: MemberStatus.Failed } source } && source.Name == member)
         {
             transfers.Cancel(_transfer.Fetch!);
-            (_transfer, DueAt) = (null, now);
+            _transfer = null;
+            DueAt = now;
         }
     }
 
@@ -139,10 +145,10 @@ internal sealed class JobAntiEntropy(
 
     public override void Advance(Instant now)
     {
-        (_transfer, DueAt) = (null, Instant.Never);
+        _transfer = null;
+        DueAt = Instant.Never;
 
-        // The events that a catch-up brings would be fetched twice. A member that stops cannot wait for that.
-        if (_candidates.Count > 0 && (!IsSettled || (eventState.IsCatchingUp && !_candidates[0].HandsOver)))
+        if (_candidates.Count > 0 && !MayFetchFrom(_candidates[0]))
         {
             DueAt = now + _shortDelay;
             return;
@@ -154,20 +160,51 @@ internal sealed class JobAntiEntropy(
             bool isWhole = peer.HandsOver || WantsUnhandled(hello, peer, now);
             if (isWhole || hello.Sum != table.Sum || !classifier.IsInformed)
             {
-                _unhandledFetchCount += isWhole && !peer.HandsOver ? 1 : 0;
+                if (isWhole && !peer.HandsOver)
+                {
+                    _unhandledFetchCount++;
+                }
+
                 EventId from = new(table.Completions.Floor * BlockChecksums.BlockSize, 0);
                 TableSection last = isWhole ? TableSection.Unhandled : TableSection.Jobs;
                 Ask(new Transfer(peer, TableSection.Tombstones, from, last, peer.HandsOver), now);
-                (peer.HandsOver, peer.BringsEvents) = (false, false);
+                peer.HandsOver = false;
+                peer.BringsEvents = false;
             }
         }
     }
 
-    private bool WantsUnhandled(JobHello hello, QueuePeer peer, Instant now) =>
-        table.Journal is not null && hello.UnhandledSum != 0
-        && hello.UnhandledSum != table.UnhandledSums.Total
-        && (peer.BringsEvents == true
-            || (now < peers.MetAt + _arrivalTime && _unhandledFetchCount < CandidateCountMax));
+    private bool MayFetchFrom(QueuePeer peer)
+    {
+        if (!IsSettled)
+        {
+            return false;
+        }
+
+        // The events that a catch-up brings would be fetched twice. A member that stops cannot wait for that.
+        return !eventState.IsCatchingUp || peer.HandsOver;
+    }
+
+    private bool WantsUnhandled(JobHello hello, QueuePeer peer, Instant now)
+    {
+        if (table.Journal is null)
+        {
+            return false;
+        }
+
+        // The member has no such events, or the same ones.
+        if (hello.UnhandledSum == 0 || hello.UnhandledSum == table.UnhandledSums.Total)
+        {
+            return false;
+        }
+
+        if (peer.BringsEvents == true)
+        {
+            return true;
+        }
+
+        return now < peers.MetAt + _arrivalTime && _unhandledFetchCount < CandidateCountMax;
+    }
 
     private List<QueueEntry> Entries() => table.Queues
         .FindAll(static queue => queue.Epoch > 0 || queue.HandledUntil > 0)
@@ -190,7 +227,8 @@ internal sealed class JobAntiEntropy(
                     .ConvertAll(HashOf),
         };
         transfer = transfer with { Token = Node.Random.NextUInt64(), Fetch = fetch };
-        (_transfer, DueAt) = (transfer, Instant.Never);
+        _transfer = transfer;
+        DueAt = Instant.Never;
         BlockChecksums own = SumsOf(transfer.Section);
         List<(ulong Block, ulong Sum)> sums = [];
         for (int index = own.IndexFrom(BlockChecksums.BlockOf(transfer.From.Time));

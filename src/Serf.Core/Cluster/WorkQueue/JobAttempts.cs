@@ -59,7 +59,8 @@ internal sealed class JobAttempts(
     {
         if (Consumers.Find(known => known.Handler == handler) is not { } consumer)
         {
-            Consumers.Insert(0, consumer = new JobConsumer(handler));
+            consumer = new JobConsumer(handler);
+            Consumers.Insert(0, consumer);
         }
 
         return consumer;
@@ -85,7 +86,8 @@ internal sealed class JobAttempts(
         DueAt = Instant.Min(DueAt, now + _announceDelay);
 
         // The job may take the machine down, and must still be counted.
-        if (table.Journal is { } journal && (!_hasSynced || first.State.CrashCount > 0))
+        bool needsSync = !_hasSynced || first.State.CrashCount > 0;
+        if (needsSync && table.Journal is { } journal)
         {
             _hasSynced = true;
             journal.Sync(_ => consumer.Handler.Give(runs));
@@ -105,6 +107,7 @@ internal sealed class JobAttempts(
     {
         JobState last = job.State;
         bool isOver = last.CrashCount + 1 >= CrashCountMax;
+        reason ??= isOver ? $"{CrashCountMax} agents have ended during its runs" : RunOutcome.Interrupted.Failure!;
         updater.Publish(
             job,
             last with
@@ -113,9 +116,7 @@ internal sealed class JobAttempts(
                 At = Node.WallTime,
                 RunCount = Increment(last.RunCount),
                 CrashCount = (byte)Math.Min(last.CrashCount + 1, CrashCountMax),
-                Reason = ByteString.FromText(reason ?? (isOver
-                    ? $"{CrashCountMax} agents have ended during its runs"
-                    : RunOutcome.Interrupted.Failure!)),
+                Reason = ByteString.FromText(reason),
             },
             now);
         ReportIfFailed(job, now);
@@ -136,7 +137,8 @@ internal sealed class JobAttempts(
         bool isOwn = TryEndLease(job);
         JobState last = job.State;
         RecordOutcome(job, outcome, now);
-        if (outcome.IsSuccess || (outcome.IsExpired && !table.Completions.Contains(job.Id)))
+        bool endsAsExpired = outcome.IsExpired && !table.Completions.Contains(job.Id);
+        if (outcome.IsSuccess || endsAsExpired)
         {
             JobOutcome end = outcome.IsSuccess ? JobOutcome.Ok : JobOutcome.Expired;
             JobCompletion completion = new(job.Id, end, Self, Node.WallTime);
@@ -174,10 +176,30 @@ internal sealed class JobAttempts(
     public bool IsBestWorker(Job job, List<QueuePeer> others, Instant now)
     {
         int own = RankOf(job, Self, job.Queue.Backoff.IsActive(now));
-        return own == 0 || !others.Exists(peer =>
-            !peer.Hello!.Has(HelloTraits.Draining | HelloTraits.Stopping) && !peer.IsUnresponsive(now)
-            && job.Event.Target?.Selects(peer.Member.Name, peer.Member.Tags) != false
-            && RankOf(job, peer.Hash, peer.Hello.Find(job.Queue.Name)!.Value.IsBackingOff) < own);
+        if (own == 0)
+        {
+            return true;
+        }
+
+        foreach (QueuePeer peer in others)
+        {
+            if (peer.Hello!.Has(HelloTraits.Draining | HelloTraits.Stopping) || peer.IsUnresponsive(now))
+            {
+                continue;
+            }
+
+            if (job.Event.Target?.Selects(peer.Member.Name, peer.Member.Tags) == false)
+            {
+                continue;
+            }
+
+            if (RankOf(job, peer.Hash, peer.Hello.Find(job.Queue.Name)!.Value.IsBackingOff) < own)
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     public override void Advance(Instant now)
@@ -249,8 +271,12 @@ internal sealed class JobAttempts(
     private bool TryEndLease(Job job)
     {
         job.Holder = null;
-        return Held.Remove(job) && table.Find(job.Id) == job
-            && job.State.Phase == JobPhase.Running && job.State.Node == Self;
+        if (!Held.Remove(job))
+        {
+            return false;
+        }
+
+        return table.Find(job.Id) == job && job.State.Phase == JobPhase.Running && job.State.Node == Self;
     }
 
     // A job that has failed before says little about this node.

@@ -109,8 +109,19 @@ internal sealed class JobClassifier(
     /// <returns>Null if the name has ceased to be a queue since.</returns>
     public JobQueue? DeclareFrom(UserEvent ended, Instant now)
     {
-        if (table.QueueOf(ended.Name) is not { } queue || (queue.Epoch > 0 && !queue.IsDeclared)
-            || (registry.HandlesByName(queue) && !queue.HasOwnHandler))
+        if (table.QueueOf(ended.Name) is not { } queue)
+        {
+            return null;
+        }
+
+        // The queue has been deleted.
+        if (queue.Epoch > 0 && !queue.IsDeclared)
+        {
+            return null;
+        }
+
+        // Its handler has been changed into a user: handler.
+        if (registry.HandlesByName(queue) && !queue.HasOwnHandler)
         {
             return null;
         }
@@ -131,7 +142,8 @@ internal sealed class JobClassifier(
         if (entry.Name.Length <= Limits.UserEventSizeMax
             && table.QueueOf(entry.Name) is { IsDeclared: false } queue)
         {
-            (queue.DroppedCount, queue.DroppedUntil) = (Math.Max(queue.DroppedCount, count), ulong.MaxValue);
+            queue.DroppedCount = Math.Max(queue.DroppedCount, count);
+            queue.DroppedUntil = ulong.MaxValue;
             table.OnChanged(queue);
         }
     }
@@ -168,8 +180,20 @@ internal sealed class JobClassifier(
     public void SetEpoch(JobQueue queue, ulong epoch, Instant now)
     {
         expiry?.Expire(queue, now);
-        queue.Role = queue.Role == QueueRole.Converted ? QueueRole.None : queue.Role;
-        queue.NeedsScan = epoch % 2 == 1 && (queue.NeedsScan || !queue.IsDeclared);
+        if (queue.Role == QueueRole.Converted)
+        {
+            queue.Role = QueueRole.None;
+        }
+
+        if (epoch % 2 == 0)
+        {
+            queue.NeedsScan = false;
+        }
+        else if (!queue.IsDeclared)
+        {
+            queue.NeedsScan = true;
+        }
+
         table.SetEpoch(queue, epoch);
         if (queue is { IsDeclared: true, UnkeptCount: > 0 })
         {
@@ -177,7 +201,8 @@ internal sealed class JobClassifier(
                 LogLevel.Warn,
                 $"serf: Work queue: {queue.UnkeptCount} events of '{queue.Name}' that this node has sent "
                 + "may be lost, because no live member had an event store. See 'serf queue -list'");
-            (LostCount, queue.UnkeptCount) = (LostCount + queue.UnkeptCount, 0);
+            LostCount += queue.UnkeptCount;
+            queue.UnkeptCount = 0;
         }
 
         onEpochChanged(queue, now);
@@ -200,47 +225,47 @@ internal sealed class JobClassifier(
     /// <summary>Takes an event that the node has accepted.</summary>
     public void Accept(UserEvent userEvent, Instant now)
     {
-        ulong time = userEvent.LamportTime;
         JobQueue? queue = table.Find(userEvent.Name);
         bool hasStore = table.Journal is not null;
 
         // Without a store, the event gets another ID at the first contact, and nobody is told.
-        if ((!hasStore && !eventState.IsContacted) || !CanBeJob(userEvent))
+        if (!hasStore && !eventState.IsContacted)
         {
             return;
         }
 
-        // A node that was down fetches events from before the declaration, too.
+        if (!CanBeJob(userEvent))
+        {
+            return;
+        }
+
         bool isOwn = userEvent.Sender == node.Name && !userEvent.IsFetched;
-        bool isCertain = queue is { IsDeclared: true }
-            ? isOwn || time > queue.HandledUntil
-            : queue is { HasOwnHandler: true }
-                && (isOwn || (eventState.IsContacted && time >= eventState.ContactedAt));
-        if (!isCertain && registry.IsHandled(userEvent.Name, queue))
+        if (queue is not null && IsCertain(queue, userEvent.LamportTime, isOwn))
         {
-            if ((queue ?? table.QueueOf(userEvent.Name)) is { } handled)
+            Keep(queue, userEvent, isCertain: true, now);
+            return;
+        }
+
+        if (registry.IsHandled(userEvent.Name, queue))
+        {
+            RecordHandled(queue ?? table.QueueOf(userEvent.Name), userEvent, now);
+            return;
+        }
+
+        // Only a node with a store keeps an event for a later worker.
+        if (!hasStore)
+        {
+            if (isOwn && !registry.HasLiveStore)
             {
-                // While this node was away, the others may have seen no handler for the event.
-                bool isLate = userEvent.IsFetched && eventState.IsCatchingUp && !handled.IsDeclared
-                    && time > handled.HandledUntil && registry.HandlesByName(handled);
-                table.RecordHandled(handled, time);
-                if (isLate)
-                {
-                    registry.Announce(handled, now);
-                }
+                (queue ?? table.QueueOf(userEvent.Name))?.UnkeptCount += 1;
             }
+
+            return;
         }
-        else if ((isCertain || (hasStore && !(time <= queue?.HandledUntil)))
-            && (queue ?? table.QueueOf(userEvent.Name)) is { } kept)
+
+        if (queue is null || userEvent.LamportTime > queue.HandledUntil)
         {
-            ulong laterCount = eventState.Clock.Time - Math.Min(time, eventState.Clock.Time);
-            bool isSkipped = eventState.IsCatchingUp && table.TrySkip(kept, time, laterCount);
-            Job? job = isSkipped ? null : Add(kept, userEvent, now);
-            job?.IsCertain = isCertain;
-        }
-        else if (isOwn && !hasStore && !registry.HasLiveStore)
-        {
-            (queue ?? table.QueueOf(userEvent.Name))?.UnkeptCount += 1;
+            Keep(queue ?? table.QueueOf(userEvent.Name), userEvent, isCertain: false, now);
         }
     }
 
@@ -248,9 +273,19 @@ internal sealed class JobClassifier(
     public void Accept(JobRecord record, Instant now)
     {
         record.Event.Position = EventStore.NoPosition;
-        if (table.QueueOf(record.Event.Name) is { } queue
-            && (queue.IsDeclared || record.Event.LamportTime > queue.HandledUntil)
-            && (table.Find(record.Event.Id) ?? Add(queue, record.Event, now)) is { } job)
+        if (table.QueueOf(record.Event.Name) is not { } queue)
+        {
+            return;
+        }
+
+        // A handler has received the event.
+        if (!queue.IsDeclared && record.Event.LamportTime <= queue.HandledUntil)
+        {
+            return;
+        }
+
+        Job? job = table.Find(record.Event.Id) ?? Add(queue, record.Event, now);
+        if (job is not null)
         {
             updater.Merge(job, record.State, now);
         }
@@ -263,7 +298,11 @@ internal sealed class JobClassifier(
         if (table.Find(id) is { } known)
         {
             // The copy from the event store has its position, and this node's decision about its signature.
-            known.Event = known.Event.Position == EventStore.NoPosition ? userEvent : known.Event;
+            if (known.Event.Position == EventStore.NoPosition)
+            {
+                known.Event = userEvent;
+            }
+
             return known;
         }
 
@@ -307,13 +346,25 @@ internal sealed class JobClassifier(
 
         UserEvent sent = new(0, ByteString.Copy(wireName), null, coalesce: false);
         ByteString name = sent.Name;
-        return !CanBeJob(sent) || table.Find(name) is not { IsDeclared: true } queue ? null
-            : table.Journal?.Error is { } error ? new EventRejection(EventRejectionKind.Unwritten, error)
-            : table.HasRoomFor(queue, registry.SendingRoom) ? null
-            : new EventRejection(
-                EventRejectionKind.Overload,
-                $"no room in work queue '{name}': {queue.Open.Count} jobs are open and {queue.Failed.Count} "
-                + "have failed. See 'serf queue', or raise event_store_size");
+        if (!CanBeJob(sent) || table.Find(name) is not { IsDeclared: true } queue)
+        {
+            return null;
+        }
+
+        if (table.Journal?.Error is { } error)
+        {
+            return new EventRejection(EventRejectionKind.Unwritten, error);
+        }
+
+        if (table.HasRoomFor(queue, registry.SendingRoom))
+        {
+            return null;
+        }
+
+        return new EventRejection(
+            EventRejectionKind.Overload,
+            $"no room in work queue '{name}': {queue.Open.Count} jobs are open and {queue.Failed.Count} "
+            + "have failed. See 'serf queue', or raise event_store_size");
     }
 
     /// <inheritdoc cref="JobTable.OnOverflow"/>
@@ -321,6 +372,67 @@ internal sealed class JobClassifier(
         LogLevel.Info,
         $"serf: Work queue: too many events of '{queue.Name}' have no handler. 'serf queue' no longer shows "
         + "the oldest, and only the event store keeps them. If they are jobs, run 'serf queue -create'");
+
+    /// <summary>See <see cref="Job.IsCertain"/>.</summary>
+    private bool IsCertain(JobQueue queue, ulong time, bool isOwn)
+    {
+        if (queue.IsUnhandled)
+        {
+            return false;
+        }
+
+        if (isOwn)
+        {
+            return true;
+        }
+
+        // A node that was down fetches events from before the declaration, too.
+        if (queue.IsDeclared)
+        {
+            return time > queue.HandledUntil;
+        }
+
+        return eventState.IsContacted && time >= eventState.ContactedAt;
+    }
+
+    /// <param name="queue">Null if there are too many names.</param>
+    private void RecordHandled(JobQueue? queue, UserEvent userEvent, Instant now)
+    {
+        if (queue is null)
+        {
+            return;
+        }
+
+        // While this node was away, the others may have seen no handler for the event.
+        bool isLate = userEvent.IsFetched && eventState.IsCatchingUp && !queue.IsDeclared
+            && userEvent.LamportTime > queue.HandledUntil && registry.HandlesByName(queue);
+        table.RecordHandled(queue, userEvent.LamportTime);
+        if (isLate)
+        {
+            registry.Announce(queue, now);
+        }
+    }
+
+    /// <param name="queue">Null if there are too many names.</param>
+    private void Keep(JobQueue? queue, UserEvent userEvent, bool isCertain, Instant now)
+    {
+        if (queue is null)
+        {
+            return;
+        }
+
+        if (eventState.IsCatchingUp)
+        {
+            ulong laterCount = eventState.Clock.Time - Math.Min(userEvent.LamportTime, eventState.Clock.Time);
+            if (table.TrySkip(queue, userEvent.LamportTime, laterCount))
+            {
+                return;
+            }
+        }
+
+        Job? job = Add(queue, userEvent, now);
+        job?.IsCertain = isCertain;
+    }
 
     private void SetRole(JobQueue queue)
     {
@@ -341,7 +453,11 @@ internal sealed class JobClassifier(
     private void ReportFull(Job job, Instant now)
     {
         bool isReplica = job.Event is { Position: EventStore.NoPosition, IsFetched: true };
-        LostCount += isReplica ? 0UL : 1;
+        if (!isReplica)
+        {
+            LostCount++;
+        }
+
         if (now - _fullLoggedAt >= TimeSpan.FromMinutes(1))
         {
             _fullLoggedAt = now;

@@ -28,8 +28,9 @@ internal sealed class JobCollisionResolver(
     /// <param name="collisionCount">Senders whose events come before it.</param>
     public void OnResent(EventId first, EventId again, int collisionCount, Instant now)
     {
-        if ((grantor.IsGiven(first) || completions.Contains(first) || completions.CompletionsOf(first).Length > 0)
-            && _collisions.Count < Limits.StoredQueueCountMax)
+        bool mayHaveRun =
+            grantor.IsGiven(first) || completions.Contains(first) || completions.CompletionsOf(first).Length > 0;
+        if (mayHaveRun && _collisions.Count < Limits.StoredQueueCountMax)
         {
             _collisions.Add(new Collision(first, again, collisionCount) { EndAt = now + LeaseGrantor.LeaseTime });
             grantor.Lease(again, peers.Self, Instant.Never);
@@ -65,13 +66,20 @@ internal sealed class JobCollisionResolver(
             Array.FindAll(
                 completions.CompletionsOf(collision.First), static completion => completion.Outcome == JobOutcome.Ok);
         bool hasRun = runs.Length > collision.CollisionCount;
-        if ((hasRun || collision.EndAt <= now) && _collisions.Remove(collision))
+        if (!hasRun && now < collision.EndAt)
         {
-            grantor.Withdraw(collision.Again, now);
-            if (hasRun)
-            {
-                finish(runs[collision.CollisionCount] with { Id = collision.Again }, now);
-            }
+            return;
+        }
+
+        if (!_collisions.Remove(collision))
+        {
+            return;
+        }
+
+        grantor.Withdraw(collision.Again, now);
+        if (hasRun)
+        {
+            finish(runs[collision.CollisionCount] with { Id = collision.Again }, now);
         }
     }
 

@@ -41,7 +41,8 @@ internal sealed class JobExpiry(
             // This node's wall clock may be ahead.
             bool isOld = job.CameAt + TimeSpan.FromSeconds(job.Event.Origin.Lifetime) <= now;
             bool isWaiting = peers.PhaseOf(job) == JobPhase.Waiting && grantor.HolderOf(job.Id, now) is null;
-            if (isOld && isWaiting && (!job.Queue.IsDeclared || job.CameAt >= takesFrom))
+            bool mayEnd = !job.Queue.IsDeclared || job.CameAt >= takesFrom;
+            if (isOld && isWaiting && mayEnd)
             {
                 expired.Add(job);
             }

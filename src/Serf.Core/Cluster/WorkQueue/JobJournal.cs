@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
@@ -141,7 +142,8 @@ internal sealed class JobJournal(
             return _ =>
             {
                 long sizeMax = JobsSize + SmallDiskWasteMin;
-                if (size > sizeMax || (Error is not null && NeededSize > sizeMax))
+                bool lacksRoomToRewrite = Error is not null && NeededSize > sizeMax;
+                if (size > sizeMax || lacksRoomToRewrite)
                 {
                     // There may be no room for a second file. Without jobs, an empty one is like a damaged one.
                     OmitUnhandled(mayTruncate: size > sizeMax && table.JobSize == 0);
@@ -160,7 +162,8 @@ internal sealed class JobJournal(
 
     public override void Advance(Instant now)
     {
-        (_lastAt, _dirtyAt) = (now, Instant.Never);
+        _lastAt = now;
+        _dirtyAt = Instant.Never;
         Save(onCompleted: null);
     }
 
@@ -248,9 +251,18 @@ internal sealed class JobJournal(
 
         writer.Run((store, _) =>
         {
-            string? error =
-                _hasGap ? null : store.Directory.Append(File, bytes) ?? (syncs ? store.Directory.Sync(File) : null);
-            _hasGap |= error is not null;
+            if (_hasGap)
+            {
+                return onCompleted;
+            }
+
+            string? error = store.Directory.Append(File, bytes);
+            if (error is null && syncs)
+            {
+                error = store.Directory.Sync(File);
+            }
+
+            _hasGap = error is not null;
             return error is null ? onCompleted : now => EndWrite(error, onCompleted, now);
         });
     }
@@ -274,7 +286,9 @@ internal sealed class JobJournal(
             }
 
             queue.Packed.ForEach(one => packed.Add(one.Records));
-            jobs.AddRange(new List<Job>([.. queue.Open, .. queue.Failed]).ConvertAll(JobRecord.Of));
+            jobs.EnsureCapacity(jobs.Count + queue.Open.Count + queue.Failed.Count);
+            jobs.AddRange(queue.Open.Select(JobRecord.Of));
+            jobs.AddRange(queue.Failed.Select(JobRecord.Of));
         }
 
         table.Completions.VisitRecent(completion =>
@@ -284,8 +298,8 @@ internal sealed class JobJournal(
                 StoreRecord.End(Begin(completion, output), output);
             }
         });
-        List<(ulong Block, ulong[] Keys)> tombstones = new List<ulong>(table.Completions.Blocks)
-            .ConvertAll(block => (block, table.Completions.KeysOf(block)));
+        List<(ulong Block, ulong[] Keys)> tombstones =
+            [.. table.Completions.Blocks.Select(block => (block, table.Completions.KeysOf(block)))];
         _records.Clear();
         FileSize = 0;
         int neededSize = (int)NeededSize;
@@ -322,7 +336,9 @@ internal sealed class JobJournal(
                 Node.Log.Write(LogLevel.Err, $"serf: Work queue: jobs are kept only in memory: {error}");
             }
 
-            (FileSize, _lastAt, _dirtyAt) = (null, now + _retryInterval, now + _retryInterval);
+            FileSize = null;
+            _lastAt = now + _retryInterval;
+            _dirtyAt = now + _retryInterval;
             if (Error is not null && now - _errorSince >= _roomTimeout)
             {
                 MakeRoom(now);
@@ -357,8 +373,11 @@ internal sealed class JournalProgress
     {
         // Its own record follows, unless an earlier release has written this one.
         MarkSupport = null;
-        (Position, InheritedEnd, Workers) = (parts.Number(), parts.Number(), []);
-        (table.UnknownUntil, table.Completions.Floor) = (parts.Number(), parts.Number());
+        Position = parts.Number();
+        InheritedEnd = parts.Number();
+        Workers = [];
+        table.UnknownUntil = parts.Number();
+        table.Completions.Floor = parts.Number();
         while (parts.Rest.Length >= sizeof(uint))
         {
             Workers.Add((uint)parts.Fixed(sizeof(uint)));

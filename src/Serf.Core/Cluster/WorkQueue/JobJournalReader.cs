@@ -41,7 +41,8 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
         else
         {
             IsMissing = true;
-            (Progress.Position, Progress.InheritedEnd) = (store.End, store.End);
+            Progress.Position = store.End;
+            Progress.InheritedEnd = store.End;
             table.UnknownUntil = store.TimeMax;
         }
 
@@ -67,7 +68,8 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
     {
         using ByteBuffer window = new();
         long size = Math.Min(file.Size, SizeMax);
-        (long intactSize, long lastEnd) = (0, 0);
+        long intactSize = 0;
+        long lastEnd = 0;
         for (long offset = 0; offset < size;)
         {
             int count = (int)Math.Min(size - offset, PieceSize);
@@ -81,7 +83,8 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
             {
                 if (StoreRecord.TryRead(ref rest, out StoreRecord record))
                 {
-                    (intactSize, lastEnd) = (intactSize + record.Whole.Length, offset - rest.Length);
+                    intactSize += record.Whole.Length;
+                    lastEnd = offset - rest.Length;
                     Load(record);
                 }
                 else
@@ -102,7 +105,8 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
                 LogLevel.Err,
                 $"serf: Event store: {damagedSize} bytes of the jobs file are damaged. "
                 + "The jobs are restored from the stored events and from other members");
-            (Progress.Position, IsDamaged) = (store.Start, true);
+            Progress.Position = store.Start;
+            IsDamaged = true;
         }
 
         return intactSize < file.Size ? null : file.Size;
@@ -121,9 +125,11 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
                 {
                     table.RecordHandled(queue, entry.HandledUntil);
                     table.SetEpoch(queue, entry.Epoch);
-                    (queue.DroppedCount, ulong flags) = (parts.Number(), parts.Number());
+                    queue.DroppedCount = parts.Number();
+                    ulong flags = parts.Number();
                     queue.DroppedUntil = ulong.MaxValue;
-                    (queue.NeedsScan, queue.Role) = ((flags & 1) != 0, (QueueRole)((flags >> 1) & 3));
+                    queue.NeedsScan = (flags & 1) != 0;
+                    queue.Role = (QueueRole)((flags >> 1) & 3);
                 }
 
                 break;
@@ -139,7 +145,11 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
                 break;
             case JobRecordKind.Completion when JobCompletion.Read(ref parts) is { } completion && !parts.IsDamaged:
                 table.Completions.Remember(completion);
-                _ = completion.IsFinal ? table.End(completion) : null;
+                if (completion.IsFinal)
+                {
+                    table.End(completion);
+                }
+
                 break;
             case JobRecordKind.Retime:
                 table.Retime(JobCompletion.ReadId(ref parts), parts.Number(Limits.LamportTimeMax - 1));
@@ -156,7 +166,11 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
     private void Load(JobRecord record)
     {
         UserEvent userEvent = _lastEvent = record.Event;
-        userEvent.Position = userEvent.Position < store.End ? userEvent.Position : EventStore.NoPosition;
+        if (userEvent.Position >= store.End)
+        {
+            userEvent.Position = EventStore.NoPosition;
+        }
+
         EventId id = userEvent.Id;
         if (table.Find(id) is { } known)
         {

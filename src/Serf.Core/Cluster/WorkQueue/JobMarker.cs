@@ -66,8 +66,8 @@ internal sealed class JobMarker(
             (readsTargets ? _earlier : _withoutTargets).Add(name);
         }
 
-        bool isInCluster = name != node.Name && (eventState.IsContacted || kind == SerfEventKind.MemberJoin);
-        if (isInCluster && table.Journal is { } journal && journal.Progress.MarkSupport != Support)
+        bool isInCluster = eventState.IsContacted || kind == SerfEventKind.MemberJoin;
+        if (name != node.Name && isInCluster && table.Journal is { } journal && journal.Progress.MarkSupport != Support)
         {
             journal.Progress.MarkSupport = Support;
             node.Later(_ => journal.Sync());
@@ -79,7 +79,8 @@ internal sealed class JobMarker(
     {
         if (_lastSent is null || !_lastSent.WireName.Equals(wireName))
         {
-            (_lastSent, _lastMarked) = (new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false), default);
+            _lastSent = new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false);
+            _lastMarked = default;
         }
 
         // A signature has its own time, and covers the target. So a signed event neither needs a mark nor can get one.
@@ -101,10 +102,16 @@ internal sealed class JobMarker(
         // A node that has never met its cluster marks only what it knows to be a job.
         MarkSupport support = eventState.IsContacted ? Support : _lastSupport ?? MarkSupport.AsTarget;
         bool isRoomy = (sent.Target?.Filters.Count ?? 0) + (sent.Rollout == default ? 0 : 1) < EventTarget.TagCountMax;
-        if (support >= (isJob && isRoomy ? MarkSupport.AsTarget : MarkSupport.Full) && IsWellFormed(sent))
+        MarkSupport needed = isJob && isRoomy ? MarkSupport.AsTarget : MarkSupport.Full;
+        if (support >= needed && IsWellFormed(sent))
         {
             _mark ??= new SenderMark(node.Random.NextUInt64());
-            return _lastMarked = _lastMarked.IsEmpty ? _mark.Value.AddTo(wireName) : _lastMarked;
+            if (_lastMarked.IsEmpty)
+            {
+                _lastMarked = _mark.Value.AddTo(wireName);
+            }
+
+            return _lastMarked;
         }
 
         if (isJob)

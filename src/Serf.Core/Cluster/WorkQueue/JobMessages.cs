@@ -153,7 +153,8 @@ internal sealed record JobHello(
         for (int size = parts.Rest.Length; !parts.Rest.IsEmpty && hello.Queues.Count < JobNameCountMax
             && size - parts.Rest.Length < Limits.StorePieceSize;)
         {
-            (QueueEntry queue, ulong role) = (QueueEntry.Read(ref parts), parts.Number(NoWorker));
+            QueueEntry queue = QueueEntry.Read(ref parts);
+            ulong role = parts.Number(NoWorker);
             if (role == NoWorker)
             {
                 hello.Changed.Add(queue);
@@ -294,9 +295,12 @@ internal sealed record StreamedMessage(JobMessage Inner) : JobMessage
     internal static StreamedMessage? Read(ref VarintReader parts)
     {
         SerfMessageType type = (SerfMessageType)parts.Fixed(sizeof(byte));
-        return type != SerfMessageType.JobStreamed && ReadBody(type, ref parts) is { } inner
-            ? new(inner)
-            : null;
+        if (type == SerfMessageType.JobStreamed)
+        {
+            return null;
+        }
+
+        return ReadBody(type, ref parts) is { } inner ? new(inner) : null;
     }
 
     private protected override void WriteBody(ByteBuffer output) => Inner.WriteUnnamed(output);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Store.Format;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -74,8 +75,20 @@ internal sealed class JobQueue(ByteString name)
         get
         {
             PackedJobs? last = null;
-            Packed.ForEach(packed => last = last?.Last.Time > packed.Last.Time ? last : packed);
-            return last is null || Open.Max?.Id.Time >= last.Last.Time ? Open.Max : last.Unpack(this)[^1];
+            foreach (PackedJobs packed in Packed)
+            {
+                if (last is null || packed.Last.Time >= last.Last.Time)
+                {
+                    last = packed;
+                }
+            }
+
+            if (last is null || Open.Max?.Id.Time >= last.Last.Time)
+            {
+                return Open.Max;
+            }
+
+            return last.Unpack(this)[^1];
         }
     }
 
@@ -97,7 +110,8 @@ internal sealed class JobQueue(ByteString name)
     /// <param name="fraction">0 for the oldest job, 1 for the newest.</param>
     public IEnumerable<Job> OpenBackwardsFrom(double fraction)
     {
-        (Job oldest, ulong span) = (Open.Min!, Open.Max!.Id.Time - Open.Min!.Id.Time);
+        Job oldest = Open.Min!;
+        ulong span = Open.Max!.Id.Time - oldest.Id.Time;
         ulong time = oldest.Id.Time + Math.Min((ulong)(span * fraction), span);
         return Open.GetViewBetween(oldest, new Job(new(time, ulong.MaxValue), oldest.Event, this)).Reverse();
     }
@@ -178,16 +192,17 @@ internal sealed class CompletionRate
     {
         long second = SecondOf(now);
         ref (long Second, int Count) slot = ref _counts[second % Seconds];
-        slot = (second, slot.Second == second ? slot.Count + 1 : 1);
+        if (slot.Second != second)
+        {
+            slot = (second, 0);
+        }
+
+        slot.Count++;
         Total++;
     }
 
-    public int InLastMinute(Instant now)
-    {
-        int count = 0;
-        Array.ForEach(_counts, slot => count += SecondOf(now) - slot.Second < Seconds ? slot.Count : 0);
-        return count;
-    }
+    public int InLastMinute(Instant now) =>
+        _counts.Where(slot => SecondOf(now) - slot.Second < Seconds).Sum(static slot => slot.Count);
 
     private static long SecondOf(Instant now) => Math.Abs(now.Nanoseconds / 1_000_000_000);
 }

@@ -63,7 +63,11 @@ internal sealed class JobScanner(
     public void RecordLive(ulong position)
     {
         _liveEnd = position + 1;
-        Journal.Progress.Position = _isRecovering ? Journal.Progress.Position : _liveEnd;
+        if (!_isRecovering)
+        {
+            Journal.Progress.Position = _liveEnd;
+        }
+
         Journal.OnChanged();
     }
 
@@ -78,11 +82,12 @@ internal sealed class JobScanner(
     /// <summary>Adds the events of a new queue that had no room in memory.</summary>
     public void Adopt(JobQueue queue)
     {
-        if (!queue.NeedsScan || !_adopting.Add(queue))
+        if (!queue.NeedsScan || _adopting.Contains(queue))
         {
             return;
         }
 
+        _adopting.Add(queue);
         ByteString name = queue.Name;
         ulong foundCount = 0;
         EventId? unknown = null;
@@ -96,20 +101,27 @@ internal sealed class JobScanner(
             userEvent => userEvent.Name == name,
             (userEvent, now) =>
             {
+                // A handler has received the event.
+                if (userEvent.LamportTime <= queue.HandledUntil)
+                {
+                    return;
+                }
+
                 if (expiry.HasExpired(userEvent))
                 {
                     // It is not lost.
-                    foundCount += userEvent.LamportTime > queue.HandledUntil ? 1UL : 0;
+                    foundCount++;
                 }
-                else if (userEvent.LamportTime > Math.Max(queue.HandledUntil, table.UnknownUntil)
-                    && queue.IsDeclared)
+                else if (userEvent.LamportTime > table.UnknownUntil && queue.IsDeclared)
                 {
-                    EventId id = userEvent.Id;
-                    bool isFound = Add(queue, userEvent, now)
-                        || (id.Time < droppedEnd && (table.Find(id) is not null || table.Completions.Contains(id)));
-                    foundCount += isFound ? 1UL : 0;
+                    bool isAdded = Add(queue, userEvent, now);
+                    bool wasDropped = userEvent.LamportTime < droppedEnd;
+                    if (isAdded || (wasDropped && IsKnown(userEvent.Id)))
+                    {
+                        foundCount++;
+                    }
                 }
-                else if (isUpgraded && userEvent.LamportTime > queue.HandledUntil)
+                else if (isUpgraded)
                 {
                     unknown = userEvent.Id;
                 }
@@ -135,9 +147,12 @@ internal sealed class JobScanner(
 
     private bool Add(JobQueue queue, UserEvent userEvent, Instant now)
     {
-        bool isKnown = table.Find(userEvent.Id) is not null;
-        return classifier.Add(queue, userEvent, now) is not null && !isKnown;
+        bool isNew = table.Find(userEvent.Id) is null;
+        Job? job = classifier.Add(queue, userEvent, now);
+        return isNew && job is not null;
     }
+
+    private bool IsKnown(EventId id) => table.Find(id) is not null || table.Completions.Contains(id);
 
     // From its first event with a tombstone on, a name was a queue, and its other events are open jobs.
     private void FindQueues(ulong end)
@@ -166,7 +181,7 @@ internal sealed class JobScanner(
     private void EndAdoption(JobQueue queue, ulong foundCount, EventId? unknown)
     {
         _adopting.Remove(queue);
-        if (unknown is { } id && table.Find(id) is null && !table.Completions.Contains(id))
+        if (unknown is { } id && !IsKnown(id))
         {
             node.Log.Write(
                 LogLevel.Warn,
@@ -185,7 +200,8 @@ internal sealed class JobScanner(
                 + "no longer on this node. They are lost unless another member has them");
         }
 
-        (queue.NeedsScan, queue.DroppedCount) = (false, 0);
+        queue.NeedsScan = false;
+        queue.DroppedCount = 0;
         table.OnChanged(queue);
     }
 
@@ -269,7 +285,8 @@ internal sealed class JobScanner(
 
     private void End(Action<Instant> onCompleted, long sizeBefore, Instant now)
     {
-        if (--_scanCount == 0)
+        _scanCount--;
+        if (_scanCount == 0)
         {
             _retimed.Clear();
         }

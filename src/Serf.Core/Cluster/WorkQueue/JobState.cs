@@ -20,8 +20,12 @@ internal enum JobPhase : byte
 /// <summary>The words for <see cref="JobPhase"/> in the output, over RPC and over HTTP.</summary>
 internal static class JobPhases
 {
-    public static string Label(this JobPhase phase) =>
-        phase == JobPhase.Running ? "running" : phase == JobPhase.Waiting ? "waiting" : "failed";
+    public static string Label(this JobPhase phase) => phase switch
+    {
+        JobPhase.Running => "running",
+        JobPhase.Waiting => "waiting",
+        _ => "failed",
+    };
 }
 
 /// <summary>
@@ -65,10 +69,25 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
     /// <summary>An upper bound for the bytes that <see cref="Write"/> writes.</summary>
     internal int SizeMax => 56 + Reason.Length + (Retry.Signature is null ? 0 : Signature.Size);
 
-    public bool IsAfter(JobState other) => Turn != other.Turn ? Turn > other.Turn
-        : Phase != other.Phase ? Phase > other.Phase
-        : At != other.At ? At > other.At
-        : Node > other.Node;
+    public bool IsAfter(JobState other)
+    {
+        if (Turn != other.Turn)
+        {
+            return Turn > other.Turn;
+        }
+
+        if (Phase != other.Phase)
+        {
+            return Phase > other.Phase;
+        }
+
+        if (At != other.At)
+        {
+            return At > other.At;
+        }
+
+        return Node > other.Node;
+    }
 
     internal static JobState Read(ref VarintReader parts)
     {

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
@@ -63,14 +64,33 @@ internal sealed partial class JobTable(long room)
         get
         {
             ulong sum = JobSums.Total + Completions.Sums.Total;
-            Queues.ForEach(one => sum += one.Epoch == 0 ? 0 : new EventId(one.Epoch, one.Hash).Mixed);
+            foreach (JobQueue queue in Queues)
+            {
+                if (queue.Epoch > 0)
+                {
+                    sum += new EventId(queue.Epoch, queue.Hash).Mixed;
+                }
+            }
+
             return sum;
         }
     }
 
     /// <remarks>If the event is packed, this unpacks it.</remarks>
-    public Job? Find(EventId id) =>
-        _jobs.GetValueOrDefault(id) ?? (id.Time <= _packedUntil && TryUnpack(id) ? _jobs[id] : null);
+    public Job? Find(EventId id)
+    {
+        if (_jobs.TryGetValue(id, out Job? job))
+        {
+            return job;
+        }
+
+        if (id.Time > _packedUntil)
+        {
+            return null;
+        }
+
+        return TryUnpack(id) ? _jobs[id] : null;
+    }
 
     public JobQueue? Find(ByteString name) => _byName.GetValueOrDefault(name);
 
@@ -80,20 +100,35 @@ internal sealed partial class JobTable(long room)
     /// <returns>Null if there are too many queues.</returns>
     public JobQueue? QueueOf(ByteString name)
     {
-        if (!_byName.TryGetValue(name, out JobQueue? queue)
-            && (Queues.Count < JobHello.JobNameCountMax || TryForgetName()))
+        if (_byName.TryGetValue(name, out JobQueue? queue))
         {
-            _byName.Add(name, queue = new JobQueue(name));
-            Queues.Add(queue);
+            return queue;
         }
 
+        if (Queues.Count >= JobHello.JobNameCountMax)
+        {
+            // Clients can invent any number of names. The shortest one goes, and the oldest among equals.
+            if (Queues.Where(static one => one.IsUnhandled).MinBy(static one => one.Size) is not { } shortest)
+            {
+                return null;
+            }
+
+            Forget(shortest);
+        }
+
+        queue = new JobQueue(name);
+        _byName.Add(name, queue);
+        Queues.Add(queue);
         return queue;
     }
 
     /// <summary>Whether a sender may add a job. A long queue leaves some room to the short ones.</summary>
     /// <param name="limit">The <see cref="Room"/> of the node that has to store it.</param>
-    public bool HasRoomFor(JobQueue queue, long limit) =>
-        JobSize < limit || (queue.Size < limit / 16 && JobSize < limit * 3 / 2);
+    public bool HasRoomFor(JobQueue queue, long limit)
+    {
+        bool isShort = queue.Size < limit / 16;
+        return JobSize < (isShort ? limit * 3 / 2 : limit);
+    }
 
     /// <returns>False if the table is full. Other nodes may have a larger one.</returns>
     public bool TryAdd(Job job)
@@ -117,9 +152,18 @@ internal sealed partial class JobTable(long room)
         }
 
         Link(job);
-        while (job.Queue.IsUnhandled && UnhandledSize > Math.Min(room / 2, UnhandledSizeMax)
-            && LongestUnhandled() is { } longest && DropOldest(longest) is { } dropped)
+        while (job.Queue.IsUnhandled && UnhandledSize > Math.Min(room / 2, UnhandledSizeMax))
         {
+            if (LongestUnhandled() is not { } longest)
+            {
+                return;
+            }
+
+            if (DropOldest(longest) is not { } dropped)
+            {
+                return;
+            }
+
             CountDropped(longest, dropped.Time);
         }
     }
@@ -200,7 +244,9 @@ internal sealed partial class JobTable(long room)
         if (Find(stored) is { } job)
         {
             Unlink(job);
-            (job.Id, job.Event, job.Round) = (sent, job.Event.At(time), null);
+            job.Id = sent;
+            job.Event = job.Event.At(time);
+            job.Round = null;
             if (Find(sent) is null && !Completions.Contains(sent))
             {
                 Link(job);
@@ -232,7 +278,11 @@ internal sealed partial class JobTable(long room)
         }
 
         queue.HandledUntil = time;
-        queue.DroppedCount = time >= queue.DroppedUntil ? 0 : queue.DroppedCount;
+        if (time >= queue.DroppedUntil)
+        {
+            queue.DroppedCount = 0;
+        }
+
         OnChanged(queue);
         if (queue.Size > 0)
         {
@@ -247,7 +297,10 @@ internal sealed partial class JobTable(long room)
             handled.FindAll(static job => !job.IsCertain).ForEach(Unlink);
 
             // The dropped events were older than these.
-            queue.DroppedCount = handled.Count > 0 || queue.Size < sizeBefore ? 0 : queue.DroppedCount;
+            if (handled.Count > 0 || queue.Size < sizeBefore)
+            {
+                queue.DroppedCount = 0;
+            }
         }
     }
 
@@ -288,11 +341,20 @@ internal sealed partial class JobTable(long room)
         JobQueue queue = job.Queue;
         int size = isAdded ? job.Size : -job.Size;
         queue.Size += size;
-        JobSize += queue.IsDeclared ? size : 0;
-        UnhandledSize += queue.IsDeclared ? 0 : size;
+        ulong block = BlockChecksums.BlockOf(job.Id.Time);
         ulong sum = job.Id.Mixed ^ job.State.Mixed;
-        (queue.IsDeclared ? JobSums : UnhandledSums).Subtract(
-            BlockChecksums.BlockOf(job.Id.Time), isAdded ? unchecked(0 - sum) : sum);
+        ulong subtracted = isAdded ? unchecked(0 - sum) : sum;
+        if (queue.IsDeclared)
+        {
+            JobSize += size;
+            JobSums.Subtract(block, subtracted);
+        }
+        else
+        {
+            UnhandledSize += size;
+            UnhandledSums.Subtract(block, subtracted);
+        }
+
         if (moves)
         {
             Place(job.State.Phase == JobPhase.Failed ? queue.Failed : queue.Open, job, isAdded);
@@ -309,8 +371,17 @@ internal sealed partial class JobTable(long room)
         }
     }
 
-    private static void Place(SortedSet<Job> set, Job job, bool isAdded) =>
-        _ = isAdded ? set.Add(job) : set.Remove(job);
+    private static void Place(SortedSet<Job> set, Job job, bool isAdded)
+    {
+        if (isAdded)
+        {
+            set.Add(job);
+        }
+        else
+        {
+            set.Remove(job);
+        }
+    }
 
     /// <returns>Null if the queue has no open job.</returns>
     private EventId? DropOldest(JobQueue queue)
@@ -332,7 +403,8 @@ internal sealed partial class JobTable(long room)
 
     private void CountDropped(JobQueue queue, ulong time)
     {
-        queue.DroppedUntil = queue.DroppedCount++ == 0 ? time : Math.Max(queue.DroppedUntil, time);
+        queue.DroppedUntil = queue.DroppedCount == 0 ? time : Math.Max(queue.DroppedUntil, time);
+        queue.DroppedCount++;
         OnChanged(queue);
         if (queue.DroppedCount == 1)
         {
@@ -345,30 +417,22 @@ internal sealed partial class JobTable(long room)
         JobQueue? longest = null;
         foreach (JobQueue queue in Queues)
         {
-            longest = queue.IsUnhandled && queue.Size > (longest?.Size ?? 0) ? queue : longest;
+            if (queue.IsUnhandled && queue.Size > (longest?.Size ?? 0))
+            {
+                longest = queue;
+            }
         }
 
         return longest;
     }
 
-    // Clients can invent any number of names. The shortest one goes, and the oldest among equals.
-    private bool TryForgetName()
+    private void Forget(JobQueue queue)
     {
-        JobQueue? shortest = null;
-        foreach (JobQueue queue in Queues)
-        {
-            shortest = queue.IsUnhandled && !(shortest?.Size <= queue.Size) ? queue : shortest;
-        }
-
-        if (shortest is not null)
-        {
-            Unpack(shortest);
-            new List<Job>([.. shortest.Open, .. shortest.Failed]).ForEach(Unlink);
-            UnknownUntil = Math.Max(UnknownUntil, shortest.HandledUntil);
-            _byName.Remove(shortest.Name);
-            Queues.Remove(shortest);
-        }
-
-        return shortest is not null;
+        Unpack(queue);
+        List<Job> jobs = [.. queue.Open, .. queue.Failed];
+        jobs.ForEach(Unlink);
+        UnknownUntil = Math.Max(UnknownUntil, queue.HandledUntil);
+        _byName.Remove(queue.Name);
+        Queues.Remove(queue);
     }
 }

@@ -49,7 +49,9 @@ internal sealed class JobUpdateRelay(NodeContext node, QueuePeers peers) : NodeP
 
         _updates.Clear();
         _waiters.Clear();
-        (_size, _nextAt, DueAt) = (0, now + GatherTime, Instant.Never);
+        _size = 0;
+        _nextAt = now + GatherTime;
+        DueAt = Instant.Never;
     }
 
     private sealed class Waiter(QueuePeer worker, RelayRequest request)

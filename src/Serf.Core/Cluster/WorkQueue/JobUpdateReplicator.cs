@@ -105,8 +105,13 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     public static void OnPeerReturned(QueuePeer peer) => peer.UpdateCursor?.SendCount = 0;
 
     /// <summary>Schedules a check for members that lack updates.</summary>
-    public void Schedule(Instant now) =>
-        DueAt = _updates.Count == 0 ? DueAt : Instant.Min(DueAt, Instant.Max(now, _nextAt));
+    public void Schedule(Instant now)
+    {
+        if (_updates.Count > 0)
+        {
+            DueAt = Instant.Min(DueAt, Instant.Max(now, _nextAt));
+        }
+    }
 
     public void HandleAck(UpdateAck ack, QueuePeer peer, Instant now)
     {
@@ -125,7 +130,9 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
             Node.Requests.RecordResponse(peer.Member.Address, cursor.SentAt, now);
         }
 
-        (cursor.Next, cursor.SendCount, cursor.RepeatAt) = (cursor.SentEnd, 0, now);
+        cursor.Next = cursor.SentEnd;
+        cursor.SendCount = 0;
+        cursor.RepeatAt = now;
         if (EndOfBatch(Math.Max(cursor.Next, _first)) < End)
         {
             Send(peer, cursor, now);
@@ -140,28 +147,36 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     public override void Advance(Instant now)
     {
         List<QueuePeer> others = peers.Others;
-        _nextAt = now + (TryRelay(others, now) ? JobUpdateRelay.GatherTime : GatherTime(others.Count));
+        bool isRelayed = TryRelay(others, now);
+        _nextAt = now + (isRelayed ? JobUpdateRelay.GatherTime : GatherTime(others.Count));
         DueAt = _relayed?.Until ?? Instant.Never;
         int introductionCount = 0;
         foreach (QueuePeer peer in others)
         {
             ReplicationCursor cursor = CursorOf(peer);
-            if (cursor.Next < _directEnd || (cursor.SendCount > 0 && cursor.Next < End))
+            // The member lacks nothing, or only what the relay will bring.
+            bool isUnacknowledged = cursor.SendCount > 0 && cursor.Next < End;
+            if (cursor.Next >= _directEnd && !isUnacknowledged)
             {
-                if (cursor.SendCount == 0 || cursor.RepeatAt <= now)
+                continue;
+            }
+
+            if (cursor.SendCount == 0 || cursor.RepeatAt <= now)
+            {
+                // A member that has missed this node's join drops its updates, and would repeat its jobs.
+                if (cursor.SendCount == 2 && peer.Hello is null && introductionCount < IntroductionCountMax)
                 {
-                    // A member that has missed this node's join drops its updates, and would repeat its jobs.
-                    if (cursor.SendCount == 2 && peer.Hello is null
-                        && introductionCount++ < IntroductionCountMax && Node.Requests.MayDial(now))
+                    introductionCount++;
+                    if (Node.Requests.MayDial(now))
                     {
                         Node.Swim.PushPull(peer.Member.Address, join: false, now);
                     }
-
-                    Send(peer, cursor, now);
                 }
 
-                DueAt = Instant.Min(DueAt, Instant.Max(cursor.RepeatAt, _nextAt));
+                Send(peer, cursor, now);
             }
+
+            DueAt = Instant.Min(DueAt, Instant.Max(cursor.RepeatAt, _nextAt));
         }
 
         _sentEnd = End;
@@ -180,7 +195,8 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
             || !others.TrueForAll(static peer => peer.Member.Release.TakesCallsAndTrees)
             || peers.Find(RelayHash) is not { IsAlive: true } relay)
         {
-            (_relayed, _directEnd) = (null, End);
+            _relayed = null;
+            _directEnd = End;
             return false;
         }
 
@@ -192,7 +208,11 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
             for (int index = 0; index < CopyCount; index++)
             {
                 QueuePeer keeper = rest[(int)((peers.Self.Hash + (long)index) % rest.Count)];
-                roundTrip = keeper.RoundTrip > roundTrip ? keeper.RoundTrip : roundTrip;
+                if (keeper.RoundTrip > roundTrip)
+                {
+                    roundTrip = keeper.RoundTrip;
+                }
+
                 peers.Send(keeper, copy, now);
             }
 
@@ -216,7 +236,8 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
             }
         }
 
-        (_relayed, _directEnd) = (null, batch.End);
+        _relayed = null;
+        _directEnd = batch.End;
         Schedule(now);
     }
 
@@ -237,7 +258,12 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
         long from = Math.Max(cursor.Next, _first);
         if (cursor.SendCount == 0 || cursor.SentEnd <= from)
         {
-            (cursor.SentEnd, cursor.SentAt) = (EndOfBatch(from), cursor.SendCount == 0 ? now : cursor.SentAt);
+            cursor.SentEnd = EndOfBatch(from);
+        }
+
+        if (cursor.SendCount == 0)
+        {
+            cursor.SentAt = now;
         }
 
         int attempt = cursor.SendCount++;
@@ -252,8 +278,15 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     private long EndOfBatch(long from)
     {
         long end = from;
-        for (int size = 0; end < End && (size += _updates[(int)(end - _first)].Size) <= BatchSize;)
+        int size = 0;
+        while (end < End)
         {
+            size += _updates[(int)(end - _first)].Size;
+            if (size > BatchSize)
+            {
+                break;
+            }
+
             end++;
         }
 

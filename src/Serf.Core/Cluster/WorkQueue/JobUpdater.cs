@@ -26,7 +26,11 @@ internal sealed class JobUpdater(
     /// <summary>Applies a completion of this node.</summary>
     public void Publish(JobCompletion completion, Instant now)
     {
-        replicator.RelayHash = table.Find(completion.Id)?.Sender ?? replicator.RelayHash;
+        if (table.Find(completion.Id) is { } job)
+        {
+            replicator.RelayHash = job.Sender;
+        }
+
         if (Apply(completion, now))
         {
             Send(new JobUpdate(completion.Id, completion, null), now);
@@ -72,7 +76,12 @@ internal sealed class JobUpdater(
     public bool Apply(JobCompletion completion, Instant now)
     {
         // A completion without a node stands for a tombstone.
-        bool isNew = completion.Node != 0 && Record(completion);
+        bool isNew = false;
+        if (completion.Node != 0)
+        {
+            isNew = Record(completion);
+        }
+
         if (!completion.IsFinal)
         {
             // After a power failure the event store can have the completion, while the journal lacks the state.
@@ -86,7 +95,8 @@ internal sealed class JobUpdater(
 
         grantor.End(completion.Id);
         Job? job = table.End(completion);
-        JobQueue? queue = _awaitingCompletion.Remove(completion.Id, out JobQueue? earlier) ? earlier : job?.Queue;
+        _awaitingCompletion.Remove(completion.Id, out JobQueue? queue);
+        queue ??= job?.Queue;
         if (completion.Outcome == JobOutcome.Ok)
         {
             queue?.Rate.Add(now);

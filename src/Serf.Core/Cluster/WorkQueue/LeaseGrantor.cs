@@ -63,7 +63,10 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
     private void Forget()
     {
         _leases.Clear();
-        _firstTime = _firstTime is null ? null : _lastTime + 1;
+        if (_firstTime is not null)
+        {
+            _firstTime = _lastTime + 1;
+        }
     }
 
     /// <summary>Answers a node that wants one of this node's jobs. The job must not be done.</summary>
@@ -71,17 +74,24 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
     public LeaseStatus Grant(EventId id, QueuePeer requester, bool isWanted, Instant now)
     {
         QueuePeer? holder = HolderOf(id, now);
-        if (holder != requester && (holder is not null || !IsFresh(id)))
+        if (holder is not null && holder != requester)
         {
-            return holder is null ? LeaseStatus.Free : LeaseStatus.Taken;
+            return LeaseStatus.Taken;
         }
 
-        if (isWanted)
+        // A job is given out only once, and only by the process that has sent it.
+        if (holder is null && !IsFresh(id))
         {
-            Lease(id, requester, now + LeaseTime);
+            return LeaseStatus.Free;
         }
 
-        return isWanted ? LeaseStatus.Granted : LeaseStatus.Open;
+        if (!isWanted)
+        {
+            return LeaseStatus.Open;
+        }
+
+        Lease(id, requester, now + LeaseTime);
+        return LeaseStatus.Granted;
     }
 
     /// <returns>Null unless a live node has the job, as far as this node knows.</returns>
@@ -134,9 +144,19 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
         WaitList list = WaitListOf(request.Name);
         list.Waiting.Remove(requester);
 
+        if (isServed)
+        {
+            return 0;
+        }
+
         // A node that has never met a member gives out nothing, and notifies nobody.
-        if (isServed || _firstTime is null
-            || (request.Until < list.LastTime && !request.Ids.Exists(id => id.Time >= list.LastTime)))
+        if (_firstTime is null)
+        {
+            return 0;
+        }
+
+        // The requester has not asked for the newest job yet.
+        if (request.Until < list.LastTime && !request.Ids.Exists(id => id.Time >= list.LastTime))
         {
             return 0;
         }
@@ -172,10 +192,15 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
     {
         foreach ((EventId id, (_, Instant until)) in _leases)
         {
-            if (until + _staleTime <= now)
+            if (until + _staleTime > now)
             {
-                _leases.Remove(id);
-                _firstTime = IsFresh(id) ? id.Time + 1 : _firstTime;
+                continue;
+            }
+
+            _leases.Remove(id);
+            if (IsFresh(id))
+            {
+                _firstTime = id.Time + 1;
             }
         }
 
@@ -194,7 +219,8 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
                 _waitLists.Clear();
             }
 
-            _waitLists.Add(name, list = new WaitList(name) { LastTime = _lastTime });
+            list = new WaitList(name) { LastTime = _lastTime };
+            _waitLists.Add(name, list);
         }
 
         return list;
@@ -211,7 +237,8 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
         if (!_notifying.Contains(list))
         {
             TimeSpan roundTrip = notified is [{ } first, ..] ? first.RoundTrip : default;
-            (list.NotifiedCount, list.NotifyAt) = (count, now + _notifyTimeout + roundTrip);
+            list.NotifiedCount = count;
+            list.NotifyAt = now + _notifyTimeout + roundTrip;
             _notifying.Add(list);
         }
     }

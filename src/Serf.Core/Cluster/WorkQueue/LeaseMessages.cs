@@ -107,7 +107,11 @@ internal sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Coun
             (int)parts.Number(JobsPerMessageMax),
             (uint)parts.Fixed(sizeof(uint)),
             []);
-        request = request.Kind == LeaseRequestKind.Credit ? request with { Until = parts.Number() } : request;
+        if (request.Kind == LeaseRequestKind.Credit)
+        {
+            request = request with { Until = parts.Number() };
+        }
+
         while (!parts.Rest.IsEmpty && request.Ids.Count < JobsPerMessageMax)
         {
             request.Ids.Add(JobCompletion.ReadId(ref parts));

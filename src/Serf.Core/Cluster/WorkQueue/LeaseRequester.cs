@@ -106,7 +106,9 @@ internal sealed class LeaseRequester(
         }
 
         // A claim to which this node has agreed may still be under way. Its owner objects to a second one.
-        (job.Round, job.Witness, job.AwaitsNotification) = (null, null, false);
+        job.Round = null;
+        job.Witness = null;
+        job.AwaitsNotification = false;
         Contest(job, now + TimeSpan.FromSeconds(job.State.DelaySeconds), needsClaim: true);
         Wake(job.AskAt);
     }
@@ -116,7 +118,9 @@ internal sealed class LeaseRequester(
     public void PutOff(Job job, QueuePeer? witness, Instant now)
     {
         int waiterCount = _waiting.GetValueOrDefault((job.Sender, job.Queue.Hash), (peers.Alive.Count + 3) / 4);
-        (job.Round, job.Witness, job.AwaitsNotification) = (null, witness, false);
+        job.Round = null;
+        job.Witness = witness;
+        job.AwaitsNotification = false;
         job.AskAt = now + _takenDelay + Node.Random.NextDelay(_waiterInterval * waiterCount);
         Wake(now);
     }
@@ -130,9 +134,13 @@ internal sealed class LeaseRequester(
         {
             // The member may have held any of the jobs.
             TimeSpan spread = TimeSpan.FromMilliseconds(10 * peers.Alive.Count);
-            VisitOwn(job => job.AskAt = job.AskAt <= now || job.State.DelaySeconds > 0
-                ? job.AskAt
-                : Instant.Min(job.AskAt, now + _takenDelay + Node.Random.NextDelay(spread)));
+            VisitOwn(job =>
+            {
+                if (job.AskAt > now && job.State.DelaySeconds == 0)
+                {
+                    job.AskAt = Instant.Min(job.AskAt, now + _takenDelay + Node.Random.NextDelay(spread));
+                }
+            });
         }
 
         Wake(now);
@@ -162,18 +170,23 @@ internal sealed class LeaseRequester(
             if (job.AwaitsNotification && job.Sender == sender.Hash && job.Queue.Hash == notification.Name
                 && job.Id.Time >= notification.Time)
             {
-                (job.AskAt, job.AwaitsNotification) = (now, false);
+                job.AskAt = now;
+                job.AwaitsNotification = false;
             }
         });
         Wake(now);
     }
 
     /// <returns>Null if the answer is late, repeated or wrong.</returns>
-    public LeaseRound? RoundOf(LeaseResponse response, QueuePeer from, Instant now) =>
-        _rounds.Find(round => round.Token == response.Token) is { } found && now < found.EndAt
-        && found.Jobs.Count == response.Jobs.Count && found.Awaited.Contains(from)
-            ? found
-            : null;
+    public LeaseRound? RoundOf(LeaseResponse response, QueuePeer from, Instant now)
+    {
+        if (_rounds.Find(round => round.Token == response.Token) is not { } found || now >= found.EndAt)
+        {
+            return null;
+        }
+
+        return found.Jobs.Count == response.Jobs.Count && found.Awaited.Contains(from) ? found : null;
+    }
 
     /// <summary>Handles an answer whose done jobs have been closed already.</summary>
     public void HandleResponse(LeaseResponse response, QueuePeer from, Instant now)
@@ -216,7 +229,11 @@ internal sealed class LeaseRequester(
             }
         }
 
-        AddChosen(round, response.Chosen, won, now);
+        if (round.Request.Kind == LeaseRequestKind.Credit)
+        {
+            AddChosen(round, response.Chosen, won, now);
+        }
+
         FinishIfComplete(round, won, now);
     }
 
@@ -224,12 +241,26 @@ internal sealed class LeaseRequester(
     private void AddChosen(LeaseRound round, List<EventId> chosen, List<Job> won, Instant now)
     {
         List<QueuePeer>? workers = null;
-        foreach (EventId id in round.Request.Kind == LeaseRequestKind.Credit ? chosen : [])
+        foreach (EventId id in chosen)
         {
-            if (won.Count < round.Request.Count
-                && table.Find(id) is { Holder: null, Round: null, Witness: null, NeedsClaim: false, State.Turn: 0 } job
-                && job.Queue == round.Jobs[0].Queue && job.CameAt >= guard.TakesFrom(now) && !won.Contains(job)
-                && Suits(job, ref workers, now))
+            if (won.Count >= round.Request.Count)
+            {
+                return;
+            }
+
+            // Only a job that nobody has had or asked for can be the sender's to give.
+            Job? job = table.Find(id);
+            if (job is not { Holder: null, Round: null, Witness: null, NeedsClaim: false, State.Turn: 0 })
+            {
+                continue;
+            }
+
+            if (job.Queue != round.Jobs[0].Queue || job.CameAt < guard.TakesFrom(now))
+            {
+                continue;
+            }
+
+            if (!won.Contains(job) && Suits(job, ref workers, now))
             {
                 won.Add(job);
             }
@@ -239,15 +270,25 @@ internal sealed class LeaseRequester(
     /// <param name="won">Jobs that their sender has given.</param>
     private void FinishIfComplete(LeaseRound round, List<Job> won, Instant now)
     {
-        if (round.Awaited.Count == 0 || round.Left.Count == 0)
+        if (round.Awaited.Count > 0 && round.Left.Count > 0)
         {
-            won = round.Target is null ? round.Left : won;
-            End(round);
-            attempts.Give(round.Consumer, won, now);
-            _renewAt =
-                attempts.Held.Count == 0 ? _renewAt : Instant.Min(_renewAt, now + (LeaseGrantor.LeaseTime / 4));
-            Wake(now);
+            return;
         }
+
+        // A claim wins the jobs to which no member has objected.
+        if (round.Target is null)
+        {
+            won = round.Left;
+        }
+
+        End(round);
+        attempts.Give(round.Consumer, won, now);
+        if (attempts.Held.Count > 0)
+        {
+            _renewAt = Instant.Min(_renewAt, now + (LeaseGrantor.LeaseTime / 4));
+        }
+
+        Wake(now);
     }
 
     public override void Advance(Instant now)
@@ -283,12 +324,27 @@ internal sealed class LeaseRequester(
     }
 
     // Handlers that compete for too few processes take turns, in the order of the list.
-    private bool HasProcess(JobConsumer consumer) =>
-        !consumer.Handler.StartsProcesses || attempts.Consumers.Count <= ProcessCountMax
-        || attempts.Consumers.FindAll(other => other != consumer && other.Handler.StartsProcesses
-            && (attempts.Held.Exists(job => job.Holder == other)
-                || _rounds.Exists(round => round.Consumer == other)))
-            .Count < ProcessCountMax;
+    private bool HasProcess(JobConsumer consumer)
+    {
+        if (!consumer.Handler.StartsProcesses || attempts.Consumers.Count <= ProcessCountMax)
+        {
+            return true;
+        }
+
+        int busyCount = 0;
+        foreach (JobConsumer other in attempts.Consumers)
+        {
+            if (other != consumer && other.Handler.StartsProcesses && IsBusy(other))
+            {
+                busyCount++;
+            }
+        }
+
+        return busyCount < ProcessCountMax;
+    }
+
+    private bool IsBusy(JobConsumer consumer) =>
+        attempts.Held.Exists(job => job.Holder == consumer) || _rounds.Exists(round => round.Consumer == consumer);
 
     private void VisitOwn(Action<Job> visit)
     {
@@ -326,15 +382,32 @@ internal sealed class LeaseRequester(
             Instant takesFrom = guard.TakesFrom(now);
             guard.Report(delaysJobs: !eventState.IsCatchingUp && queue.Open.Min!.CameAt < takesFrom);
             bool isReady = queue.IsDeclared && !eventState.IsCatchingUp && peers.Self.IsAlive;
-            next = Instant.Min(next, isReady && guard.Pause.Length == 0 ? next : now + _timeout);
+            if (!isReady || guard.Pause.Length > 0)
+            {
+                next = Instant.Min(next, now + _timeout);
+            }
+
             if (now < queue.Backoff.Until)
             {
                 next = Instant.Min(next, queue.Backoff.Until);
+                continue;
             }
-            else if (isReady && takesFrom != Instant.Never
-                && ((queue.Backoff.Probe is { } point
-                        && TryBegin(consumer, queue.OpenBackwardsFrom(point), takesFrom, rounds, now, ref next))
-                    || TryBegin(consumer, queue.Open, takesFrom, rounds, now, ref next)))
+
+            if (!isReady || takesFrom == Instant.Never)
+            {
+                continue;
+            }
+
+            // A worker that backs off first tries another part of the queue.
+            if (queue.Backoff.Probe is { } point)
+            {
+                if (TryBegin(consumer, queue.OpenBackwardsFrom(point), takesFrom, rounds, now, ref next))
+                {
+                    return now + _timeout;
+                }
+            }
+
+            if (TryBegin(consumer, queue.Open, takesFrom, rounds, now, ref next))
             {
                 return now + _timeout;
             }
@@ -355,7 +428,12 @@ internal sealed class LeaseRequester(
         int lookCount = 0;
         foreach (Job job in jobs)
         {
-            if (batch.Count == LeaseRequest.JobsPerMessageMax || (batch.Count > 0 && ++lookCount > ScanCountMax))
+            if (batch.Count > 0)
+            {
+                lookCount++;
+            }
+
+            if (batch.Count == LeaseRequest.JobsPerMessageMax || lookCount > ScanCountMax)
             {
                 break;
             }
@@ -365,17 +443,37 @@ internal sealed class LeaseRequester(
                 continue;
             }
 
-            Instant at = job.AskAt <= now && !Suits(job, ref workers, now) ? now + _takenDelay : job.AskAt;
-            (QueuePeer? Target, LeaseRequestKind Kind) own = at <= now ? RouteOf(job, now, out at) : default;
+            if (job.AskAt > now)
+            {
+                next = Instant.Min(next, job.AskAt);
+                continue;
+            }
+
+            if (!Suits(job, ref workers, now))
+            {
+                next = Instant.Min(next, now + _takenDelay);
+                continue;
+            }
+
+            (QueuePeer? Target, LeaseRequestKind Kind) own = RouteOf(job, now, out Instant at);
             if (at > now)
             {
                 next = Instant.Min(next, at);
+                continue;
             }
-            else if (batch.Count == 0 ? !IsAsked(rounds, own.Target) : own == way && !RunsAlone(job))
+
+            // The first job decides who is asked, and the others must go the same way.
+            bool fits = batch.Count == 0 ? !IsAsked(rounds, own.Target) : own == way && !RunsAlone(job);
+            if (!fits)
             {
-                way = own;
-                batch.Add(job);
-                lookCount = RunsAlone(job) ? ScanCountMax : lookCount;
+                continue;
+            }
+
+            way = own;
+            batch.Add(job);
+            if (RunsAlone(job))
+            {
+                break;
             }
         }
 
@@ -392,13 +490,31 @@ internal sealed class LeaseRequester(
 
     private static bool IsOnLastAttempt(Job job) => job.State.CrashCount >= JobAttempts.CrashCountMax - 1;
 
-    private bool Suits(Job job, ref List<QueuePeer>? workers, Instant now) =>
-        job.Event.Target?.Selects(Node.Name, Node.Tags) != false
-        && !(IsOnLastAttempt(job)
-            && (attempts.Held.Exists(IsOnLastAttempt)
-                || _rounds.Exists(round => round.Left.Exists(IsOnLastAttempt))))
-        && (job.State.FailedOn.Length == 0 || job.State.Phase == JobPhase.Running
-            || attempts.IsBestWorker(job, workers ??= registry.WorkersOf(job.Queue.Name), now));
+    private bool Suits(Job job, ref List<QueuePeer>? workers, Instant now)
+    {
+        if (job.Event.Target?.Selects(Node.Name, Node.Tags) == false)
+        {
+            return false;
+        }
+
+        // A job must not be given up for a crash that its neighbour has caused.
+        if (IsOnLastAttempt(job) && HasLastAttempt())
+        {
+            return false;
+        }
+
+        // Any worker will do for a job that has not failed, or to find out whether its holder is gone.
+        if (job.State.FailedOn.Length == 0 || job.State.Phase == JobPhase.Running)
+        {
+            return true;
+        }
+
+        workers ??= registry.WorkersOf(job.Queue.Name);
+        return attempts.IsBestWorker(job, workers, now);
+    }
+
+    private bool HasLastAttempt() =>
+        attempts.Held.Exists(IsOnLastAttempt) || _rounds.Exists(static round => round.Left.Exists(IsOnLastAttempt));
 
     private static bool IsAsked(List<LeaseRound> rounds, QueuePeer? target) =>
         rounds.Exists(round => round.Target == target);
@@ -416,10 +532,8 @@ internal sealed class LeaseRequester(
 
         if (!job.NeedsClaim)
         {
-            // A sender that was frozen does not know which of its jobs the others have claimed meanwhile.
             QueuePeer? sender = peers.Find(job.Sender);
-            if (sender is { UsesLeases: true } && !sender.IsSilent(now) && !sender.HasStoppedAfter(job)
-                && !(sender == peers.Self && cutOff.WasSilentAfter(job.AddedAt, now)))
+            if (sender is not null && MayGrant(sender, job, now))
             {
                 return (sender, LeaseRequestKind.Take);
             }
@@ -436,6 +550,17 @@ internal sealed class LeaseRequester(
 
         at = Instant.Max(job.AskAt, peers.MetAt == Instant.Never ? now : peers.MetAt + _joinTime);
         return (null, LeaseRequestKind.Claim);
+    }
+
+    private bool MayGrant(QueuePeer sender, Job job, Instant now)
+    {
+        if (!sender.UsesLeases || sender.IsSilent(now) || sender.HasStoppedAfter(job))
+        {
+            return false;
+        }
+
+        // A sender that was frozen does not know which of its jobs the others have claimed meanwhile.
+        return sender != peers.Self || !cutOff.WasSilentAfter(job.AddedAt, now);
     }
 
     // Each node waits for a different time. The first claim then stops most other nodes from claiming too.
@@ -478,7 +603,8 @@ internal sealed class LeaseRequester(
         int lookCount = 0;
         foreach (Job job in last.Queue.Open.Reverse())
         {
-            if (job.Sender == last.Sender || ++lookCount == ScanCountMax)
+            lookCount++;
+            if (job.Sender == last.Sender || lookCount == ScanCountMax)
             {
                 return Math.Max(job.Id.Time, last.Id.Time);
             }

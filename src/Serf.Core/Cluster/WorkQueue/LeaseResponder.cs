@@ -16,7 +16,11 @@ internal sealed class LeaseResponder(
     {
         if (request.Kind == LeaseRequestKind.Renew)
         {
-            request.Ids.ForEach(id => Renew(id, requester, now));
+            foreach (EventId id in request.Ids)
+            {
+                Renew(id, requester, now);
+            }
+
             return;
         }
 
@@ -25,25 +29,38 @@ internal sealed class LeaseResponder(
         foreach (EventId id in request.Ids)
         {
             Job? job = table.Find(id);
-            bool isFailed = job is { State.Phase: JobPhase.Failed };
             bool isClaimed = request.Kind == LeaseRequestKind.Claim && response.Jobs.Count < request.Count;
-            JobCompletion? completion = isFailed && requester.Member.WorksApart
-                ? job!.State.FailureCompletion(id)
-                : table.Completions.Find(id);
-            LeaseStatus state = completion is not null ? LeaseStatus.Done
-                : job is { Holder: not null } || collisions.Holds(id) ? LeaseStatus.Taken
-                : request.Kind == LeaseRequestKind.Claim ? DecideClaim(id, job, requester, isClaimed, now)
-                : job is { State.Turn: > 0 } && grantor.HolderOf(id, now) is null ? LeaseStatus.Free
-                : grantor.Grant(id, requester, givenCount < request.Count, now);
+            JobCompletion? completion = CompletionFor(requester, id, job);
+            LeaseStatus state;
+            if (completion is not null)
+            {
+                state = LeaseStatus.Done;
+            }
+            else if (job is { Holder: not null } || collisions.Holds(id))
+            {
+                state = LeaseStatus.Taken;
+            }
+            else if (request.Kind == LeaseRequestKind.Claim)
+            {
+                state = DecideClaim(id, job, requester, isClaimed, now);
+            }
+            else
+            {
+                state = DecideTake(id, job, requester, isWanted: givenCount < request.Count, now);
+            }
 
             // The news of a failure can overtake the job, and the node that has sent it may have lost it since.
             if (state == LeaseStatus.Free && job is null
                 && table.Completions.CompletionsOf(id) is [.., { Outcome: JobOutcome.Failed } failure])
             {
-                (state, completion) = (LeaseStatus.Done, failure);
+                state = LeaseStatus.Done;
+                completion = failure;
             }
 
-            givenCount += state == LeaseStatus.Granted ? 1 : 0;
+            if (state == LeaseStatus.Granted)
+            {
+                givenCount++;
+            }
 
             // The winner of a claim must continue from the latest state that any member has.
             if (isClaimed && requester.Member.SharesWork && job is { State.Turn: > 0 })
@@ -54,6 +71,12 @@ internal sealed class LeaseResponder(
             response.Jobs.Add((state, completion ?? default));
         }
 
+        Respond(request, response, givenCount, requester, now);
+    }
+
+    // A sender also says which further jobs it has chosen, and whether the requester now waits for a notification.
+    private void Respond(LeaseRequest request, LeaseResponse response, int givenCount, QueuePeer requester, Instant now)
+    {
         List<EventId> chosen = request is { Kind: LeaseRequestKind.Credit, Ids.Count: > 0 }
             ? requester.Choices.To(request.Token, () => Choose(request, request.Count - givenCount, requester, now))
             : [];
@@ -61,6 +84,28 @@ internal sealed class LeaseResponder(
             ? grantor.RecordAsked(request, requester, isServed: givenCount + chosen.Count > 0)
             : 0;
         peers.Send(requester, response with { WaitingCount = waitingCount, Chosen = chosen }, now);
+    }
+
+    private JobCompletion? CompletionFor(QueuePeer requester, EventId id, Job? job)
+    {
+        // Such a member knows no job states.
+        if (job is { State.Phase: JobPhase.Failed } && requester.Member.WorksApart)
+        {
+            return job.State.FailureCompletion(id);
+        }
+
+        return table.Completions.Find(id);
+    }
+
+    private LeaseStatus DecideTake(EventId id, Job? job, QueuePeer requester, bool isWanted, Instant now)
+    {
+        // A job that has had a turn must be claimed, so that its next holder learns its latest state.
+        if (job is { State.Turn: > 0 } && grantor.HolderOf(id, now) is null)
+        {
+            return LeaseStatus.Free;
+        }
+
+        return grantor.Grant(id, requester, isWanted, now);
     }
 
     // All workers name the oldest jobs. Those who come too late for them get the next ones.
@@ -77,21 +122,39 @@ internal sealed class LeaseResponder(
         int lookCount = 0;
         foreach (Job job in queue.OpenBetween(last.Time + 1, request.Until))
         {
-            if (job is { Holder: null, State.Turn: 0 } && job.Sender == peers.Self.Hash && !grantor.IsGiven(job.Id)
-                && !collisions.Holds(job.Id)
-                && job.Event.Target?.Selects(requester.Member.Name, requester.Member.Tags) != false
-                && grantor.Grant(job.Id, requester, isWanted: true, now) == LeaseStatus.Granted)
+            if (TryChoose(job, requester, now))
             {
                 chosen.Add(job.Id);
             }
 
-            if (chosen.Count == count || ++lookCount == ScanCountMax)
+            lookCount++;
+            if (chosen.Count == count || lookCount == ScanCountMax)
             {
                 break;
             }
         }
 
         return chosen;
+    }
+
+    private bool TryChoose(Job job, QueuePeer requester, Instant now)
+    {
+        if (job is not { Holder: null, State.Turn: 0 } || job.Sender != peers.Self.Hash)
+        {
+            return false;
+        }
+
+        if (grantor.IsGiven(job.Id) || collisions.Holds(job.Id))
+        {
+            return false;
+        }
+
+        if (job.Event.Target?.Selects(requester.Member.Name, requester.Member.Tags) == false)
+        {
+            return false;
+        }
+
+        return grantor.Grant(job.Id, requester, isWanted: true, now) == LeaseStatus.Granted;
     }
 
     private void Renew(EventId id, QueuePeer holder, Instant now)
@@ -109,9 +172,14 @@ internal sealed class LeaseResponder(
     {
         QueuePeer self = peers.Self;
         Job? own = requester == self ? null : job;
-        bool comesFirst = (self.Hash ^ id.Mixed) < (requester.Hash ^ id.Mixed);
-        if ((grantor.HolderOf(id, now) is { } holder && holder != requester)
-            || (own?.Round is { Target: null } && (comesFirst || !isClaimed)))
+        if (grantor.HolderOf(id, now) is { } holder && holder != requester)
+        {
+            return LeaseStatus.Taken;
+        }
+
+        // This node's own claim yields only to a claim that comes first.
+        bool yields = isClaimed && (requester.Hash ^ id.Mixed) <= (self.Hash ^ id.Mixed);
+        if (own?.Round is { Target: null } && !yields)
         {
             return LeaseStatus.Taken;
         }

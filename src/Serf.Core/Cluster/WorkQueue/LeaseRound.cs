@@ -50,9 +50,16 @@ internal sealed class LeaseRound(
     {
         Awaited.Add(peer);
         TimeSpan needed = LifetimeMin * Math.Min(peer.RoundTrip * RoundTripCount / LifetimeMin, 2);
-        Lifetime = needed > Lifetime ? needed : Lifetime;
+        if (needed > Lifetime)
+        {
+            Lifetime = needed;
+        }
     }
 
     /// <summary>Counts a transmission, and schedules the next one.</summary>
-    public void RecordSent(Instant repeatAt) => (SendCount, SendAt) = (SendCount + 1, Instant.Min(repeatAt, EndAt));
+    public void RecordSent(Instant repeatAt)
+    {
+        SendCount++;
+        SendAt = Instant.Min(repeatAt, EndAt);
+    }
 }

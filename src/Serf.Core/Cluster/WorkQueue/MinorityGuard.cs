@@ -43,13 +43,17 @@ internal sealed class MinorityGuard(
     /// <param name="expectsPeers">The node was in a cluster before, or is about to join one.</param>
     public void Start(bool expectsPeers, Instant now)
     {
-        (_startedAt, _aloneAt) = (now, expectsPeers ? now + _waitTime : now);
+        _startedAt = now;
+        _aloneAt = expectsPeers ? now + _waitTime : now;
         _absent = [.. table.Journal?.Progress.Workers ?? []];
     }
 
     /// <summary>The node still expects to meet its cluster.</summary>
-    public bool AwaitsCluster(Instant now) =>
-        (!eventState.IsContacted || peers.MetAt == Instant.Never) && now < _aloneAt;
+    public bool AwaitsCluster(Instant now)
+    {
+        bool hasMetCluster = eventState.IsContacted && peers.MetAt != Instant.Never;
+        return !hasMetCluster && now < _aloneAt;
+    }
 
     /// <summary>A member has come or gone, or has sent a hello.</summary>
     public void OnChanged(JobHello? hello, Instant now)
@@ -92,14 +96,21 @@ internal sealed class MinorityGuard(
     /// <summary>Logs the pause once, when it has kept a handler from a job.</summary>
     public void Report(bool delaysJobs)
     {
-        bool isLoggedElsewhere = Pause == outdated.Obstacle;
-        if (Pause != _logged && !isLoggedElsewhere && (delaysJobs || Pause.Length == 0))
+        // An obstacle is logged elsewhere.
+        if (Pause == _logged || Pause == outdated.Obstacle)
         {
-            _logged = Pause;
-            node.Log.Write(
-                LogLevel.Info,
-                Pause.Length == 0 ? "serf: Work queue resumed" : $"serf: Work queue paused {Pause}");
+            return;
         }
+
+        if (Pause.Length > 0 && !delaysJobs)
+        {
+            return;
+        }
+
+        _logged = Pause;
+        node.Log.Write(
+            LogLevel.Info,
+            Pause.Length == 0 ? "serf: Work queue resumed" : $"serf: Work queue paused {Pause}");
     }
 
     private (Instant, string) Decide(Instant now)
@@ -147,11 +158,22 @@ internal sealed class MinorityGuard(
         return (_minoritySince, "for earlier jobs, because most members are gone (up to 1 minute)");
     }
 
-    // A node that has announced its end runs no jobs behind a partition.
-    private static bool IsLost(QueuePeer peer, Instant now) => peer.IsAlive
-        ? peer.IsUnresponsive(now)
-        : peer.Member is { Status: MemberStatus.Failed, SharesWork: true }
-            && now < peer.Member.LeaveTime + _waitTime && peer.Hello?.Has(HelloTraits.Stopping) != true;
+    private static bool IsLost(QueuePeer peer, Instant now)
+    {
+        if (peer.IsAlive)
+        {
+            return peer.IsUnresponsive(now);
+        }
+
+        // A node that has announced its end runs no jobs behind a partition.
+        if (peer.Hello?.Has(HelloTraits.Stopping) == true)
+        {
+            return false;
+        }
+
+        return peer.Member is { Status: MemberStatus.Failed, SharesWork: true }
+            && now < peer.Member.LeaveTime + _waitTime;
+    }
 
     private bool IsMinority(List<QueuePeer> lost)
     {
@@ -160,12 +182,20 @@ internal sealed class MinorityGuard(
             return false;
         }
 
-        // Of two equal halves, the one with the first name goes on. A closed port proves that an agent is
-        // dead.
         List<QueuePeer> reached = peers.Alive.FindAll(peer => !lost.Contains(peer));
-        return reached.Count != lost.Count ? reached.Count < lost.Count
-            : lost[0].Member.Name < reached[0].Member.Name
-                && lost.Exists(
-                    peer => peer.IsAlive || node.Swim.Find(peer.Member.Name.Span)?.Witness.IsEmpty != false);
+        if (reached.Count != lost.Count)
+        {
+            return reached.Count < lost.Count;
+        }
+
+        // Of two equal halves, the one with the first name goes on.
+        bool othersGoOn = lost[0].Member.Name < reached[0].Member.Name;
+        if (!othersGoOn)
+        {
+            return false;
+        }
+
+        // A closed port proves that an agent is dead.
+        return lost.Exists(peer => peer.IsAlive || node.Swim.Find(peer.Member.Name.Span)?.Witness.IsEmpty != false);
     }
 }

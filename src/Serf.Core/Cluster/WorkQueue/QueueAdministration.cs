@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
@@ -78,12 +79,19 @@ internal sealed class QueueAdministration(
         foreach (JobQueue queue in table.Queues.FindAll(
             one => name.IsEmpty ? IsQueue(one.Name) : one.Name == name))
         {
-            Collect(phase == JobPhase.Running ? queue.Running : phase == JobPhase.Failed ? [] : queue.Open);
-            Collect(phase is null or JobPhase.Failed ? queue.Failed : []);
-            List<PackedJobs> packed = phase is null or JobPhase.Waiting ? queue.Packed : [];
-            for (int index = 0, start = jobs.Count; index < packed.Count && jobs.Count - start < countMax; index++)
+            if (phase != JobPhase.Failed)
             {
-                jobs.AddRange(packed[index].Unpack(queue));
+                Collect(phase == JobPhase.Running ? queue.Running : queue.Open);
+            }
+
+            if (phase is null or JobPhase.Failed)
+            {
+                Collect(queue.Failed);
+            }
+
+            if (phase is null or JobPhase.Waiting)
+            {
+                jobs.AddRange(PackedOf(queue, countMax));
             }
         }
 
@@ -112,9 +120,16 @@ internal sealed class QueueAdministration(
 
     public JobCompletion? FindEnd(EventId id) => table.Completions.Find(id);
 
-    public bool MayBeOpen(EventId id) => table.Find(id) is { } job
-        ? job.State.Phase != JobPhase.Failed
-        : scanner is { IsScanning: true } && !table.Completions.Contains(id);
+    public bool MayBeOpen(EventId id)
+    {
+        if (table.Find(id) is { } job)
+        {
+            return job.State.Phase != JobPhase.Failed;
+        }
+
+        // A scan may still find it in the event store.
+        return scanner is { IsScanning: true } && !table.Completions.Contains(id);
+    }
 
     public string? Retry(EventId id, RetryRequest retry, Instant now)
     {
@@ -239,14 +254,19 @@ internal sealed class QueueAdministration(
         classifier.SetEpoch(queue, queue.Epoch + (queue.Epoch % 2), now);
         table.RecordHandled(queue, newest ?? 0);
         registry.Announce(queue, now);
-        (_hasChangedQueue, _removed) = (true, subject);
+        _hasChangedQueue = true;
+        _removed = subject;
         return null;
     }
 
     public void SetDraining(bool isDraining, Instant now)
     {
-        registry.Traits =
-            isDraining ? registry.Traits | HelloTraits.Draining : registry.Traits & ~HelloTraits.Draining;
+        registry.Traits &= ~HelloTraits.Draining;
+        if (isDraining)
+        {
+            registry.Traits |= HelloTraits.Draining;
+        }
+
         registry.OnChanged(now);
         requester.OnTraitsChanged(now);
     }
@@ -254,7 +274,8 @@ internal sealed class QueueAdministration(
     public void Confirm(Action<string?> onCompleted, Instant now)
     {
         Confirmation call = new(onCompleted, replicator.End, _hasChangedQueue, _removed, Until: default);
-        (_hasChangedQueue, _removed) = (false, null);
+        _hasChangedQueue = false;
+        _removed = null;
         if (table.Journal is { } journal)
         {
             journal.Sync(Await);
@@ -280,7 +301,8 @@ internal sealed class QueueAdministration(
             bool isUnderWay = behind.Exists(peer => !peer.IsUnresponsive(now));
             behind.AddRange(registry.Uninformed().FindAll(peer => call.NeedsHello && !behind.Contains(peer)));
             behind.RemoveAll(static peer => peer.StoppedAt != Instant.Never);
-            if (behind.Count == 0 || (call.Until <= now && !isUnderWay))
+            bool hasTimedOut = call.Until <= now && !isUnderWay;
+            if (behind.Count == 0 || hasTimedOut)
             {
                 _confirmations.Remove(call);
                 string more = behind.Count > 1 ? $" and {behind.Count - 1} more" : "";
@@ -297,6 +319,18 @@ internal sealed class QueueAdministration(
 
     private static bool IsShown(JobQueue queue) => queue.IsDeclared || queue.HasOwnHandler || queue.Size > 0;
 
+    // Whole packs, until there are enough events.
+    private static List<Job> PackedOf(JobQueue queue, int count)
+    {
+        List<Job> jobs = [];
+        for (int index = 0; index < queue.Packed.Count && jobs.Count < count; index++)
+        {
+            jobs.AddRange(queue.Packed[index].Unpack(queue));
+        }
+
+        return jobs;
+    }
+
     private void Skip(Job job, Instant now) =>
         updater.Publish(new JobCompletion(job.Id, JobOutcome.Skipped, peers.Self.Hash, Node.WallTime), now);
 
@@ -305,7 +339,11 @@ internal sealed class QueueAdministration(
         _unconfirmed.RemoveAll(subject => subject == removed);
         if (removed is not null && !isConfirmed)
         {
-            _unconfirmed.RemoveRange(0, _unconfirmed.Count < UnconfirmedCountMax ? 0 : 1);
+            if (_unconfirmed.Count >= UnconfirmedCountMax)
+            {
+                _unconfirmed.RemoveAt(0);
+            }
+
             _unconfirmed.Add(removed);
         }
     }
@@ -318,10 +356,12 @@ internal sealed class QueueAdministration(
         uint hash = job.State.Node;
         string name = hash == 0 ? "" : peers.Find(hash)?.Member.Name.ToString() ?? $"{hash:x8}";
         JobPhase phase = peers.PhaseOf(job);
-        JobState state =
-            phase == JobPhase.Waiting && job.Event.Target is { } target && !HasWorker(job, target)
-            ? job.State with { Reason = ByteString.FromText($"no worker matches {target}") }
-            : job.State;
+        JobState state = job.State;
+        if (phase == JobPhase.Waiting && job.Event.Target is { } target && !HasWorker(job, target))
+        {
+            state = state with { Reason = ByteString.FromText($"no worker matches {target}") };
+        }
+
         return new JobInfo(job.Id, job.Event, job.AcceptedAt, phase, name, state)
         {
             IsHeldHere = job.Holder is not null,
@@ -331,15 +371,19 @@ internal sealed class QueueAdministration(
         };
     }
 
-    private bool HasWorker(Job job, EventTarget target) =>
-        (job.Queue.HasOwnHandler && target.Selects(Node.Name, Node.Tags))
-        || registry.WorkersOf(job.Queue.Name)
-            .Exists(peer => target.Selects(peer.Member.Name, peer.Member.Tags));
+    private bool HasWorker(Job job, EventTarget target)
+    {
+        if (job.Queue.HasOwnHandler && target.Selects(Node.Name, Node.Tags))
+        {
+            return true;
+        }
+
+        return registry.WorkersOf(job.Queue.Name).Exists(peer => target.Selects(peer.Member.Name, peer.Member.Tags));
+    }
 
     private QueueSummary Summarize(JobQueue queue, Instant now)
     {
-        int runningCount =
-            new List<Job>(queue.Running).FindAll(job => peers.PhaseOf(job) == JobPhase.Running).Count;
+        int runningCount = queue.Running.Count(job => peers.PhaseOf(job) == JobPhase.Running);
         return new QueueSummary(
             queue.Name,
             IsQueue(queue.Name),
@@ -358,7 +402,6 @@ internal sealed class QueueAdministration(
     private List<WorkerSummary> WorkersOf(JobQueue queue, Instant now)
     {
         List<WorkerSummary> workers = [];
-        List<Job> running = [.. queue.Running];
         foreach (QueuePeer peer in peers.Alive)
         {
             JobHello? hello = peer == peers.Self ? registry.HelloFor(peer, HelloTraits.None, now) : peer.Hello;
@@ -366,7 +409,7 @@ internal sealed class QueueAdministration(
             {
                 workers.Add(new WorkerSummary(
                     peer.Member.Name,
-                    running.FindAll(job => job.State.Node == peer.Hash).Count,
+                    queue.Running.Count(job => job.State.Node == peer.Hash),
                     hello.Has(HelloTraits.Draining | HelloTraits.Stopping),
                     entry.IsBackingOff));
             }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -101,9 +102,15 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     public bool HasStoppedAfter(Job job) => job.CameAt < StoppedAt && StoppedAt != Instant.Never;
 
     /// <summary>The member answers no requests, or confirms no updates.</summary>
-    public bool IsUnresponsive(Instant now) =>
-        IsSilent(now)
-        || (UpdateCursor is { SendCount: > 0 } cursor && cursor.SentAt + _ackTimeout + (2 * RoundTrip) <= now);
+    public bool IsUnresponsive(Instant now)
+    {
+        if (IsSilent(now))
+        {
+            return true;
+        }
+
+        return UpdateCursor is { SendCount: > 0 } cursor && cursor.SentAt + _ackTimeout + (2 * RoundTrip) <= now;
+    }
 
     /// <summary>The member has sent a <see cref="StreamedMessage"/>.</summary>
     public void RecordStreamed(Instant now) => _streamedAt = now;
@@ -113,9 +120,18 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
 
     public void RecordAsked(LeaseRound round, Instant now)
     {
-        _awaited = now < _awaited.Until ? _awaited : (round.Token, now + round.Lifetime);
-        _silentSince = _silentSince != Instant.Never && IsSameSilence(now) ? _silentSince : now;
-        (_askedAt, _askedIncarnation) = (now, Incarnation);
+        if (now >= _awaited.Until)
+        {
+            _awaited = (round.Token, now + round.Lifetime);
+        }
+
+        if (_silentSince == Instant.Never || !IsSameSilence(now))
+        {
+            _silentSince = now;
+        }
+
+        _askedAt = now;
+        _askedIncarnation = Incarnation;
     }
 
     /// <summary>A member whose answers all come too late is as silent as one that sends none.</summary>
@@ -127,7 +143,11 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
         }
     }
 
-    public void EndSilence() => (_silentSince, _awaited) = (Instant.Never, default);
+    public void EndSilence()
+    {
+        _silentSince = Instant.Never;
+        _awaited = default;
+    }
 
     // A member that was silent while it was down must be waited for when it is back. It returns with another
     // incarnation, even if it was only suspected.
@@ -170,7 +190,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
         {
             if (_all is null)
             {
-                _all = new List<ClusterMember>(members.All).ConvertAll(Of);
+                _all = [.. members.All.Select(Of)];
                 _byHash.Clear();
                 _all.ForEach(peer => _byHash.TryAdd(peer.Hash, peer));
             }
@@ -181,25 +201,45 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
 
     public void OnChanged(ByteString name, Instant now)
     {
-        (_all, _alive, _others, _changedAt) = (null, null, null, now);
-        MetAt = name == node.Name ? MetAt : Instant.Min(MetAt, now);
+        _all = null;
+        _alive = null;
+        _others = null;
+        _changedAt = now;
+        if (name != node.Name)
+        {
+            MetAt = Instant.Min(MetAt, now);
+        }
     }
 
     /// <returns>Null for a non-member and a failed member. One that has left may still run.</returns>
-    public QueuePeer? FindUnfailed(ReadOnlySpan<byte> name) =>
-        members.Find(name) is { IsErased: false, Status: not MemberStatus.Failed } member
-        && (member.SharesWork || member.WorksApart)
-            ? Of(member)
-            : null;
+    public QueuePeer? FindUnfailed(ReadOnlySpan<byte> name)
+    {
+        if (members.Find(name) is not { IsErased: false, Status: not MemberStatus.Failed } member)
+        {
+            return null;
+        }
+
+        return member.SharesWork || member.WorksApart ? Of(member) : null;
+    }
 
     /// <summary>Finds a member of any status and release by the hash of its name.</summary>
     public QueuePeer? Find(uint hash) => All.Count > 0 ? _byHash.GetValueOrDefault(hash) : null;
 
     /// <summary>The phase of a job, which waits again if the node that held it is gone.</summary>
-    public JobPhase PhaseOf(Job job) => job.Holder is not null ? JobPhase.Running
-        : job.State.Phase == JobPhase.Running && Find(job.State.Node) is not { IsAlive: true }
-            ? JobPhase.Waiting
-        : job.State.Phase;
+    public JobPhase PhaseOf(Job job)
+    {
+        if (job.Holder is not null)
+        {
+            return JobPhase.Running;
+        }
+
+        if (job.State.Phase == JobPhase.Running && Find(job.State.Node) is not { IsAlive: true })
+        {
+            return JobPhase.Waiting;
+        }
+
+        return job.State.Phase;
+    }
 
     /// <summary>
     /// Sends a message that may get lost: in a packet, and over TCP if it is too long or no packet comes back.
@@ -213,14 +253,24 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
             return;
         }
 
-        bool isUnanswered = route == RequestRoute.PacketAndStream;
         if (!sender.TrySendPacket(peer.Member, message))
         {
             Stream(peer, message, now);
+            return;
         }
-        else if (peer.Member.Name != node.Name && (isUnanswered || peer.NeedsStream(now)))
+
+        if (peer.Member.Name == node.Name)
         {
-            Stream(peer, isUnanswered && peer.Member.SharesWork ? new StreamedMessage(message) : message, now);
+            return;
+        }
+
+        if (route == RequestRoute.PacketAndStream)
+        {
+            Stream(peer, peer.Member.SharesWork ? new StreamedMessage(message) : message, now);
+        }
+        else if (peer.NeedsStream(now))
+        {
+            Stream(peer, message, now);
         }
     }
 
@@ -229,18 +279,25 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
     public void Stream(QueuePeer peer, JobMessage message, Instant now, Action<Instant>? failed = null)
     {
         bool hasRoom = peer.StreamCount < StreamsPerMemberMax && _streamCount < StreamCountMax;
-        if (hasRoom && sender.TryStream(peer.Member, message, now, Ended))
+        if (hasRoom)
         {
-            (peer.StreamCount, _streamCount) = (peer.StreamCount + 1, _streamCount + 1);
+            if (sender.TryStream(peer.Member, message, now, Ended))
+            {
+                peer.StreamCount++;
+                _streamCount++;
+                return;
+            }
         }
-        else if (failed is not null)
+
+        if (failed is not null)
         {
             node.Later(failed);
         }
 
         void Ended(PeerOutcome outcome, Instant at)
         {
-            (peer.StreamCount, _streamCount) = (peer.StreamCount - 1, _streamCount - 1);
+            peer.StreamCount--;
+            _streamCount--;
             if (outcome.Error is not null)
             {
                 failed?.Invoke(at);

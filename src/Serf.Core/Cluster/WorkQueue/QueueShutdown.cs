@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -76,7 +77,8 @@ internal sealed class QueueShutdown(
     {
         if (_asked.Contains(peer))
         {
-            (_handoverUntil, _lastCall) = (now + TimeoutOf(peer), call);
+            _handoverUntil = now + TimeoutOf(peer);
+            _lastCall = call;
             _isHandedOver |= section == TableSection.Stored;
         }
     }
@@ -100,8 +102,7 @@ internal sealed class QueueShutdown(
         bool isTold = IsIdle && replicator.Lacking(replicator.End).TrueForAll(peer => dueAt + peer.RoundTrip <= now);
         DueAt = now + _interval;
 
-        // A table that is being fetched is worth more than the limit, which is meant for the runs.
-        if ((isTold && _isHandedOver) || (_endAt <= now && (_isHandedOver || !IsIdle)))
+        if (MayEnd(isTold, now))
         {
             if (IsIdle && behind == 0 && !_hasHandoverFailed)
             {
@@ -110,21 +111,36 @@ internal sealed class QueueShutdown(
             }
 
             Node.Later(_onCompleted!);
-            (_onCompleted, _endAt, DueAt) = (null, Instant.Never, Instant.Never);
+            _onCompleted = null;
+            _endAt = Instant.Never;
+            DueAt = Instant.Never;
         }
     }
 
     private static TimeSpan TimeoutOf(QueuePeer peer) => _handoverTimeout + (4 * peer.RoundTrip);
+
+    /// <param name="isTold">All members have the updates, or have had their time to confirm them.</param>
+    private bool MayEnd(bool isTold, Instant now)
+    {
+        if (_isHandedOver)
+        {
+            return isTold || _endAt <= now;
+        }
+
+        // A table that is being fetched is worth more than the limit, which is meant for the runs.
+        return !IsIdle && _endAt <= now;
+    }
 
     private void HandOver(Instant now)
     {
         List<QueuePeer> stores = peers.Others.FindAll(
             peer => !_asked.Contains(peer) && peer.Hello?.Has(HelloTraits.HasStore) != false);
         QueuePeer? next = stores.Find(static peer => peer.Hello?.Has(HelloTraits.Stopping) == false)
-            ?? stores.Find(static _ => true);
+            ?? stores.FirstOrDefault();
         if (next is null || _asked.Count >= HandoverCountMax)
         {
-            (_isHandedOver, _hasHandoverFailed) = (true, _asked.Count > 0);
+            _isHandedOver = true;
+            _hasHandoverFailed = _asked.Count > 0;
             WarnOfJobs();
             return;
         }
@@ -135,7 +151,13 @@ internal sealed class QueueShutdown(
             next,
             registry.HelloFor(next, HelloTraits.HandsOver | HelloTraits.Reply, now),
             now,
-            failed: at => _handoverUntil = _asked[^1] == next ? at : _handoverUntil);
+            failed: at =>
+            {
+                if (_asked[^1] == next)
+                {
+                    _handoverUntil = at;
+                }
+            });
     }
 
     private void WarnOfDropped()

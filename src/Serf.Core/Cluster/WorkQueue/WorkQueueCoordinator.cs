@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
@@ -65,7 +66,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _peers = new QueuePeers(node, members, new MemberSender(node, peers, HandleOwnMessage));
         _table = new JobTable(Math.Min((store?.SizeMax ?? StoreOptions.SizeDefault) / 2, Limits.JobRoomMax));
         Grantor = new LeaseGrantor(node, _peers);
-        (_replicator, _relay) = (new JobUpdateReplicator(node, _peers), new JobUpdateRelay(node, _peers));
+        _replicator = new JobUpdateReplicator(node, _peers);
+        _relay = new JobUpdateRelay(node, _peers);
         _updater = new JobUpdater(node, eventState, _table, Grantor, _replicator, stored?.Writer, OnJobState, OnEnded);
         _registry = new WorkerRegistry(node, members, _peers, _table);
         _unhandled = store is null ? null : new UnhandledExpiry(node, _table, store.Options.AgeMax);
@@ -77,8 +79,10 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             long? size = reader.Read();
             _table.Journal = new JobJournal(node, stored.Writer, _table, reader.Progress) { FileSize = size };
             stored.Writer.OnNoRoom = _table.Journal.MakeRoom;
-            (_storeEnd, _isUpgraded, _hadQueues, _wasDamaged) =
-                (store.End, reader.IsMissing && store.HasPast, _table.HasQueues, reader.IsDamaged);
+            _storeEnd = store.End;
+            _isUpgraded = reader.IsMissing && store.HasPast;
+            _hadQueues = _table.HasQueues;
+            _wasDamaged = reader.IsDamaged;
             _registry.Traits = HelloTraits.HasStore;
             _table.Queues.ForEach(queue => FindStaleIds(queue, store));
             _scanner = new JobScanner(
@@ -107,7 +111,10 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         JobExpiry expiry = new(node, _peers, _table, _updater, Grantor, _guard);
         _parts = [Grantor, _requester, _attempts, _replicator, Collisions, _registry, _antiEntropy, _shutdown, expiry,
             Administration, _relay];
-        _parts = _table.Journal is null ? _parts : [.. _parts, _unhandled!, _table.Journal];
+        if (_table.Journal is { } journal)
+        {
+            _parts = [.. _parts, _unhandled!, journal];
+        }
     }
 
     public LeaseGrantor Grantor { get; }
@@ -127,8 +134,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     {
         get
         {
-            int openCount = 0;
-            _table.Queues.ForEach(queue => openCount += queue.IsDeclared ? queue.Open.Count : 0);
+            int openCount = _table.Queues.Where(static queue => queue.IsDeclared).Sum(static queue => queue.Open.Count);
             return new(openCount, _attempts.Held.Count, _requester.RoundCount, Grantor.LeaseCount);
         }
     }
@@ -162,7 +168,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <param name="wasAlone">The last run has left no member behind that could have run this node's jobs.</param>
     public void Start(bool wasAlone, Instant now)
     {
-        _guard.Start(Node.Options.ExpectsPeers || (_eventState.HasPast && !wasAlone), now);
+        bool hadPeers = _eventState.HasPast && !wasAlone;
+        _guard.Start(Node.Options.ExpectsPeers || hadPeers, now);
         if (_scanner is null)
         {
             return;
@@ -183,7 +190,10 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             Inform(now);
         }
 
-        DueAt = _classifier.IsInformed ? DueAt : now;
+        if (!_classifier.IsInformed)
+        {
+            DueAt = now;
+        }
     }
 
     /// <summary>This node or a member has an event store.</summary>
@@ -318,7 +328,10 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         {
             foreach (Job job in queue.Open)
             {
-                _ = job.Event.Files is { } files && ids.Add(files.Id);
+                if (job.Event.Files is { } files)
+                {
+                    ids.Add(files.Id);
+                }
             }
         }
 
@@ -365,11 +378,21 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         if (DueAt <= now)
         {
             DueAt = now + _informInterval;
-            if (!_guard.AwaitsCluster(now) && (_peers.Others.Count == 0 || _peers.MetAt + _informTimeout <= now))
+            if (HasWaitedForTable(now))
             {
                 Inform(now);
             }
         }
+    }
+
+    private bool HasWaitedForTable(Instant now)
+    {
+        if (_guard.AwaitsCluster(now))
+        {
+            return false;
+        }
+
+        return _peers.Others.Count == 0 || _peers.MetAt + _informTimeout <= now;
     }
 
     private void FindStaleIds(JobQueue queue, EventStore store)
@@ -507,8 +530,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     private void OnWorkersChanged(JobHello? hello, Instant now)
     {
         _guard.OnChanged(hello, now);
-        if (_guard.HasAllWorkers && (_hadQueues || _classifier.HasFounded || _guard.HasCurrentPeer)
-            && (_registry.Traits & HelloTraits.Current) == 0)
+        bool knowsQueues = _hadQueues || _classifier.HasFounded || _guard.HasCurrentPeer;
+        if (_guard.HasAllWorkers && knowsQueues && (_registry.Traits & HelloTraits.Current) == 0)
         {
             _registry.Traits |= HelloTraits.Current;
             _registry.OnChanged(now);

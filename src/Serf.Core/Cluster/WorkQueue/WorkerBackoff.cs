@@ -52,8 +52,13 @@ internal sealed class WorkerBackoff
     /// <param name="duration">How long the run took. A slow failure needs no further pause.</param>
     public void RecordFailure(TimeSpan duration, Instant now)
     {
-        _tolerance = FailureCount == 0 && _tolerantUntil <= now ? ToleranceMin : _tolerance;
-        if (++FailureCount >= _tolerance)
+        if (FailureCount == 0 && _tolerantUntil <= now)
+        {
+            _tolerance = ToleranceMin;
+        }
+
+        FailureCount++;
+        if (FailureCount >= _tolerance)
         {
             double seconds = _backoff.DelayAfter(FailureCount - _tolerance).TotalSeconds;
             Until = now + TimeSpan.FromSeconds(Math.Max(seconds - duration.TotalSeconds, 0));
@@ -72,5 +77,9 @@ internal sealed class WorkerBackoff
         Reset();
     }
 
-    public void Reset() => (FailureCount, Until) = (0, Instant.LongAgo);
+    public void Reset()
+    {
+        FailureCount = 0;
+        Until = Instant.LongAgo;
+    }
 }

@@ -63,7 +63,8 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     {
         if (!IsActive)
         {
-            (IsActive, _session) = (true, (Node.Random.NextUInt64() >> 16) + 1);
+            IsActive = true;
+            _session = (Node.Random.NextUInt64() >> 16) + 1;
             OnChanged(now);
         }
     }
@@ -96,7 +97,9 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
                 static one => $"{one.Queue.Name} {one.Queue.Epoch} {one.IsBackingOff}"));
         if (facts != _told || isForced)
         {
-            (_told, _version, DueAt) = (facts, _version + 1, Instant.Min(DueAt, now));
+            _told = facts;
+            _version++;
+            DueAt = Instant.Min(DueAt, now);
             peers.Alive.ForEach(static peer => peer.Greeting = default);
         }
 
@@ -122,12 +125,17 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     /// <summary>A member has come, gone or changed.</summary>
     public void OnMemberChanged(ByteString name, Instant now)
     {
-        (_coverage, _storeRoom) = (null, null);
+        _coverage = null;
+        _storeRoom = null;
         if (IsActive)
         {
             // After a rollback, the member's last hello is no longer true.
             QueuePeer? peer = members.Find(name.Span) is { } member ? peers.Existing(member) : null;
-            peer?.Hello = peer.Member.SharesWork ? peer.Hello : null;
+            if (peer is { Member.SharesWork: false })
+            {
+                peer.Hello = null;
+            }
+
             peer?.Greeting = new HelloState { IsRepair = peer.Hello is not null };
             DueAt = Instant.Min(DueAt, Instant.Max(now, _passAt));
         }
@@ -140,7 +148,12 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     public bool IsHandled(ByteString name, JobQueue? queue)
     {
         (HashSet<uint> names, bool isAll) = _coverage ??= FindCoverage();
-        return isAll || (names.Count > 0 && names.Contains(queue?.Hash ?? EventOrigin.HashOf(name.Span)));
+        if (isAll)
+        {
+            return true;
+        }
+
+        return names.Count > 0 && names.Contains(queue?.Hash ?? EventOrigin.HashOf(name.Span));
     }
 
     /// <summary>Whether this node has a <c>user:NAME</c> handler for this name, or a member announces one.</summary>
@@ -148,27 +161,32 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     {
         (HashSet<uint> names, _) = _coverage ??= FindCoverage();
         uint hash = EventOrigin.HashOf(name.Span);
-        return !name.IsEmpty && (_named.Contains(hash) || names.Contains(hash));
+        if (name.IsEmpty)
+        {
+            return false;
+        }
+
+        return _named.Contains(hash) || names.Contains(hash);
     }
 
     /// <summary>False if the member is known to have no handler that receives events of the name.</summary>
     public bool MayHandle(ByteString member, ByteString name)
     {
-        JobHello? hello = members.Find(member.Span) is { } found ? peers.Existing(found)?.Hello : null;
         uint hash = EventOrigin.HashOf(name.Span);
-        return member == Node.Name
-            ? (Traits & HelloTraits.HandlesAll) != 0 || _handled.Contains(hash)
-            : hello is null || hello.Has(HelloTraits.HandlesAll) || hello.Handled.Contains(hash);
+        if (member == Node.Name)
+        {
+            return (Traits & HelloTraits.HandlesAll) != 0 || _handled.Contains(hash);
+        }
+
+        JobHello? hello = members.Find(member.Span) is { } found ? peers.Existing(found)?.Hello : null;
+        return hello is null || hello.Handles(hash);
     }
 
     /// <summary>Whether this node has a <c>user:NAME</c> handler for exactly this name.</summary>
     public bool HandlesByName(JobQueue queue) => _named.Contains(queue.Hash);
 
     /// <summary>Whether another member that has not left has a <c>one:</c> handler, or may have.</summary>
-    public bool MayHaveWorker(ByteString name) => peers.All.Exists(peer =>
-        peer != peers.Self && peer.Member.Status != MemberStatus.Left
-        && (peer.Member.SharesWork || peer.Member.WorksApart)
-        && (peer.Hello is not { } hello || hello.Find(name) is not null));
+    public bool MayHaveWorker(ByteString name) => peers.All.Exists(peer => MayBeWorker(peer, name));
 
     /// <returns>The other live members that have a <c>one:</c> handler for a name.</returns>
     public List<QueuePeer> WorkersOf(ByteString name) =>
@@ -179,8 +197,12 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     {
         Activate(now);
         JobHello? last = peer.Hello;
-        if (hello.Session == peer.EndedSession
-            || (last?.Session == hello.Session && last.Version > hello.Version))
+        if (hello.Session == peer.EndedSession)
+        {
+            return false;
+        }
+
+        if (last?.Session == hello.Session && last.Version > hello.Version)
         {
             return false;
         }
@@ -190,7 +212,12 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
             peer.EndedSession = last.Session;
         }
 
-        (_coverage, _storeRoom) = peer.Hello?.Stamp == hello.Stamp ? (_coverage, _storeRoom) : (null, null);
+        if (last?.Stamp != hello.Stamp)
+        {
+            _coverage = null;
+            _storeRoom = null;
+        }
+
         peer.StoppedAt = hello.Has(HelloTraits.Stopped) ? Instant.Min(peer.StoppedAt, now) : Instant.Never;
         peer.Hello = hello;
         peer.Greeting = peer.Greeting with { IsConfirmed = hello.Seen == _session + _version };
@@ -200,7 +227,11 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         }
 
         // The member's next hello may confirm the reply.
-        DueAt = peer.Greeting.IsConfirmed ? DueAt : Instant.Min(DueAt, Instant.Max(now + _burstDelay, _passAt));
+        if (!peer.Greeting.IsConfirmed)
+        {
+            DueAt = Instant.Min(DueAt, Instant.Max(now + _burstDelay, _passAt));
+        }
+
         return true;
     }
 
@@ -229,29 +260,52 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         }
 
         DueAt = Instant.Never;
-        int sentCount = 0;
+        int dueCount = 0;
         double slowdown = Math.Max((double)others.Count / PromptCountMax, 1);
         _passAt = now + (_burstDelay * (slowdown - 1));
         foreach (QueuePeer peer in others.FindAll(static peer => !peer.Greeting.IsConfirmed))
         {
-            int attempt = peer.Greeting.SendCount;
-            if (peer.Greeting.RepeatAt <= now && sentCount++ < BurstCount)
+            if (peer.Greeting.RepeatAt <= now)
             {
-                Instant repeatAt = now + (Node.Requests.RetryDelay(peer.Member.Address, attempt) * slowdown);
-                if (peer.Greeting.IsRepair && !Node.Requests.MayRepair(now))
+                dueCount++;
+                if (dueCount <= BurstCount)
                 {
-                    peer.Greeting = peer.Greeting with { RepeatAt = repeatAt + Node.Swim.Options.ProbeInterval };
-                }
-                else
-                {
-                    peer.Greeting = new HelloState(false, attempt + 1, repeatAt);
-                    Send(peer, HelloTraits.None, now, attempt);
+                    Greet(peer, slowdown, now);
                 }
             }
 
-            Instant earliest = (sentCount > BurstCount ? now : _passAt) + _burstDelay;
+            Instant earliest = (dueCount > BurstCount ? now : _passAt) + _burstDelay;
             DueAt = Instant.Min(DueAt, Instant.Max(peer.Greeting.RepeatAt, earliest));
         }
+    }
+
+    private void Greet(QueuePeer peer, double slowdown, Instant now)
+    {
+        int attempt = peer.Greeting.SendCount;
+        Instant repeatAt = now + (Node.Requests.RetryDelay(peer.Member.Address, attempt) * slowdown);
+        if (peer.Greeting.IsRepair && !Node.Requests.MayRepair(now))
+        {
+            peer.Greeting = peer.Greeting with { RepeatAt = repeatAt + Node.Swim.Options.ProbeInterval };
+            return;
+        }
+
+        peer.Greeting = new HelloState(false, attempt + 1, repeatAt);
+        Send(peer, HelloTraits.None, now, attempt);
+    }
+
+    private bool MayBeWorker(QueuePeer peer, ByteString name)
+    {
+        if (peer == peers.Self || peer.Member.Status == MemberStatus.Left)
+        {
+            return false;
+        }
+
+        if (!peer.Member.SharesWork && !peer.Member.WorksApart)
+        {
+            return false;
+        }
+
+        return peer.Hello is not { } hello || hello.Find(name) is not null;
     }
 
     private List<WorkerEntry> OwnQueues(Instant now) => table.Queues
@@ -261,8 +315,14 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     private long FindStoreRoom()
     {
         long room = 0;
-        peers.Others.ForEach(peer =>
-            room = peer.Hello?.Has(HelloTraits.HasStore) == true ? Math.Max(room, peer.Hello.Room) : room);
+        foreach (QueuePeer peer in peers.Others)
+        {
+            if (peer.Hello is { } hello && hello.Has(HelloTraits.HasStore))
+            {
+                room = Math.Max(room, hello.Room);
+            }
+        }
+
         return room;
     }
 
