@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
 
@@ -146,6 +147,33 @@ internal sealed class CompletionIndex(long countMax)
         {
             Array.ForEach(CompletionsOf(id), visit);
         }
+    }
+
+    /// <summary>Asserts the order, the count, the sums and the limits of the tombstones.</summary>
+    public void Verify()
+    {
+        long count = 0;
+        ulong total = 0;
+        foreach (ulong block in _blockOrder)
+        {
+            Invariant.Holds(_blocks.TryGetValue(block, out List<ulong>? keys));
+            ulong sum = 0;
+            for (int index = 0; index < keys.Count; index++)
+            {
+                Invariant.Holds(index == 0 || keys[index - 1] < keys[index]);
+                sum += Mix(keys[index]);
+            }
+
+            Invariant.Holds(Sums.SumOf(block) == sum, "the sum of a block is that of its tombstones");
+            count += keys.Count;
+            total += sum;
+        }
+
+        Sums.Verify();
+        Invariant.Holds(Sums.Total == total && Count == count);
+        Invariant.Holds(_blocks.Count == _blockOrder.Count && _blocks.Count <= BlockCountMax);
+        Invariant.Holds(Count <= countMax || _blocks.Count == 1);
+        Invariant.Holds(_completions.Count == _completionOrder.Count && _completions.Count <= RecentJobCountMax);
     }
 
     private static ulong Mix(ulong key) => new EventId(1, key).Mixed;

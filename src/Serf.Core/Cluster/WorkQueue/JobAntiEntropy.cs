@@ -174,6 +174,15 @@ internal sealed class JobAntiEntropy(
         }
     }
 
+    public override void Verify()
+    {
+        Invariant.Holds(_candidates.Count <= CandidateCountMax);
+        if (_candidates.Count > 0)
+        {
+            Invariant.Holds(_transfer is not null || DueAt != Instant.Never, "a table that differs will be fetched");
+        }
+    }
+
     private bool MayFetchFrom(QueuePeer peer)
     {
         if (!IsSettled)

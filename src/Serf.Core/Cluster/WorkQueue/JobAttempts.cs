@@ -210,6 +210,32 @@ internal sealed class JobAttempts(
         _unannounced.Clear();
     }
 
+    public override void Verify()
+    {
+        foreach (Job job in Held)
+        {
+            Invariant.Holds(job is { Holder: not null, Round: null }, "nobody asks for a job that a handler holds");
+            Invariant.Holds(Held.IndexOf(job) == Held.LastIndexOf(job), "one handler at a time holds a job");
+        }
+
+        // Self could add a peer.
+        uint self = EventOrigin.HashOf(Node.Name.Span);
+        foreach (Job job in table.Jobs)
+        {
+            if (job.Holder is not null)
+            {
+                Invariant.Holds(Held.Contains(job), "the lease of a held job is renewed");
+                Invariant.Holds(job.State.Turn > 0, "a run begins a turn");
+            }
+            else if (job.State.Phase == JobPhase.Running)
+            {
+                Invariant.Holds(job.State.Node != self, "a handler holds each job that runs on this node");
+            }
+        }
+
+        Invariant.Holds(_unannounced.Count == 0 || DueAt != Instant.Never, "a long run will be announced");
+    }
+
     private static int RankOf(Job job, uint worker, bool isBackingOff) =>
         (isBackingOff ? 4 : 0)
             + (Array.IndexOf(job.State.FailedOn, worker) switch { < 0 => 0, 0 => 3, _ => 2 });
@@ -228,6 +254,7 @@ internal sealed class JobAttempts(
     private HandlerInvocation BeginAttempt(Job job, JobConsumer consumer, Instant now)
     {
         JobState last = job.State;
+        Invariant.Holds(job.Holder is null, "one handler at a time holds a job");
         job.Holder = consumer;
         Held.Add(job);
         JobState running = last with { Turn = last.Turn + 1, Phase = JobPhase.Running, Node = Self };

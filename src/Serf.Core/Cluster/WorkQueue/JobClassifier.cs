@@ -179,6 +179,7 @@ internal sealed class JobClassifier(
 
     public void SetEpoch(JobQueue queue, ulong epoch, Instant now)
     {
+        Invariant.Holds(epoch >= queue.Epoch, "the epoch of a queue never falls");
         expiry?.Expire(queue, now);
         if (queue.Role == QueueRole.Converted)
         {

@@ -60,6 +60,9 @@ internal sealed class JobCollisionResolver(
         }
     }
 
+    public override void Verify() =>
+        Invariant.Holds(IsIdle || DueAt != Instant.Never, "a job is held back only for a time");
+
     private void Resolve(Collision collision, Instant now)
     {
         JobCompletion[] runs =

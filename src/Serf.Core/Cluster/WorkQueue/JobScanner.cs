@@ -145,6 +145,14 @@ internal sealed class JobScanner(
         },
         static _ => { });
 
+    /// <summary>Asserts that only running scans keep state.</summary>
+    public void Verify()
+    {
+        Invariant.Holds(_adopting.Count <= _scanCount);
+        Invariant.Holds(IsScanning || _retimed.Count == 0);
+        Invariant.Holds(IsScanning || !_isRecovering, "the journal's position stands still only during a scan");
+    }
+
     private bool Add(JobQueue queue, UserEvent userEvent, Instant now)
     {
         bool isNew = table.Find(userEvent.Id) is null;

@@ -331,7 +331,8 @@ internal sealed partial class JobTable(long room)
     /// <summary>Removes a job without a tombstone.</summary>
     public void Unlink(Job job)
     {
-        _jobs.Remove(job.Id);
+        _jobs.Remove(job.Id, out Job? linked);
+        Invariant.Holds(linked == job, "only a job of the table leaves it");
         Count(job, isAdded: false, moves: true);
     }
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
@@ -52,6 +53,14 @@ internal sealed class JobUpdateRelay(NodeContext node, QueuePeers peers) : NodeP
         _size = 0;
         _nextAt = now + GatherTime;
         DueAt = Instant.Never;
+    }
+
+    public override void Verify()
+    {
+        Invariant.Holds(_size == _updates.Sum(static update => update.Size));
+        Invariant.Holds(_updates.Count == _waiters.Sum(static waiter => waiter.Request.Updates.Updates.Count));
+        Invariant.Holds(_waiters.Count <= LeaseRequest.JobsPerMessageMax);
+        Invariant.Holds(_waiters.Count == 0 || DueAt != Instant.Never, "a batch will be sent");
     }
 
     private sealed class Waiter(QueuePeer worker, RelayRequest request)

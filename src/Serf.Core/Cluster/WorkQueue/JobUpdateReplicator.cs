@@ -182,6 +182,26 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
         _sentEnd = End;
     }
 
+    public override void Verify()
+    {
+        Invariant.Holds(_updates.Count <= SentUpdateCountMax);
+        Invariant.Holds(_sentEnd <= End && _directEnd <= End);
+        if (_relayed is { } batch)
+        {
+            Invariant.Holds(_directEnd < batch.End && batch.End <= End);
+            Invariant.Holds(DueAt <= batch.Until, "a silent relay is noticed");
+        }
+
+        foreach (QueuePeer peer in peers.Known)
+        {
+            if (peer.UpdateCursor is { } cursor)
+            {
+                Invariant.Holds(cursor.Next <= End && cursor.SentEnd <= End, "a member confirms only what exists");
+                Invariant.Holds(cursor.SendCount == 0 || cursor.Next <= cursor.SentEnd, "an ack takes nothing back");
+            }
+        }
+    }
+
     /// <returns>False if all updates are sent directly.</returns>
     private bool TryRelay(List<QueuePeer> others, Instant now)
     {

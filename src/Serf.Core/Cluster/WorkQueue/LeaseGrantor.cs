@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
@@ -184,6 +185,17 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
             {
                 list.Unasked.Clear();
             }
+        }
+    }
+
+    public override void Verify()
+    {
+        Invariant.Holds(_leases.Count <= LeaseCountMax && _waitLists.Count <= JobHello.JobNameCountMax);
+        foreach (WaitList list in _waitLists.Values)
+        {
+            Invariant.Holds(list.LastTime <= _lastTime);
+            Invariant.Holds(list.Waiting.Distinct().Count() == list.Waiting.Count, "a node waits once for a name");
+            Invariant.Holds(list.Unasked.Count == 0 || _notifying.Contains(list), "a new job is offered until taken");
         }
     }
 

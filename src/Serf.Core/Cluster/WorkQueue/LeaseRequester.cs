@@ -323,6 +323,29 @@ internal sealed class LeaseRequester(
         _rounds.FindAll(round => round.SendAt <= now).ForEach(round => Send(round, now));
     }
 
+    public override void Verify()
+    {
+        Invariant.Holds(TakesJobs || _rounds.Count == 0, "a node that drains or stops asks for no job");
+        Invariant.Holds(attempts.Held.Count == 0 || _renewAt != Instant.Never, "the lease of a held job is renewed");
+        Invariant.Holds(_waiting.Count <= WaitListCountMax);
+        foreach (LeaseRound round in _rounds)
+        {
+            Invariant.Holds(attempts.Consumers.Contains(round.Consumer), "a round ends with its handler");
+            Invariant.Holds(round.SendAt <= round.EndAt);
+            Invariant.Holds(
+                _rounds.Find(one => one.Consumer == round.Consumer && one.Target == round.Target) == round,
+                "a handler has one request to each member, and one claim");
+        }
+
+        foreach (Job job in table.Jobs)
+        {
+            if (job.Round is { } round)
+            {
+                Invariant.Holds(_rounds.Contains(round) && round.Jobs.Contains(job), "only an open round keeps a job");
+            }
+        }
+    }
+
     // Handlers that compete for too few processes take turns, in the order of the list.
     private bool HasProcess(JobConsumer consumer)
     {

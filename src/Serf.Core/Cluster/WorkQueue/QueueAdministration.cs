@@ -317,6 +317,12 @@ internal sealed class QueueAdministration(
         DueAt = _confirmations.Count == 0 ? Instant.Never : now + _confirmInterval;
     }
 
+    public override void Verify()
+    {
+        Invariant.Holds(_unconfirmed.Count <= UnconfirmedCountMax);
+        Invariant.Holds(_confirmations.Count == 0 || DueAt != Instant.Never, "a client will get its answer");
+    }
+
     private static bool IsShown(JobQueue queue) => queue.IsDeclared || queue.HasOwnHandler || queue.Size > 0;
 
     // Whole packs, until there are enough events.

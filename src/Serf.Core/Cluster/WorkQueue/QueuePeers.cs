@@ -183,6 +183,9 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
     /// <summary>The same without this node.</summary>
     public List<QueuePeer> Others => _others ??= Alive.FindAll(peer => peer.Member.Name != node.Name);
 
+    /// <summary>The members that the work queue has dealt with, in no order.</summary>
+    public IEnumerable<QueuePeer> Known => _byMember.Values;
+
     /// <summary>The members of any status and release, ordered by name.</summary>
     public List<QueuePeer> All
     {
@@ -312,4 +315,18 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
     public QueuePeer? Existing(ClusterMember member) => _byMember.GetValueOrDefault(member);
 
     public void Forget(ClusterMember member) => _byMember.Remove(member);
+
+    /// <summary>Asserts the counts of the connections, and their limits.</summary>
+    public void Verify()
+    {
+        int count = 0;
+        foreach (QueuePeer peer in _byMember.Values)
+        {
+            Invariant.Holds(peer.StreamCount is >= 0 and <= StreamsPerMemberMax);
+            count += peer.StreamCount;
+        }
+
+        // A connection may outlast its member.
+        Invariant.Holds(count <= _streamCount && _streamCount <= StreamCountMax);
+    }
 }

@@ -117,6 +117,16 @@ internal sealed class QueueShutdown(
         }
     }
 
+    public override void Verify()
+    {
+        Invariant.Holds(_asked.Count <= HandoverCountMax);
+        Invariant.Holds((_onCompleted is null) == (DueAt == Instant.Never), "the timer runs while a stop waits");
+        if ((registry.Traits & HelloTraits.Stopped) != 0)
+        {
+            Invariant.Holds(attempts.Held.Count == 0, "a node that says it has stopped holds no job");
+        }
+    }
+
     private static TimeSpan TimeoutOf(QueuePeer peer) => _handoverTimeout + (4 * peer.RoundTrip);
 
     /// <param name="isTold">All members have the updates, or have had their time to confirm them.</param>

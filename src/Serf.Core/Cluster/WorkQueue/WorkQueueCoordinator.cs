@@ -385,6 +385,19 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         }
     }
 
+    public override void Verify()
+    {
+        _table.Verify();
+
+        // Before the start, the table still has the runs of the last agent.
+        if (_isUsed)
+        {
+            _peers.Verify();
+            _scanner?.Verify();
+            Array.ForEach(_parts, static part => part.Verify());
+        }
+    }
+
     private bool HasWaitedForTable(Instant now)
     {
         if (_guard.AwaitsCluster(now))

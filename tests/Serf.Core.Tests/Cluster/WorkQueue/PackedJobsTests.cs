@@ -137,6 +137,7 @@ public sealed class PackedJobsTests
             sums.Add(BlockChecksums.BlockOf(job.Id.Time), job.Id.Mixed ^ job.State.Mixed);
         }
 
+        table.Verify();
         Assert.Equal(sums.Total, table.UnhandledSums.Total);
         Assert.Equal(_expected.Values.Sum(static job => job.Size), table.UnhandledSize);
         Assert.Equal(_expected.Count, table.Queues.Sum(static queue => queue.OpenCount));

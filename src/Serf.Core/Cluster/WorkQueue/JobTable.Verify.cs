@@ -1,0 +1,114 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+// The invariants of the table (docs/protocol/queue.md#invariants).
+internal sealed partial class JobTable
+{
+    /// <summary>The jobs that are not packed, in no order.</summary>
+    public IEnumerable<Job> Jobs => _jobs.Values;
+
+    /// <summary>Recomputes the indexes, sizes and sums from the jobs. Changes nothing.</summary>
+    public void Verify()
+    {
+        Completions.Verify();
+        Invariant.Holds(Queues.Count == _byName.Count && Queues.Count <= JobHello.JobNameCountMax);
+        Totals declared = new();
+        Totals unhandled = new();
+        int jobCount = 0;
+        foreach (JobQueue queue in Queues)
+        {
+            Invariant.Holds(Find(queue.Name) == queue);
+            VerifyQueue(queue, queue.IsDeclared ? declared : unhandled);
+            jobCount += queue.Open.Count + queue.Failed.Count;
+        }
+
+        Invariant.Holds(jobCount == _jobs.Count, "each job is in its queue");
+        Invariant.Holds(declared.ExpiringCount + unhandled.ExpiringCount == Expiring.Count, "only open jobs expire");
+        declared.Verify(JobSize, JobSums);
+        unhandled.Verify(UnhandledSize, UnhandledSums);
+    }
+
+    private void VerifyQueue(JobQueue queue, Totals totals)
+    {
+        long sizeBefore = totals.Size;
+        int runningCount = 0;
+        foreach (Job job in queue.Open)
+        {
+            VerifyJob(job, queue, totals);
+            Invariant.Holds(job.State.Phase != JobPhase.Failed, "a job is open or failed, not both");
+            if (job.State.Phase == JobPhase.Running)
+            {
+                Invariant.Holds(queue.Running.Contains(job), "a running job is listed as running");
+                runningCount++;
+            }
+
+            if (job.ExpiresAt < long.MaxValue)
+            {
+                Invariant.Holds(Expiring.Contains(job), "an open job with a time limit will expire");
+                totals.ExpiringCount++;
+            }
+        }
+
+        foreach (Job job in queue.Failed)
+        {
+            VerifyJob(job, queue, totals);
+            Invariant.Holds(job.State.Phase == JobPhase.Failed, "a job is open or failed, not both");
+        }
+
+        foreach (PackedJobs packed in queue.Packed)
+        {
+            Invariant.Holds(queue.IsUnhandled && packed.Last.Time <= _packedUntil);
+            packed.Unpack(queue).ForEach(totals.Add);
+        }
+
+        Invariant.Holds(runningCount == queue.Running.Count, "only running jobs are listed as running");
+        Invariant.Holds(queue.Size == totals.Size - sizeBefore, "the size of a queue is that of its jobs");
+    }
+
+    private void VerifyJob(Job job, JobQueue queue, Totals totals)
+    {
+        Invariant.Holds(_jobs.GetValueOrDefault(job.Id) == job && job.Queue == queue, "each job is in its queue");
+        Invariant.Holds(job.Id == job.Event.Id);
+
+        // A tombstone has only a part of the hash, so it may be that of another ID. A completion alone may be that
+        // of an early event that had this ID, or may have outlasted its tombstone.
+        if (Array.Exists(Completions.CompletionsOf(job.Id), static completion => completion.IsFinal))
+        {
+            Invariant.Holds(!Completions.Contains(job.Id), "a job that has ended is not in the table");
+        }
+
+        totals.Add(job);
+    }
+
+    /// <summary>What the jobs of the queues, or the events of the other names, add up to.</summary>
+    private sealed class Totals
+    {
+        private readonly BlockChecksums _sums = new();
+
+        public long Size { get; private set; }
+
+        public int ExpiringCount { get; set; }
+
+        public void Add(Job job)
+        {
+            Size += job.Size;
+            _sums.Add(BlockChecksums.BlockOf(job.Id.Time), job.Id.Mixed ^ job.State.Mixed);
+        }
+
+        public void Verify(long size, BlockChecksums sums)
+        {
+            Invariant.Holds(size == Size, "the size of the table is that of its jobs");
+            sums.Verify();
+            Invariant.Holds(sums.Total == _sums.Total, "the sum of the table is that of its jobs and states");
+            for (int index = 0; index < sums.Count; index++)
+            {
+                (ulong block, ulong sum) = sums.At(index);
+                Invariant.Holds(sum == _sums.SumOf(block), "the sum of a block is that of its jobs and states");
+            }
+        }
+    }
+}
