@@ -148,6 +148,8 @@ internal sealed class JobAntiEntropy(
         _transfer = null;
         DueAt = Instant.Never;
 
+        // A member that has ceased to share work has no hello any more, and would not answer.
+        _candidates.RemoveAll(static peer => peer.Hello is null);
         if (_candidates.Count > 0 && !MayFetchFrom(_candidates[0]))
         {
             DueAt = now + _shortDelay;
