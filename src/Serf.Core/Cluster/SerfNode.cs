@@ -94,7 +94,7 @@ internal sealed partial class SerfNode
         _reconnect = new ReconnectParts(_node, _members, _membership, gossip.Peers);
         _operations = new OperationParts(_node, _members, _membership.Intents, gossip, _events.Handover);
         _succession = new NameSuccession(
-            _node, _members, Absent, _membership.Persisted, gossip.Peers, _operations,
+            _node, _members, Absent, _membership.Persisted, gossip.Peers, _operations, _eventState,
             store?.Store.FormerNode ?? default);
         _workQueue = new WorkQueueCoordinator(
             _node, _eventState, _members, _membership.Outdated, gossip.Peers, store?.Store, _events.Stored,

@@ -13,14 +13,14 @@ namespace Serf.Cluster.Operations;
 /// <param name="storeOwner">The event store's former name; empty for none. Earlier releases store no other.</param>
 internal sealed class NameSuccession(
     NodeContext node, IMemberView members, AbsentMembers absent, PersistedMembers persisted, PeerClient peers,
-    OperationParts operations, ByteString storeOwner)
+    OperationParts operations, UserEventState eventState, ByteString storeOwner)
     : NodePart(node)
 {
     // Unanswered pings after which the name is free, so that a lost packet does not decide.
     private const int PingCount = 3;
 
     private int _silenceCount;
-    private bool _hadPeers;
+    private bool _wasContacted;
 
     /// <summary>The node has no last peers but its former names, and has not decided about those yet.</summary>
     public bool IsOnlyObstacle =>
@@ -54,10 +54,12 @@ internal sealed class NameSuccession(
         }
 
         // Only the cluster knows where the original of a clone is now, and which Lamport time a removal needs. The
-        // node has met a member before the last ping, so that the ping has gone to the member's address.
+        // node has exchanged states before the last ping, so that the ping has gone to the member's address. Gossip
+        // is not enough: the cluster would lose the old name before it has the new one, and no wait would count either.
         DueAt = now + Node.Swim.Options.ProbeTimeout;
-        bool isInformed = _hadPeers || absent.LastPeers.TrueForAll(absent.FormerNames.Contains);
-        _hadPeers = members.HasOtherAlive;
+        bool hadNoPeers = !absent.HasMetMember && absent.LastPeers.TrueForAll(absent.FormerNames.Contains);
+        bool isInformed = _wasContacted || hadNoPeers;
+        _wasContacted = eventState.IsContacted;
         ClusterMember? member = members.Find(name.Span);
         if (_silenceCount >= PingCount && isInformed && (member is null || !Node.IsHeard(member)))
         {

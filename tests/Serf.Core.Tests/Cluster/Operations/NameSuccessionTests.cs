@@ -5,6 +5,8 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Events;
+using Serf.Simulation.Faults;
 using Serf.Simulation.Once;
 using Xunit;
 
@@ -102,6 +104,25 @@ public sealed class NameSuccessionTests
         _cluster.World.Network.Heal();
         _cluster.Run(60);
 
+        AssertClusterIs(all);
+    }
+
+    [Fact]
+    public void The_old_name_stays_until_a_state_exchange_has_told_a_member_the_new_one()
+    {
+        Machine[] all = Form(3);
+        LinkFaults.BlockConnections(_cluster, seconds: 20);
+        End([all[0]], Ending.Kill);
+        all[0].Name = "new";
+        all[0].Start(expectsPeers: false);
+
+        // Gossip for the old name tells the node of a member. Its own gossip may be lost.
+        all[1].Agent!.Host.SetTags(SentEvent.TagsOf("web"));
+        _cluster.RunUntil(() => ViewOf(all[0]).Contains("n1=Alive") ? null : "no gossip arrives", seconds: 2, step: 0.01);
+        _cluster.Run(15);
+        Assert.False(all[1].Agent!.Host.Serf.Absent.IsRetired(ByteString.FromText("n0")));
+
+        _cluster.Run(60);
         AssertClusterIs(all);
     }
 
