@@ -19,12 +19,12 @@ internal static class EventExcuses
     public static readonly Excuse EventBelowCutoff = new(
         nameof(EventBelowCutoff), Store,
         "events below this Lamport time were sent before the node joined its cluster, and are not accepted",
-        NewMachines, 0.1);
+        NewMachines, 0.05);
 
     /// <summary>Its sender had not joined yet, and no founder has received it.</summary>
     public static readonly Excuse EarlyEventNotSent = new(
         nameof(EarlyEventNotSent), "docs/protocol/extensions.md",
-        "a new node that joins the sender must not run these events", NewMachines, 0.05);
+        "a new node that joins the sender must not run these events", NewMachines, 0.02);
 
     /// <summary>The power of a new machine has failed before any progress of the handler was on its disk.</summary>
     public static readonly Excuse EventBeforeFirstProgress = new(
@@ -33,9 +33,9 @@ internal static class EventExcuses
 
     /// <summary>No remaining machine must have it on its disk.</summary>
     public static readonly Excuse EventLostWithSender =
-        new(nameof(EventLostWithSender), Store, Acceptance, VanishedMachines, 0.3);
+        new(nameof(EventLostWithSender), Store, Acceptance, VanishedMachines, 0.2);
 
     /// <summary>The same, and faults have disturbed the sender or all its receivers while it retired.</summary>
     public static readonly Excuse EventLostInRetirement =
-        new(nameof(EventLostInRetirement), Store, Acceptance, RetiredMachines, 0.1);
+        new(nameof(EventLostInRetirement), Store, Acceptance, RetiredMachines, 0.08);
 }

@@ -21,7 +21,7 @@ internal sealed class RecoveryChecker(SimCluster cluster) : AgentObserver
     /// <summary>Each attempt of each event whose files are lost takes two minutes.</summary>
     public static readonly Excuse RecoveryWaitsForLostFiles = new(
         nameof(RecoveryWaitsForLostFiles), "docs/protocol/files.md",
-        "for two minutes, nothing has arrived and no member was *busy*", Recoveries, 0.05);
+        "for two minutes, nothing has arrived and no member was *busy*", Recoveries, 0.04);
 
     /// <summary>Files are still arriving over a thin link.</summary>
     public static readonly Excuse RecoveryWaitsForTransfer = new(

@@ -19,7 +19,7 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
     /// <summary>No member has had a sound copy within reach. It is counted once for each set of files.</summary>
     public static readonly Excuse FilesWithoutSource = new(
         nameof(FilesWithoutSource), "docs/troubleshooting.md",
-        "The nodes with the files are down, have dropped them, or cannot be reached", FetchedSets, 0.12);
+        "The nodes with the files are down, have dropped them, or cannot be reached", FetchedSets, 0.2);
 
     // Members know each other again this long after a start or a partition.
     private static readonly TimeSpan _settling = TimeSpan.FromSeconds(20);

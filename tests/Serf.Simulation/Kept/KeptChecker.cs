@@ -19,11 +19,11 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
     /// <summary>All machines that have had its files are gone for good, or their handlers have altered them.</summary>
     public static readonly Excuse KeptFilesLost = new(
         nameof(KeptFilesLost), "docs/protocol/kept.md",
-        "only the sender and the nodes that have run a version hold them", KeptWorlds, 0.05);
+        "only the sender and the nodes that have run a version hold them", KeptWorlds, 0.03);
 
     /// <summary>The last run of a handler for the kept version has failed, and is not repeated.</summary>
     public static readonly Excuse KeptRunFailed = new(
-        nameof(KeptRunFailed), "docs/protocol/kept.md", "skipped, so a failed handler does not loop", KeptWorlds, 0.05);
+        nameof(KeptRunFailed), "docs/protocol/kept.md", "skipped, so a failed handler does not loop", KeptWorlds, 0.03);
 
     private static readonly ByteString _name = ByteString.FromText(KeptRelease.Name);
 

@@ -34,7 +34,7 @@ internal sealed class OnceChecker
     public static readonly Excuse OnceResetAfterRetirement = new(
         nameof(OnceResetAfterRetirement), "docs/protocol/once.md",
         "The voters decide a retirement or removal too. Until a majority of them is up, the node keeps its place.",
-        Examinations, 0.1);
+        Examinations, 0.06);
 
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(250);
 
