@@ -178,7 +178,7 @@ public sealed class OperatorCheckerTests
         object node = "n1";
         EventReachChecker checker = new(window: 16, coalesces: false, new ExcuseTally());
         checker.Stamp(checker.Send(node, ByteString.FromText("deploy"), coalesce: false), 5);
-        checker.Skip(node, 5);
+        checker.Skip(node, 5, NodeExcuses.MissingBeforeSnapshot);
         Assert.Null(checker.Missing([node], 7));
         checker.Stamp(checker.Send(node, ByteString.FromText("deploy"), coalesce: false), 6);
         Assert.Contains("event 1", checker.Missing([node], 7));

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Primitives;
 using Serf.Simulation.Reports;
 
@@ -44,8 +45,16 @@ internal sealed class EventReachChecker(int window, bool coalesces, ExcuseTally 
         }
     }
 
-    /// <summary>The node received this time in an earlier life, and takes nothing up to it.</summary>
-    public void Skip(object node, ulong time) => Of(node).Floor = ulong.Max(Of(node).Floor, time);
+    /// <summary>The node takes nothing up to this time.</summary>
+    public void Skip(object node, ulong time, Excuse excuse)
+    {
+        Told told = Of(node);
+        if (time > told.Floor)
+        {
+            told.Floor = time;
+            told.FloorExcuse = excuse;
+        }
+    }
 
     /// <param name="running">The nodes that run; from one call to the next none may be added.</param>
     /// <param name="clock">The highest event clock among them.</param>
@@ -60,25 +69,32 @@ internal sealed class EventReachChecker(int window, bool coalesces, ExcuseTally 
                 continue;
             }
 
-            foreach (object node in running)
+            List<Excuse> needed = [];
+            foreach (object node in running.Where(node => !IsTold(node, sent)))
             {
-                if (IsTold(node, sent))
-                {
-                    continue;
-                }
-
-                if (clock < time + (ulong)window)
+                if (ExcuseFor(node, time, clock) is not { } excuse)
                 {
                     return $"{node} was not told event {_first}, {sent.Name} of time {sent.Time}";
                 }
 
-                excuses.Use(NodeExcuses.MissingOutsideWindow);
+                needed.Add(excuse);
             }
 
+            needed.ForEach(excuses.Use);
             excuses.Count(NodeExcuses.Receivers, running.Count);
         }
 
         return null;
+    }
+
+    private Excuse? ExcuseFor(object node, ulong time, ulong clock)
+    {
+        if (time <= Of(node).Floor)
+        {
+            return Of(node).FloorExcuse;
+        }
+
+        return clock >= time + (ulong)window ? NodeExcuses.MissingOutsideWindow : null;
     }
 
     private Told Of(object node)
@@ -108,7 +124,7 @@ internal sealed class EventReachChecker(int window, bool coalesces, ExcuseTally 
 
     private bool IsTold(object node, Sent sent) =>
         _told.TryGetValue(node, out Told? told)
-        && (told.Numbers.Contains(_first) || sent.Time <= told.Floor
+        && (told.Numbers.Contains(_first)
             || (sent.Merges && told.Newest.TryGetValue(sent.Name, out ulong newest) && newest > sent.Time));
 
     private sealed class Sent(object sender, ByteString name, bool merges)
@@ -127,6 +143,8 @@ internal sealed class EventReachChecker(int window, bool coalesces, ExcuseTally 
         public HashSet<int> Numbers { get; } = [];
 
         public ulong Floor { get; set; }
+
+        public Excuse? FloorExcuse { get; set; }
 
         /// <summary>Events that may be merged, by name.</summary>
         public Dictionary<ByteString, ulong> Newest { get; } = new(ByteString.Comparer);

@@ -132,10 +132,17 @@ internal sealed class FinalCheck(SimWorld world)
 
         Instant soon = query.ReachedAt + SimHost.PromptMax + world.Options.LatencyMax + _slack;
         bool isSoon = query.ReachedAt < query.BeganAt || query.Checker.EndedAt <= soon;
-        bool isMaimed = _rotation?.HasRemoved(query.BeganAt, soon) ?? false;
-        if (all && !isMaimed && !(query.Checker.EndedEarly && isSoon))
+        if (!all || (query.Checker.EndedEarly && isSoon))
         {
-            query.Asker.Require($"query {query.Number} did not end when all had answered");
+            return;
         }
+
+        if (_rotation?.HasRemoved(query.BeganAt, soon) == true)
+        {
+            world.Report.Excuses.Use(NodeExcuses.QueryLateAfterKeyRemoval);
+            return;
+        }
+
+        query.Asker.Require($"query {query.Number} did not end when all had answered");
     }
 }

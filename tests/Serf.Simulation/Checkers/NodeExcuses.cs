@@ -30,6 +30,11 @@ internal static class NodeExcuses
     public static readonly Excuse RotationStepRepeated = new(
         nameof(RotationStepRepeated), "docs/security.md", "If it fails, you can safely run it again.", Steps, 0.15);
 
+    /// <summary>An answer was on its way while its key was removed, so the query has waited for its timeout.</summary>
+    public static readonly Excuse QueryLateAfterKeyRemoval = new(
+        nameof(QueryLateAfterKeyRemoval), "docs/protocol/wire.md",
+        "A receiver accepts both versions and tries all of its keys.", Steps, 0.02);
+
     /// <summary>Operators on both sides of a partition have removed each other's members.</summary>
     public static readonly Excuse JoinByHand = new(
         nameof(JoinByHand), "docs/commands.md", "the cluster stops counting it and trying to reconnect to it",
@@ -84,6 +89,14 @@ internal static class NodeExcuses
     public static readonly Excuse AgainAfterFailedSync = new(
         nameof(AgainAfterFailedSync), "docs/protocol/event-store.md",
         "If that fails, the run starts anyway, and a power failure can repeat it.", FailedSyncs, 0.02);
+
+    public static readonly Excuse MissingBeforeSnapshot = new(
+        nameof(MissingBeforeSnapshot), "docs/protocol/cluster.md",
+        "The node then ignores events and queries up to the stored times.", Receivers, 0.03);
+
+    public static readonly Excuse MissingBeforeJoin = new(
+        nameof(MissingBeforeJoin), Handlers, "A new node handles only the events that are sent after it joins",
+        Receivers, 0.05);
 
     public static readonly Excuse MissingOutsideWindow = new(
         nameof(MissingOutsideWindow), "docs/protocol/cluster.md",

@@ -111,7 +111,7 @@ internal sealed class SimEvents
     {
         if (host.EventFloor > 0)
         {
-            _reach.Skip(host, host.EventFloor);
+            _reach.Skip(host, host.EventFloor, NodeExcuses.MissingBeforeSnapshot);
         }
     }
 
@@ -148,7 +148,7 @@ internal sealed class SimEvents
             clock = ulong.Max(clock, host?.Serf.ClockTimes.Event ?? 0);
         }
 
-        _reach.Skip(joining, ulong.Max(clock, joining.EventFloor));
+        _reach.Skip(joining, ulong.Max(clock, joining.EventFloor), NodeExcuses.MissingBeforeJoin);
     }
 
     public void Deliver(SimHost host, UserEvent userEvent)

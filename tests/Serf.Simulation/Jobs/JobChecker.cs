@@ -95,11 +95,18 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
     public string? End(SimHost host, Instant since)
     {
         JobLife agent = record.Of(host);
-        if (since <= agent.FrozenUntil)
+        string? complaint = UnfinishedAtEnd(agent, since);
+        if (complaint is not null && since <= agent.FrozenUntil)
         {
+            world.Report.Excuses.Use(JobExcuses.UnfinishedAfterFreeze);
             return null;
         }
 
+        return complaint;
+    }
+
+    private string? UnfinishedAtEnd(JobLife agent, Instant since)
+    {
         Links.Look();
         Instant calmFrom = since + -JobDisks.SyncTime;
         List<JobLife> others = [.. record.Agents.Where(other => other != agent && other.Host.Serf.LocalMember.Release.IsKnown)];

@@ -32,6 +32,9 @@ internal static class JobExcuses
     /// <summary>A frozen node made the nodes concerned give each other up.</summary>
     public static readonly Excuse AgainAfterFreeze = new(nameof(AgainAfterFreeze), Manual, Crash, Freezes, 0.3);
 
+    /// <summary>An agent was frozen during its stop, and so its waits for runs and members have timed out.</summary>
+    public static readonly Excuse UnfinishedAfterFreeze = new(nameof(UnfinishedAfterFreeze), Manual, Crash, Freezes, 0.03);
+
     /// <summary>It was done, its agent has ended, and no running node must have learned that.</summary>
     public static readonly Excuse AgainAsNobodyKnew = new(
         nameof(AgainAsNobodyKnew), Manual, "The jobs that it has finished alone run again if the others go on without it",
