@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
 using Serf.Simulation.Jobs;
 using Serf.Simulation.Nodes;
 using Serf.Simulation.Reports;
@@ -243,6 +244,7 @@ public sealed class JobScriptTests
         JobScript script = new JobScript([JobRole.Worker, JobRole.Store, JobRole.Store, JobRole.WithoutRelease, JobRole.Store, JobRole.Store])
             .Found(4);
         CallKeys(script, 0);
+        List<Machine> voters = [.. Enumerable.Range(0, 3).Select(slot => script.Agent(slot).Machine)];
         script.Agent(2).Terminate(leaves: true, static () => { });
         script.Run(10);
         script.Start(4);
@@ -250,6 +252,7 @@ public sealed class JobScriptTests
         script.RunUntil(() => script.Agent(4).Votes!.Set is not null && script.Agent(5).Votes!.Set is not null);
         script.Agent(0).Kill(isPowerLost: true);
         script.Agent(1).Kill(isPowerLost: true);
+        voters.ForEach(static machine => machine.IsRetired = true);
         script.Run(20);
         CallKeys(script, 4);
         CallKeys(script, 5);
