@@ -44,6 +44,7 @@ internal static class FuzzTargets
         ("lines", new LineTarget()),
         ("signatures", new SignatureTarget()),
         ("state", new StateFileTarget()),
+        ("jobs", new JobJournalTarget()),
     ];
 
     public static FuzzTarget Find(string name) => All.Single(entry => entry.Name == name).Target;

@@ -3,12 +3,16 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
+using Serf.Cluster.Once;
 using Serf.Cluster.Queries;
+using Serf.Cluster.Results;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
 using Serf.Cluster.Store.Replication;
+using Serf.Cluster.WorkQueue;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -26,9 +30,11 @@ namespace Serf.Fuzz.Targets;
 /// <summary>
 /// A node in a small cluster, with a hash of all its effects. Five bits choose its layers for itself and
 /// <see cref="NodePeer"/>: keys, encryption version 0, a label, no compression, and accepting clear packets. The
-/// sixth gives it an event store, and a <c>one:</c> handler for events named <c>q</c>.
+/// sixth gives it an event store, votes, kept events, <see cref="NodeHandlers"/>, and a <c>one:</c> handler for events
+/// named <c>q</c>.
 /// </summary>
-internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuerySink, ILog, IStoreRunner, IJobHandler
+internal sealed class NodeFixture
+    : ISwimEffects, ISerfEffects, IEntropy, IQuerySink, ILog, IStoreRunner, IJobHandler, IHostClock, IKeptHost
 {
     /// <summary>The number of different layers.</summary>
     public const int LayersCount = 32;
@@ -37,6 +43,8 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
     public const int StoreMark = 32;
 
     public const string MembersFile = "members";
+
+    public const ulong VoterId = 77;
 
     private const long Epoch = 1_800_000_000_000;
 
@@ -59,13 +67,15 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
     private readonly Queue<Action> _itemWork = [];
     private readonly MemoryDirectory _folder = new();
     private readonly EventStore? _store;
+    private readonly NodeHandlers? _handlers;
     private ulong _hash = 14695981039346656037;
     private Instant _now = new(1_000_000_000);
     private bool _wantsSeeds;
     private bool _hasLostName;
 
     /// <param name="members">Has the <see cref="MembersFile"/>; null for a node without one.</param>
-    public NodeFixture(byte layers, MemoryDirectory? members = null)
+    /// <param name="jobs">The journal in the event store; null for none.</param>
+    public NodeFixture(byte layers, MemoryDirectory? members = null, byte[]? jobs = null)
     {
         bool hasStore = (layers & StoreMark) != 0;
         layers %= LayersCount;
@@ -73,6 +83,7 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
         _peer.LastPing = 0;
         _peer.LastRequest = 0;
         _peer.LastToken = 0;
+        _peer.Replies = new NodeReplies();
         _encryption = _peer.HasKeys ? new(FuzzKeys.Ring(0, 1), new FuzzKeys(1), _peer.Version)
         {
             VerifyIncoming = _peer.VerifiesIncoming,
@@ -97,9 +108,27 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
             ReconnectTimeout = TimeSpan.FromSeconds(8),
             TombstoneTimeout = TimeSpan.FromSeconds(8),
         };
-        _store = hasStore ? OpenStore() : null;
+        if (jobs is not null)
+        {
+            _folder.Files[JobJournal.File] = jobs;
+        }
+
+        if (hasStore)
+        {
+            _store = OpenStore();
+            Votes = new VoteStore(new MemoryDirectory(), RunOnDisk, () => WallTime, () => WallTime - Epoch, this);
+            Votes.ChangeId(VoterId);
+        }
+
         _node = new SerfNode(options, swim, this, this, 1, store: _store is null ? null : (_store, this));
         _node.ConfigureJobs(hasStore ? HandlerRule.Parse("one:q=work") : [], processCountMax: 1, _now);
+        Clients = new NodeClients(_node, this, this);
+        if (hasStore)
+        {
+            _handlers = new NodeHandlers(_node, this, _itemWork.Enqueue);
+            _node.Kept.Open(new MemoryDirectory(), RunOnDisk, this, _now);
+        }
+
         if (members is not null)
         {
             _node.KeepMembers(members, MembersFile, (work, written) => written(work(), _now), _now, place: 5);
@@ -120,6 +149,17 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
 
     /// <inheritdoc cref="TreeBatch.MemberSum"/>
     public uint MemberSum => (uint)_node.Swim.StateSums.ToArray().Aggregate(static (sum, one) => sum + one);
+
+    public Instant Now => _now;
+
+    public NodeClients Clients { get; }
+
+    public VoteStore? Votes { get; }
+
+    public IHandlerResultStore? Runs => _handlers?.Results;
+
+    /// <summary>The journal that the node has written.</summary>
+    public byte[] Jobs => _folder.Files[JobJournal.File];
 
     public ILog Log => this;
 
@@ -206,6 +246,23 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
             _node.Swim.StreamConnected(stream, _now);
             using ByteBuffer output = new();
             _peer.PackStream(bytes, dials: false, output);
+            Feed(stream, output.Written, 100);
+        }
+    }
+
+    /// <summary>Sends a message of the Serf layer in a packet, as the reply to the node's last request.</summary>
+    public void Reply(ReadOnlySpan<byte> message) =>
+        LayeredPacket([(byte)MessageType.User, .. _peer.Replies.Address(message)]);
+
+    /// <summary>Sends a message of the Serf layer as the reply on each stream that the node has dialled.</summary>
+    public void ReplyToCalls(ReadOnlySpan<byte> message)
+    {
+        for (int left = _dialled.Count; left > 0; left--)
+        {
+            StreamId stream = _dialled.Dequeue();
+            _node.Swim.StreamConnected(stream, _now);
+            using ByteBuffer output = new();
+            _peer.PackStream(Wrap(MessageType.User, _peer.Replies.Address(message)), dials: false, output);
             Feed(stream, output.Written, 100);
         }
     }
@@ -330,6 +387,7 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
         WorkOnStore();
         _node.Verify();
         _store?.Verify();
+        _handlers?.Results.Verify();
         FuzzException.Check(_node.LostPeers().Count <= Limits.MemberCountMax, "too many lost peers");
         if (_hasLostName)
         {
@@ -410,7 +468,13 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
     public void Deliver(SerfEvent serfEvent)
     {
         Note((uint)serfEvent.Kind, ByteText.ToBytes(serfEvent.ToString()!));
+        if (serfEvent is UserEvent userEvent)
+        {
+            _handlers?.Deliver(userEvent);
+        }
     }
+
+    void IKeptHost.SetTags(Tags tags, Instant now) => Note(10, default);
 
     bool IJobHandler.StartsProcesses => true;
 
@@ -430,7 +494,14 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
 
     public void Write(LogLevel level, string text) => Note((uint)level, ByteText.ToBytes(text));
 
-    private void NoteSent(EventId id, EventRejection? refusal) => Note(refusal is null ? 1u : 2u, default);
+    private void NoteSent(EventId id, EventRejection? refusal)
+    {
+        Clients.LastEvent = id;
+        Note(refusal is null ? 1u : 2u, default);
+    }
+
+    private void RunOnDisk(Func<string?> work, Action<string?, Instant> ended) =>
+        _itemWork.Enqueue(() => ended(work(), _now));
 
     private EventStore OpenStore() => StoreLoader.Open(
         _folder, new StoreOptions { Node = ByteString.FromText("self"), SegmentSize = 1024, SizeMax = 8192 }, this);

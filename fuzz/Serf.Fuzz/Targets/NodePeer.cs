@@ -13,7 +13,7 @@ namespace Serf.Fuzz.Targets;
 /// <summary>
 /// Adds the layers of a <see cref="NodeFixture"/> to messages, and reads the packets of its node. Five bits
 /// choose the layers. It encrypts with the second key of the node and decrypts with any. Between runs it
-/// keeps only <see cref="LastPing"/>, <see cref="LastRequest"/> and <see cref="LastToken"/>.
+/// keeps only <see cref="LastPing"/>, <see cref="LastRequest"/>, <see cref="LastToken"/> and <see cref="Replies"/>.
 /// </summary>
 internal sealed class NodePeer : IPacketSink
 {
@@ -55,6 +55,8 @@ internal sealed class NodePeer : IPacketSink
     /// <summary>The token of the last question about items, or of the last done marks; 0 for none.</summary>
     public ulong LastToken { get; set; }
 
+    public NodeReplies Replies { get; set; } = new();
+
     /// <summary>Returns a buffer that is valid until the next call.</summary>
     public ReadOnlySpan<byte> Pack(ReadOnlySpan<byte> command)
     {
@@ -83,8 +85,13 @@ internal sealed class NodePeer : IPacketSink
         }
 
         MsgpackReader body = new(reader.Body);
-        if (WireCodec.Read(ref body, out UserStreamHeader _) == ReadStatus.Ok
-            && body.Remaining is [(byte)SerfMessageType.StoreRequest, .. ReadOnlySpan<byte> message]
+        if (WireCodec.Read(ref body, out UserStreamHeader _) != ReadStatus.Ok)
+        {
+            return;
+        }
+
+        Replies.Record(body.Remaining);
+        if (body.Remaining is [(byte)SerfMessageType.StoreRequest, .. ReadOnlySpan<byte> message]
             && StoreRequest.TryRead(message, out StoreRequest request))
         {
             LastRequest = request.Token;
@@ -96,6 +103,11 @@ internal sealed class NodePeer : IPacketSink
         if (type == MessageType.Ping && WireCodec.Read(body, out Ping ping) == ReadStatus.Ok)
         {
             LastPing = ping.SequenceNumber;
+        }
+
+        if (type == MessageType.User)
+        {
+            Replies.Record(body);
         }
 
         if (type == MessageType.User && !body.IsEmpty && JobMessage.HasType((SerfMessageType)body[0]))

@@ -40,7 +40,12 @@ internal sealed class NodeTarget : FuzzTarget
         Scripts().Select((script, index) => (byte[])[(byte)(index % NodeFixture.LayersCount), .. script])
             .Concat(Stores().Select(script => (byte[])[NodeFixture.StoreMark, .. script]))
             .Concat(Items())
-            .Concat(Batches());
+            .Concat(Batches())
+            .Concat(ServiceScripts.All());
+
+    /// <summary>The start of a script: a node with an event store meets its first peer.</summary>
+    public static byte[] Contact() =>
+        [NodeFixture.StoreMark, .. Step(1, [255, (byte)MessageType.PushPull, .. WholeState()])];
 
     // The node is a leaf or an inner node of a tree, and misses a batch.
     private static IEnumerable<byte[]> Batches()
@@ -65,7 +70,7 @@ internal sealed class NodeTarget : FuzzTarget
     // The messages of the work queue: from a peer, and as answers to what the node asks about an item.
     private static IEnumerable<byte[]> Items()
     {
-        byte[] contact = [NodeFixture.StoreMark, .. Step(1, [255, (byte)MessageType.PushPull, .. WholeState()])];
+        byte[] contact = Contact();
         byte[] own = [.. contact, .. Step(18, "q"u8.ToArray()), .. Step(2, [4])];
         foreach (byte[] message in JobMessageSamples.All())
         {
@@ -327,20 +332,22 @@ internal sealed class NodeTarget : FuzzTarget
         return packet;
     }
 
-    private static byte[] Step(byte kind, byte[] content) =>
+    public static byte[] Step(byte kind, byte[] content) =>
         [kind, (byte)(content.Length >> 8), (byte)content.Length, .. content];
 
     private static ulong Play(ReadOnlySpan<byte> script) => script.IsEmpty ? 0 : Script(script).Finish();
 
-    private static NodeFixture Script(ReadOnlySpan<byte> script)
+    /// <param name="jobs">The journal from which the node starts; null for none.</param>
+    public static NodeFixture Script(ReadOnlySpan<byte> script, byte[]? jobs = null)
     {
-        NodeFixture bed = new(script[0]);
+        NodeFixture bed = new(script[0], jobs: jobs);
+        bed.Check();
         script = script[1..];
         for (int count = 0; script.Length >= HeaderSize && count < StepCountMax; count++)
         {
             int size = Math.Min(BinaryPrimitives.ReadUInt16BigEndian(script[1..]), script.Length - HeaderSize);
             ReadOnlySpan<byte> content = script.Slice(HeaderSize, size);
-            switch (script[0] % 19)
+            switch (script[0] % 25)
             {
                 case 0:
                     bed.LayeredPacket(content);
@@ -404,6 +411,24 @@ internal sealed class NodeTarget : FuzzTarget
                     break;
                 case 18:
                     bed.SendStored(content);
+                    break;
+                case 19 when size > 0:
+                    bed.Clients.BeginOnce(content[0], content[1..]);
+                    break;
+                case 20 when size > 0:
+                    bed.Clients.ReportRun(content[0]);
+                    break;
+                case 21:
+                    bed.Clients.ResetVoters();
+                    break;
+                case 22 when size > 0:
+                    bed.Clients.Watch(content[0], content[1..]);
+                    break;
+                case 23:
+                    bed.Reply(content);
+                    break;
+                case 24:
+                    bed.ReplyToCalls(content);
                     break;
                 default:
                     break;
