@@ -8,6 +8,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Snapshot;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
@@ -75,7 +76,8 @@ internal sealed class NodeFixture
 
     /// <param name="members">Has the <see cref="MembersFile"/>; null for a node without one.</param>
     /// <param name="jobs">The journal in the event store; null for none.</param>
-    public NodeFixture(byte layers, MemoryDirectory? members = null, byte[]? jobs = null)
+    /// <param name="snapshot">The snapshot of a lasting node; null for none.</param>
+    public NodeFixture(byte layers, MemoryDirectory? members = null, byte[]? jobs = null, SnapshotLog? snapshot = null)
     {
         bool hasStore = (layers & StoreMark) != 0;
         layers %= LayersCount;
@@ -103,6 +105,7 @@ internal sealed class NodeFixture
             UserCoalescePeriod = TimeSpan.Zero,
             UserEventSizeMax = Limits.UserEventSizeMax,
             HasSeeds = true,
+            Lifetime = snapshot is null ? default : NodeLifetime.Lasting,
             ReapInterval = TimeSpan.FromSeconds(2),
             ReconnectInterval = TimeSpan.FromSeconds(3),
             ReconnectTimeout = TimeSpan.FromSeconds(8),
@@ -120,7 +123,7 @@ internal sealed class NodeFixture
             Votes.ChangeId(VoterId);
         }
 
-        _node = new SerfNode(options, swim, this, this, 1, store: _store is null ? null : (_store, this));
+        _node = new SerfNode(options, swim, this, this, 1, snapshot, _store is null ? null : (_store, this));
         _node.ConfigureJobs(hasStore ? HandlerRule.Parse("one:q=work") : [], processCountMax: 1, _now);
         Clients = new NodeClients(_node, this, this);
         if (hasStore)
@@ -305,6 +308,13 @@ internal sealed class NodeFixture
         ignoreOld,
         (_, count, _) => Note((uint)count, default),
         _now);
+
+    /// <summary>Begins the leave of the node. <see cref="Check"/> no longer applies.</summary>
+    public void Leave()
+    {
+        _node.BeginLeave((_, count, _) => Note((uint)count, default), _now);
+        _node.Verify();
+    }
 
     /// <summary>Sends an event that is too long for a packet.</summary>
     public void SendLongEvent(ReadOnlySpan<byte> name) =>

@@ -13,7 +13,7 @@ namespace Serf.Fuzz.Targets;
 
 /// <summary>
 /// A snapshot file reads the same in pieces of any size and by a simple parser. Written again by a node, it
-/// reads the same once more.
+/// reads the same once more. A node starts from it, sends an event and leaves.
 /// </summary>
 internal sealed class SnapshotTarget : FuzzTarget
 {
@@ -44,6 +44,12 @@ internal sealed class SnapshotTarget : FuzzTarget
 
             CheckRewritten(state);
         }
+
+        Store store = new();
+        NodeFixture node = new(layers: 0, snapshot: new SnapshotLog(store, Read(input, InputSizeMax, rejoins: true), store));
+        node.SendEvent("e"u8);
+        node.Check();
+        node.Leave();
     }
 
     private static void CheckRewritten(SnapshotState state)

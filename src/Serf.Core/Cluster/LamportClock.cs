@@ -43,6 +43,10 @@ internal sealed class LamportClock
         }
     }
 
+    /// <summary>Leaves out the next time, and this many after it.</summary>
+    /// <remarks>A snapshot may have put the clock at the end of its range, so these are no times to witness.</remarks>
+    public void Skip(uint count) => Time += count + 1UL;
+
     /// <summary>Returns the time for a message of this node and moves past it.</summary>
     public ulong Increment() => Time++;
 

@@ -74,7 +74,7 @@ internal sealed class IntentTracker(
         NodeLifetime lifetime = Node.Options.Lifetime;
         if (lifetime == NodeLifetime.Lasting && !Node.IsRetiring)
         {
-            clock.Witness(clock.Time + DerivedLeaveDistance);
+            clock.Skip(DerivedLeaveDistance);
         }
 
         // Nobody waits for a short-lived node, so its retirement need not be remembered.
@@ -97,7 +97,7 @@ internal sealed class IntentTracker(
         bool isOwn = absent.FormerNames.Count > 0 && absent.FormerNames.Contains(ByteString.Copy(name));
         if (isOwn)
         {
-            clock.Witness(clock.Time + (3 * DerivedLeaveDistance));
+            clock.Skip(3 * DerivedLeaveDistance);
         }
 
         LeaveIntent intent = new()
