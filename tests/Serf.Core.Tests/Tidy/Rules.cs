@@ -61,6 +61,12 @@ internal static partial class Rules
         return PathOfPackets().IsMatch(file.Path) ? ByLine(file.CodeLines, file, line => MatchIn(Linq(), line)) : [];
     }
 
+    /// <summary>A discarded condition, or a conditional that assigns a variable to itself, is an <c>if</c>.</summary>
+    public static IEnumerable<string> HiddenDecisions(SourceFile file)
+    {
+        return ByLine(file.CodeLines, file, line => MatchIn(HiddenDecision(), line));
+    }
+
     /// <summary>The namespace is the directory, with Serf or Serf.Native in place of the project.</summary>
     public static IEnumerable<string> ScopedNamespaces(SourceFile file)
     {
@@ -150,6 +156,9 @@ internal static partial class Rules
         + @"|\bPeriodicTimer\b|\bTask\.Delay\b|\bConcurrentQueue\b|\bBlockingCollection\b|\bDllImport\b|\bdynamic\b"
         + @"|\bRandomNumberGenerator\b|\bSystem\.Reflection\b|\bActivator\.|\bJsonSerializer\b|\bFileSystemWatcher\b")]
     private static partial Regex Hostile();
+
+    [GeneratedRegex(@"^ *_ = .*(&&|\|\|)|^ *(?<name>[\w.]+) = .* \? (\k<name> : |.* : \k<name>;)")]
+    private static partial Regex HiddenDecision();
 
     [GeneratedRegex(@"\bSystem\.Linq\b")]
     private static partial Regex Linq();

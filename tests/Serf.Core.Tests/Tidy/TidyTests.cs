@@ -82,6 +82,28 @@ public sealed class TidyTests
         Assert.Equal(complaints, Rules.LinqForPackets(Core(path, "using System.Linq;")).Count());
     }
 
+    [Theory]
+    [InlineData("WorkQueue")]
+    [InlineData("Once")]
+    [InlineData("Results")]
+    [InlineData("Kept")]
+    [InlineData("Members")]
+    [InlineData("Store")]
+    [InlineData("Persistence")]
+    public void No_expression_hides_a_decision(string directory) =>
+        AssertTidy(SourceFile.Under($"src/Serf.Core/Cluster/{directory}").SelectMany(Rules.HiddenDecisions));
+
+    [Theory]
+    [InlineData("_ = a && b();", 1)]
+    [InlineData("x = c ? y : x;", 1)]
+    [InlineData("a.X = c ? a.X : y;", 1)]
+    [InlineData("x = c ? y : z;", 0)]
+    [InlineData("_ = a.Remove(b);", 0)]
+    public void A_hidden_decision_is_found(string text, int complaints)
+    {
+        Assert.Equal(complaints, Rules.HiddenDecisions(Core("Wire/A.cs", text)).Count());
+    }
+
     [Fact]
     public void Every_namespace_is_its_directory() => AssertTidy(_sources.SelectMany(Rules.ScopedNamespaces));
 
