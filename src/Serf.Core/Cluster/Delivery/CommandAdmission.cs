@@ -118,9 +118,9 @@ internal static class CommandAdmission
             return FailureText.SignedBeforeStart;
         }
 
-        if (signature.SignedAt < used.Floor)
+        if (signature.SignedAt < used.FloorAt(wallTime))
         {
-            return SignatureGate.BelowFloor;
+            return SignatureGate.FloorErrorOf(used);
         }
 
         return age < -1000 && wallTime - used.OpenedAt < limit

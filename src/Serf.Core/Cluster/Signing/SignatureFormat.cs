@@ -12,7 +12,7 @@ namespace Serf.Cluster.Signing;
 /// </summary>
 internal sealed class SignatureFormat() : JournalFormat(
     version: 1, sizeMax: 2 * Limits.UsedSignatureCountMax * RecordSize,
-    afterDamage: "To prevent replays, this node refuses all signatures that are made before 10 minutes from now")
+    afterDamage: "To prevent replays, this node refuses what is signed before its agent has run for 10 minutes")
 {
     private const int RecordSize = UsedSignatures.RecordSize;
     private const int FloorSize = sizeof(ulong);

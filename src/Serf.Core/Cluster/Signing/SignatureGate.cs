@@ -31,6 +31,9 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     public const string Replayed = "the signature was used before";
     public const string BelowFloor = "the signature is older than those that this node remembers";
 
+    public const string Recovering =
+        "this node has lost its used signatures; sign again when its agent has run for 10 minutes";
+
     /// <summary>How far a signer's clock may be ahead.</summary>
     public const long LeadMillisecondsMax = 10 * 60 * 1000;
 
@@ -59,6 +62,9 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     /// <summary>Checks a request to stop a command. It does no harm when it is late or repeated.</summary>
     public Admission AdmitStop(EventId id, Signature signature) => VerifyCommand(signature, StopOf(id));
+
+    /// <summary>Why a signature from before <see cref="UsedSignatures.FloorAt"/> is refused.</summary>
+    public static string FloorErrorOf(UsedSignatures used) => used.IsRecovering ? Recovering : BelowFloor;
 
     public static SignedContent StopOf(EventId id) => new(SignedKind.Stop, ByteString.FromText(id.ToString()));
 
@@ -212,9 +218,9 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         wallTime > signature.ExpiresAt ? Expired
         : signature.SignedAt > wallTime + LeadMillisecondsMax
             ? "the signer's clock is more than 10 minutes ahead of this node's"
-        : signature.SignedAt >= used.Floor ? null
+        : signature.SignedAt >= used.FloorAt(wallTime) ? null
         : file is null ? "it was signed before the start of this agent, which has no event store or snapshot"
-        : BelowFloor;
+        : FloorErrorOf(used);
 
     private Admission Verify(
         List<Signer> signers, Signature? signature, in SignedContent content,

@@ -34,21 +34,28 @@ internal sealed class UsedSignatures
     private const long GraceMilliseconds = 24 * 60 * 60 * 1000;
     private const int CountMin = 1024;
 
+    // The fingerprint of a record that stands for those that were lost. It is the text "damaged\n".
+    private const ulong LossMark = 0x0A64_6567_616D_6164;
+
     private readonly Dictionary<ulong, Use> _uses = [];
+    private readonly Func<long>? _runTime;
     private readonly ISignatureFile? _file;
     private readonly int _countMax;
 
     // The first new signature rewrites the file, so that the host knows the whole body.
     private int _tidyCount;
+    private long _floor;
 
     /// <param name="content">See <see cref="SignatureFormat"/>.</param>
     /// <param name="file">Null if the node has no disk. Earlier signatures are then unknown.</param>
+    /// <param name="runTime">Returns the milliseconds since this call. Null if the wall clock never jumps.</param>
     public UsedSignatures(
-        FileContent content, ISignatureFile? file, long wallTime, int countMax = Limits.UsedSignatureCountMax)
+        FileContent content, ISignatureFile? file, long wallTime, int countMax = Limits.UsedSignatureCountMax,
+        Func<long>? runTime = null)
     {
-        (_file, _countMax, OpenedAt) = (file, countMax, wallTime);
+        (_file, _countMax, OpenedAt, _runTime) = (file, countMax, wallTime, runTime);
         VarintReader parts = new(content.Body);
-        Floor = (long)parts.Fixed(sizeof(ulong));
+        _floor = (long)parts.Fixed(sizeof(ulong));
         while (parts.Rest.Length >= RecordSize)
         {
             ulong fingerprint = parts.Fixed(sizeof(ulong));
@@ -57,14 +64,16 @@ internal sealed class UsedSignatures
                 (long)parts.Fixed(sizeof(ulong))));
         }
 
+        bool isMarked = _uses.Remove(LossMark);
+        bool isFromOtherClock = _floor > wallTime + SignatureGate.LeadMillisecondsMax;
         if (file is null)
         {
-            Floor = wallTime;
+            _floor = wallTime;
         }
-        else if (content.IsDamaged)
+        else if (content.IsDamaged || isMarked || isFromOtherClock)
         {
-            // A lost signature may be from a signer whose clock is ahead.
-            Floor = wallTime + SignatureGate.LeadMillisecondsMax;
+            IsRecovering = true;
+            _floor = 0;
             Rewrite(wallTime);
         }
     }
@@ -72,11 +81,27 @@ internal sealed class UsedSignatures
     /// <summary>When the agent started, in milliseconds since 1970.</summary>
     public long OpenedAt { get; }
 
-    /// <summary>Signatures from before this time may have been used and forgotten.</summary>
-    public long Floor { get; private set; }
+    /// <summary>
+    /// Signatures were lost, and only this node's clock says when. That clock may be wrong, so the floor follows it,
+    /// also across restarts, until a signature has shown that a signer's clock agrees.
+    /// </summary>
+    public bool IsRecovering { get; private set; }
 
     /// <summary>The number that the file has given to the last signature; 0 for none.</summary>
     public long AddedCount { get; private set; }
+
+    /// <summary>Signatures from before this time may have been used and forgotten.</summary>
+    public long FloorAt(long wallTime)
+    {
+        if (!IsRecovering)
+        {
+            return _floor;
+        }
+
+        // A lost signature may be from a signer whose clock is ahead.
+        long startedAt = _runTime is null ? OpenedAt : wallTime - _runTime();
+        return Math.Max(_floor, startedAt + SignatureGate.LeadMillisecondsMax);
+    }
 
     /// <returns>
     /// The position of the event that first carried the signature; null if the signature is new.
@@ -89,6 +114,15 @@ internal sealed class UsedSignatures
     {
         Use use = new(signature.Fingerprint, position, signature.SignedAt, signature.ExpiresAt);
         _uses.Add(use.Fingerprint, use);
+        long floor = FloorAt(wallTime);
+        if (IsRecovering && use.SignedAt >= floor && use.SignedAt <= wallTime + SignatureGate.LeadMillisecondsMax)
+        {
+            IsRecovering = false;
+            _floor = floor;
+            Rewrite(wallTime);
+            return;
+        }
+
         if (_uses.Count > _tidyCount)
         {
             Rewrite(wallTime);
@@ -109,14 +143,19 @@ internal sealed class UsedSignatures
         int excess = kept.Count - (_countMax * 3 / 4);
         if (excess > 0)
         {
-            Floor = Math.Max(Floor, kept[excess - 1].SignedAt + 1);
+            _floor = Math.Max(_floor, kept[excess - 1].SignedAt + 1);
             kept.RemoveRange(0, excess);
         }
 
         _tidyCount = Math.Min(Math.Max(2 * kept.Count, CountMin), _countMax);
         _uses.Clear();
         using ByteBuffer output = new();
-        Varint.WriteFixed((ulong)Floor, sizeof(ulong), output);
+        Varint.WriteFixed((ulong)FloorAt(wallTime), sizeof(ulong), output);
+        if (IsRecovering)
+        {
+            new Use(LossMark, position: 0, signedAt: 0, expiresAt: 0).Write(output);
+        }
+
         foreach (Use use in kept)
         {
             _uses.Add(use.Fingerprint, use);

@@ -66,7 +66,10 @@ internal sealed class SignatureFile(Journal journal, Action<Action> schedule, IL
             content = JournalAt(snapshot + Suffix).Open(log);
         }
 
-        UsedSignatures used = new(content, file, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        long openedAt = Environment.TickCount64;
+        UsedSignatures used = new(
+            content, file, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+            runTime: () => Environment.TickCount64 - openedAt);
         return new SignatureGate(Sodium.Verify, used, file) { Signers = options.Signers };
     }
 

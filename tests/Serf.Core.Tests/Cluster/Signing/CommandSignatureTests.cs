@@ -148,7 +148,7 @@ public sealed class CommandSignatureTests : ISignatureFile
     {
         SignatureGate gate = new(SimSigner.Verify, new(FileContent.Lost, this, SignedAt - 120_000), this) { Signers = _gate.Signers };
 
-        Assert.Equal(SignatureGate.BelowFloor, CommandAdmission.UseSignature(gate, Event(), SignedAt).Rejection);
+        Assert.Equal(SignatureGate.Recovering, CommandAdmission.UseSignature(gate, Event(), SignedAt).Rejection);
     }
 
     [Fact]

@@ -25,6 +25,7 @@ public sealed class SignatureGateTests : ISignatureFile
     private byte[] _file = [];
     private long _addedCount;
     private long _microseconds;
+    private long _runTime;
     private SignatureGate _gate;
 
     public SignatureGateTests() => _gate = Open();
@@ -177,7 +178,7 @@ public sealed class SignatureGateTests : ISignatureFile
         byte[] content = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Signatures/version1/signatures"));
         UsedSignatures used = new(new SignatureFormat().Unwrap(content), this, Start);
 
-        Assert.Equal((1000L, 7UL), (used.Floor, used.Find(Signature.Read([.. Enumerable.Repeat((byte)1, Signature.Size)])!)));
+        Assert.Equal((1000L, 7UL), (used.FloorAt(Start), used.Find(Signature.Read([.. Enumerable.Repeat((byte)1, Signature.Size)])!)));
     }
 
     [Fact]
@@ -201,7 +202,52 @@ public sealed class SignatureGateTests : ISignatureFile
         }
 
         _microseconds = 10 * Minute * 1000;
-        Assert.Null(Open().Admit(Event("deploy"), Start + (10 * Minute))!.Rejection);
+        _gate = Open();
+        _runTime = 10 * Minute;
+        Assert.Null(_gate.Admit(Event("deploy"), Start + _runTime)!.Rejection);
+    }
+
+    [Theory]
+    [InlineData(24 * 60, true)]
+    [InlineData(24 * 60, false)]
+    [InlineData(-24 * 60, true)]
+    [InlineData(-24 * 60, false)]
+    public void The_refusal_after_damage_lasts_ten_minutes_whatever_the_clock_said(int minutesAhead, bool restarts)
+    {
+        UserEvent lost = Event("deploy");
+        long wrongTime = Start + (minutesAhead * Minute);
+        _gate = Open(FileContent.Lost, wrongTime);
+
+        // A node records a command also if it refuses it.
+        _gate.Used.Add(Event("deploy").Signature!, EventStore.NoPosition, wrongTime);
+        if (restarts)
+        {
+            _gate = Open();
+        }
+
+        Assert.Equal(SignatureGate.Recovering, _gate.Admit(lost, Start)!.Rejection);
+
+        _runTime = 10 * Minute;
+        _microseconds = 10 * Minute * 1000;
+        Assert.NotNull(_gate.Admit(lost, Start + _runTime)!.Rejection);
+        Assert.Null(_gate.Admit(Event("deploy"), Start + _runTime)!.Rejection);
+
+        // That signature has confirmed the clock, so a restart costs no further wait.
+        _gate = Open(new FileContent(_file), Start + _runTime);
+        Assert.Null(_gate.Admit(Event("deploy"), Start + (10 * Minute))!.Rejection);
+        Assert.Equal(SignatureGate.BelowFloor, _gate.Admit(lost, Start + (10 * Minute))!.Rejection);
+    }
+
+    [Fact]
+    public void A_stored_floor_that_is_a_day_ahead_refuses_for_ten_minutes()
+    {
+        _file = BitConverter.GetBytes(Start + (24 * 60 * Minute));
+        _gate = Open();
+        Assert.Equal(SignatureGate.Recovering, _gate.Admit(Event("deploy"), Start)!.Rejection);
+
+        _runTime = 10 * Minute;
+        _microseconds = 10 * Minute * 1000;
+        Assert.Null(_gate.Admit(Event("deploy"), Start + _runTime)!.Rejection);
     }
 
     [Theory]
@@ -252,13 +298,19 @@ public sealed class SignatureGateTests : ISignatureFile
     private static Signers Of(params (string Name, byte[] Key)[] entries) => new(entries.Select(entry =>
         KeyValuePair.Create(entry.Name, (List<string>)[$"{(entry.Key == _anna ? "anna" : "bob")}:{Convert.ToBase64String(entry.Key)}"])));
 
-    private SignatureGate Open(int countMax = 1000) => new(
-        (key, message, proof) => proof.SequenceEqual(HMACSHA512.HashData(key, message)),
-        new UsedSignatures(new FileContent(_file), this, Start, countMax),
-        this)
+    private SignatureGate Open(int countMax = 1000) => Open(new FileContent(_file), Start, countMax);
+
+    private SignatureGate Open(FileContent content, long wallTime, int countMax = 1000)
     {
-        Signers = Of(("deploy", _anna)),
-    };
+        _runTime = 0;
+        return new(
+            (key, message, proof) => proof.SequenceEqual(HMACSHA512.HashData(key, message)),
+            new UsedSignatures(content, this, wallTime, countMax, () => _runTime),
+            this)
+        {
+            Signers = Of(("deploy", _anna)),
+        };
+    }
 
     private UserEvent Event(string name, EventTarget? target = null, ulong position = EventStore.NoPosition)
     {
