@@ -15,6 +15,7 @@ internal sealed class VoteDisk(SimCluster cluster) : IStateDirectory
 
     // Not null while the write fails: the bytes that it has tried to append.
     private byte[]? _torn;
+    private bool _wasDamaged;
 
     /// <summary>What a power failure would leave; empty for no file.</summary>
     public byte[] Content { get; set; } = [];
@@ -25,6 +26,13 @@ internal sealed class VoteDisk(SimCluster cluster) : IStateDirectory
     public bool Lies { get; set; }
 
     public double WriteSecondsMax { get; set; } = 0.005;
+
+    /// <summary>Nothing in the file can be read any more.</summary>
+    public void Damage()
+    {
+        Content = new byte[Content.Length];
+        _wasDamaged = true;
+    }
 
     /// <summary>The write in progress fails. Any part of an append stays in the file.</summary>
     /// <returns>Its error.</returns>
@@ -56,7 +64,7 @@ internal sealed class VoteDisk(SimCluster cluster) : IStateDirectory
     {
         if (file != VoteStore.FileName)
         {
-            return Lies ? null : throw new SimFailureException("a torn write of votes is taken for damage");
+            return Lies || _wasDamaged ? null : throw new SimFailureException("a torn write of votes is taken for damage");
         }
 
         byte[] bytes = content.ToArray();

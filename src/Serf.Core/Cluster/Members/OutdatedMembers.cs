@@ -91,6 +91,7 @@ internal sealed class OutdatedMembers(NodeContext node, IMemberView members, Abs
     public override void Advance(Instant now)
     {
         _blocking.Where(name => IsGone(name, now)).ToList().ForEach(name => Dismiss(name, now));
+        ExpectLost(now);
         if (!_isChecking && _unchecked.Count > 0)
         {
             Check(_unchecked.Min, now);
@@ -122,6 +123,15 @@ internal sealed class OutdatedMembers(NodeContext node, IMemberView members, Abs
     private bool IsInCluster(ByteString name) =>
         members.Find(name.Span) is not null || absent.Of(name, Node.Swim.Now) == Presence.Expected
         || absent.Intents.TryGet(name, IntentKind.Leave, out _);
+
+    // Release 1.12 has no file of members. A peer that its votes and its snapshot both name has not left.
+    private void ExpectLost(Instant now)
+    {
+        foreach (ByteString name in _blocking.Where(name => absent.Lost.Find(name.Span) is not null))
+        {
+            _ = absent.Intents.Offer(name.Span, IntentKind.Join, time: 0, now);
+        }
+    }
 
     private bool IsGone(ByteString name, Instant now)
     {

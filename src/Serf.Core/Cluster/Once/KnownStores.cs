@@ -17,6 +17,9 @@ internal sealed class KnownStores(
 {
     private Instant _startedAt = Instant.Never;
 
+    /// <summary>Keys may be taken that no live member knows of, so only a reset may make a first set.</summary>
+    public bool MayMissVotes => store.HasLostSet || Missing().Count > 0;
+
     /// <summary>A member has changed. This is first called for the node itself, at its start.</summary>
     public void Record(SerfEventKind kind, ClusterMember member, Instant now)
     {

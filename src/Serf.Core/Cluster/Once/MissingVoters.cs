@@ -21,18 +21,39 @@ internal sealed class MissingVoters(
             + (names.Count > ShownNameCountMax ? " and others" : "");
     }
 
+    public static string LossOf(List<ByteString> names) =>
+        Names(names) + (names.Count == 1 ? " has lost its votes" : " have lost their votes");
+
     /// <returns>The voters that are absent or have lost their votes; none if the others are a majority.</returns>
     public List<ByteString> Blocking(Instant now)
     {
         if (store.Set is not { } set)
         {
-            return stores.Missing();
+            return [.. stores.Missing(), .. WithoutVotes(set: null)];
         }
 
         List<Voter> lost = [.. set.Voters.Where(voter => IsAbsent(voter.Name, now) || HasLostVotes(voter))];
         return set.Voters.Length - lost.Count < VoterSet.MajorityOf(set.Voters.Length)
             ? lost.ConvertAll(static voter => voter.Name)
             : [];
+    }
+
+    /// <returns>The voters that have lost their votes; without a set, the live members that have.</returns>
+    public List<ByteString> WithoutVotes(VoterSet? set)
+    {
+        if (set is not null)
+        {
+            return [.. set.Voters.Where(HasLostVotes).Select(static voter => voter.Name)];
+        }
+
+        List<ByteString> names = [.. peers.Live.Select(static member => member.Name)
+            .Where(name => peers.StatusOf(name)?.Has(VoterTraits.LostSet) == true)];
+        if (store.HasLostSet)
+        {
+            names.Add(node.Name);
+        }
+
+        return names;
     }
 
     /// <returns>Sentences that say since when the nodes are absent; empty if that is known of none.</returns>

@@ -128,7 +128,8 @@ internal enum VoterTraits
     Fit = 2,
 
     /// <summary>
-    /// The node knows of a member that is down or has an earlier release, and may have votes.
+    /// The node knows of a member that is down or has an earlier release, and may have votes. One that has
+    /// <see cref="LostSet"/> says this too, so that no release makes a first set.
     /// </summary>
     MissesMember = 4,
 
@@ -142,6 +143,9 @@ internal enum VoterTraits
 
     /// <inheritdoc cref="VoteStore.IsNew"/>
     New = 32,
+
+    /// <inheritdoc cref="VoteStore.HasLostSet"/>
+    LostSet = 64,
 }
 
 /// <summary>Tells a member which set of voters this node knows.</summary>

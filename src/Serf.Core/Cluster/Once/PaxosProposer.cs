@@ -16,8 +16,8 @@ internal sealed class PaxosProposer(
     OutdatedMembers outdated, MissingVoters missing, OnceRunTracker runs)
     : NodePart(node)
 {
-    private const string ResetAdvice = ". If they are gone for good, run 'serf once -reset-voters'. A command that "
-        + "only they have voted for can then run again";
+    private const string ResetAdvice =
+        "'serf once -reset-voters'. A command that only they have voted for can then run again";
 
     // After this many requests without a majority, the call's voters may have been replaced.
     private const int StaleSendCount = 2;
@@ -395,19 +395,34 @@ internal sealed class PaxosProposer(
         int count = silent.RemoveAll(call.Responses.ContainsKey);
         int voterCount = call.Set.Voters.Length;
         string answered = $"{count} of {voterCount} voters have answered";
-        string unanswered = silent.Count > 0 ? "; no answer from " + MissingVoters.Names(silent) : "";
+        List<ByteString> lost = missing.WithoutVotes(call.Set).FindAll(silent.Contains);
+        silent.RemoveAll(lost.Contains);
+        string unanswered = (lost.Count > 0 ? "; " + MissingVoters.LossOf(lost) : "")
+            + (silent.Count > 0 ? "; no answer from " + MissingVoters.Names(silent) : "");
         if (count >= VoterSet.MajorityOf(voterCount))
         {
             return $"{answered}, but {WhyUndecided(call)}{unanswered}{error}";
         }
 
+        string facts = answered + unanswered + error + missing.Absences(silent, now);
+        if (voterCount - lost.Count < VoterSet.MajorityOf(voterCount))
+        {
+            return $"{facts}. Run {ResetAdvice}";
+        }
+
         // A reset does not help if only this node's own disk is in the way.
         bool needsReset = silent.Exists(name => name != Node.Name || error.Length == 0);
-        return answered + unanswered + error + missing.Absences(silent, now) + (needsReset ? ResetAdvice : "");
+        return needsReset ? $"{facts}. If they are gone for good, run {ResetAdvice}" : facts;
     }
 
     private string WhyNoSet(Instant now)
     {
+        if (missing.WithoutVotes(set: null) is { Count: > 0 } lost)
+        {
+            return $"{MissingVoters.LossOf(lost)}. Start a node that has the votes. If there is none, run "
+                + "'serf once -reset-voters'. A command that has run can then run again";
+        }
+
         if (stores.Missing() is { Count: > 0 } awaited)
         {
             return $"they wait for {MissingVoters.Names(awaited)}{missing.Absences(awaited, now)}. If they are gone "

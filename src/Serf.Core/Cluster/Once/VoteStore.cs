@@ -59,9 +59,10 @@ internal sealed class VoteStore
         _journal = new GroupCommit(
             file, disk, WriteAll, error => log.Write(LogLevel.Err, "serf: Once: cannot vote: " + error));
         FileContent content = file.Open(log);
+        HashSet<ByteString> departed = new(ByteString.Comparer);
         for (ReadOnlySpan<byte> records = content.Body; StoreRecord.TryRead(ref records, out StoreRecord record);)
         {
-            Load(record);
+            Load(record, departed);
         }
 
         // The node cannot have fetched the votes for a set that it does not know.
@@ -71,11 +72,10 @@ internal sealed class VoteStore
         }
 
         _clockOffset = _savedClock - (steadyTime() / 1000);
-        IsInherited |= Id == 0 && _votes.Count + _voters.Count > 0;
+        IsInherited |= Id == 0 && _votes.Count + _voters.Count + departed.Count > 0;
         if (Id == 0 && !content.IsDamaged)
         {
-            // Release 1.12 has written the file. Its peers count as having that release until they show another.
-            _earlierVoters.UnionWith(_voters);
+            InheritPeers(departed);
         }
 
         if (content.IsDamaged)
@@ -83,6 +83,7 @@ internal sealed class VoteStore
             // A voter that may have forgotten a promise must not vote again under its old identity.
             Id = 0;
             ReadyEpoch = 0;
+            HasLostSet = Set is null;
         }
     }
 
@@ -100,6 +101,11 @@ internal sealed class VoteStore
 
     /// <summary>The store began empty, and knows no set. Release 1.19 needs that, also after a rollback.</summary>
     public bool IsNew { get; set; }
+
+    /// <summary>
+    /// The file was damaged, and the node has known no set since. There may have been one, with keys that are taken.
+    /// </summary>
+    public bool HasLostSet { get; private set; }
 
     /// <summary>The other nodes that may have votes (<see cref="KnownStores"/>), in any order.</summary>
     public IReadOnlySet<ByteString> Voters => _voters;
@@ -239,6 +245,7 @@ internal sealed class VoteStore
 
         Set = set;
         IsNew = false;
+        HasLostSet = false;
         WriteStanding(_journal.Unwritten);
         _journal.Flush();
     }
@@ -320,6 +327,7 @@ internal sealed class VoteStore
         _votes.Verify();
         Invariant.Holds(ReadyEpoch <= (Set?.Epoch ?? 0), "a node is ready only for a set that it knows");
         Invariant.Holds(Set is null or { Epoch: > 0, Voters.Length: > 0 and <= Limits.VoterCountMax });
+        Invariant.Holds(!HasLostSet || Set is null, "a set ends the loss of one");
         Invariant.Holds(_earlierVoters.All(_voters.Contains), "only known stores have an earlier release");
         Invariant.Holds(_ids.Keys.All(_voters.Contains), "only known stores have an ID");
     }
@@ -343,6 +351,19 @@ internal sealed class VoteStore
         (long)parts.Number(long.MaxValue / 2),
         (int)parts.Number(Limits.OnceKeySizeMax),
         (WinnerState)parts.Number((ulong)WinnerState.Released));
+
+    // Release 1.12 has written the file. Its peers count as having that release until they show another.
+    private void InheritPeers(HashSet<ByteString> departed)
+    {
+        // The file does not say which of these were removed. If they return as a majority, they need no other vote.
+        departed.ExceptWith(_voters);
+        if (departed.Count > _voters.Count + 1)
+        {
+            _voters.UnionWith([.. departed.Order().Take(Limits.OnceVoterCountMax - _voters.Count)]);
+        }
+
+        _earlierVoters.UnionWith(_voters);
+    }
 
     // The other lineage has not decided these keys with these ballots. They are taken, and no call has won.
     private void CloseForeignVotes()
@@ -445,7 +466,8 @@ internal sealed class VoteStore
         Varint.Write(ReadyEpoch, output);
         Varint.Write(IsInherited ? 1UL : 0, output);
         VoterSet.Write(Set, output);
-        output.Write(IsNew ? [1] : []);
+        Varint.Write(IsNew ? 1UL : 0, output);
+        Varint.Write(HasLostSet ? 1UL : 0, output);
         StoreRecord.End(start, output);
     }
 
@@ -465,7 +487,8 @@ internal sealed class VoteStore
         }
     }
 
-    private void Load(in StoreRecord record)
+    /// <param name="departed">Gets the nodes that have ceased to be one of the <see cref="Voters"/>.</param>
+    private void Load(in StoreRecord record, HashSet<ByteString> departed)
     {
         VarintReader parts = new(record.Body);
         switch (record.Kind)
@@ -492,6 +515,7 @@ internal sealed class VoteStore
                 _ids[voter.Name] = voter.Id;
                 break;
             case NoVoterKind:
+                departed.Add(ByteString.Copy(record.Body));
                 _ids.Remove(ByteString.Copy(record.Body));
                 _voters.Remove(ByteString.Copy(record.Body));
                 _earlierVoters.Remove(ByteString.Copy(record.Body));
@@ -506,6 +530,7 @@ internal sealed class VoteStore
                 IsInherited = parts.Number() != 0;
                 Set = VoterSet.Read(ref parts);
                 IsNew = parts.Rest is [1, ..];
+                HasLostSet = Set is null && parts.Rest is [_, 1, ..];
                 if (Set?.Stamp != before)
                 {
                     _votes.Remove(default);

@@ -124,7 +124,7 @@ internal sealed class VoterBootstrap(
 
         // Only the first member by name founds, and only when every member says that it knows of no set, and
         // of no member that might have one.
-        bool mayFound = Node.IsAlive && Node.Name < others[0].Name && stores.Missing().Count == 0;
+        bool mayFound = Node.IsAlive && Node.Name < others[0].Name && !stores.MayMissVotes;
         if (mayFound && others.TrueForAll(
             member => peers.RecentStatusOf(member.Name, now) is { Set: null } status
                 && !status.Has(VoterTraits.MissesMember)))
@@ -154,7 +154,10 @@ internal sealed class VoterBootstrap(
         }
 
         bool isExpecting = !alone.IsTold && Node.Options.ExpectsPeers && !members.HasOtherAlive;
-        if (now < alone.From || isExpecting || stores.Missing().Count > 0)
+
+        // Release 1.12 forgets the peers that leave, and ran nothing alone unless it was told to.
+        bool mayHaveForgotten = !alone.IsTold && store is { IsInherited: true, Set: null };
+        if (now < alone.From || isExpecting || mayHaveForgotten || stores.MayMissVotes)
         {
             DueAt = now + _checkInterval;
             return;

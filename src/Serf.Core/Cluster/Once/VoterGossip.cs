@@ -60,7 +60,8 @@ internal sealed class VoterGossip(
         store.ReadyEpoch,
         (wantsReply ? VoterTraits.WantsReply : 0)
             | (IsFit ? VoterTraits.Fit : 0)
-            | (store.Set is null && stores.Missing().Count > 0 ? VoterTraits.MissesMember : 0)
+            | (store.Set is null && stores.MayMissVotes ? VoterTraits.MissesMember : 0)
+            | (store.HasLostSet ? VoterTraits.LostSet : 0)
             | (store.IsInherited ? VoterTraits.Inherited : 0)
             | (store.IsNew ? VoterTraits.New : 0)
             | (now < _foreignUntil ? VoterTraits.HasForeignVotes : 0),

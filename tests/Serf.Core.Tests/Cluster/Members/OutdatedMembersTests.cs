@@ -5,6 +5,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
+using Serf.Cluster.Store.Format;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Once;
@@ -15,6 +16,9 @@ namespace Serf.Core.Tests.Cluster.Members;
 /// <summary>Here a member only announces release 1.12. <c>make upgrade-test</c> runs the real program.</summary>
 public sealed class OutdatedMembersTests
 {
+    private const byte VoterKind = 3;
+    private const byte NoVoterKind = 4;
+
     private const string Obstacle =
         "until n2 is upgraded from Serf.Native 1.12, or stopped and removed with 'serf force-leave n2'";
 
@@ -151,9 +155,84 @@ public sealed class OutdatedMembersTests
         Assert.Contains("until n1 is upgraded", Call("key"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Such_a_peer_blocks_and_is_listed_if_the_snapshot_has_it_as_failed()
+    {
+        Machine peer = _cluster.Machines[1];
+        InheritVotes();
+        _worker.Start();
+        KnownPeer failed = new(ByteString.FromText(peer.Name), peer.Address, HasFailed: true);
+        _worker.Agent!.Enter(node => node.BeginRejoin([failed], _cluster.World.Now));
+        _cluster.Run(70);
+        _ = SendJob();
+
+        Assert.Empty(_worker.Runs);
+        Assert.Contains("until n1 is upgraded", Call("key"), StringComparison.Ordinal);
+        Assert.Equal([failed.Name], Node.Absent.Listed(_cluster.World.Now));
+
+        _worker.Remove(peer, prune: false);
+        _cluster.Run(70);
+
+        Assert.Single(_worker.Runs);
+    }
+
+    [Theory]
+    [InlineData(1, "Won")]
+    [InlineData(2, "Won")]
+    [InlineData(3, "NoMajority")]
+    public void Peers_that_left_before_the_upgrade_hold_up_keys_if_they_are_a_majority(int count, string outcome)
+    {
+        Machine[] departed = [.. Enumerable.Range(0, count).Select(_ => _cluster.Add())];
+        InheritVotes(departed);
+        Array.ForEach([_worker, _cluster.Machines[1]], static machine => machine.Start());
+        _worker.Join([_cluster.Machines[1]]);
+        _cluster.Run(20);
+        Assert.Equal(outcome, Call("first"));
+
+        Array.ForEach(departed, machine => _worker.Remove(machine, prune: false));
+        _cluster.Run(5);
+
+        Assert.Equal(("Taken", "Won"), (Call("done"), Call("second")));
+    }
+
+    [Fact]
+    public void A_store_from_release_1_12_becomes_the_only_voter_only_if_it_is_told_to()
+    {
+        // After a rewrite, the file has no record of the peers that have left.
+        InheritVotes();
+        List<byte> rewritten = [];
+        for (ReadOnlySpan<byte> rest = _worker.Votes.Content, from = rest;
+            StoreRecord.TryRead(ref rest, out StoreRecord record);
+            from = rest)
+        {
+            rewritten.AddRange(record.Kind is VoterKind or NoVoterKind ? [] : from[..^rest.Length]);
+        }
+
+        _worker.Votes.Content = [.. rewritten];
+        _worker.Start(expectsPeers: false);
+        _cluster.Run(20);
+        Assert.Equal("NoMajority", Call("key"));
+
+        List<OnceResult> results = _worker.Call("key", of: 1);
+        _cluster.Run(5);
+
+        Assert.Equal(OnceOutcome.Won, Assert.Single(results).Outcome);
+    }
+
     // The file names n1, and has the key "done".
-    private void InheritVotes() =>
-        _worker.Votes.Content = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes"));
+    private void InheritVotes(params Machine[] departed)
+    {
+        using ByteBuffer file = new();
+        file.Write(File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes")));
+        foreach (Machine machine in departed)
+        {
+            int start = StoreRecord.Begin(NoVoterKind, file);
+            file.Write(ByteString.FromText(machine.Name).Span);
+            StoreRecord.End(start, file);
+        }
+
+        _worker.Votes.Content = file.Written.ToArray();
+    }
 
     private Machine AddOld(Machine machine)
     {
