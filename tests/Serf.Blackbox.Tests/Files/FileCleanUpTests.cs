@@ -1,4 +1,5 @@
 using System;
+using System.Globalization;
 using System.IO;
 using System.Linq;
 using Serf.Blackbox.Commands;
@@ -101,8 +102,21 @@ public sealed class FileCleanUpTests : CommandCluster
         AssertEnds(1, "cannot write app.tar: input/output error", Deploy(web, file, "deploy", "v1"));
 
         Assert.False(Keeps("web", "app.tar"));
+
+        // strace counts for each thread, and the next upload may get a new one.
+        int tracer = TracerOf(web);
+        Assert.NotEqual(0, tracer);
+        SerfProcess.Send(tracer, Signal.Kill);
+        Eventually.True("strace has ended", Patience, () => TracerOf(web) == 0);
         AssertEnds(0, "(?s)web: ok.*Uploaded app.tar", Deploy(web, file, "deploy", "v2"));
         Assert.Equal(["web v2 1 app.tar"], Recorded("runs"));
+    }
+
+    private static int TracerOf(Agent agent)
+    {
+        string line = File.ReadLines($"/proc/{agent.Process.Id}/status")
+            .Single(static line => line.StartsWith("TracerPid:", StringComparison.Ordinal));
+        return int.Parse(line.Split('\t')[1], CultureInfo.InvariantCulture);
     }
 
     private bool Keeps(string node, string name) =>
