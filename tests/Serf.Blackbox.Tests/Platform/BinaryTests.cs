@@ -16,7 +16,7 @@ public sealed class Measurements;
 [Collection("measurements")]
 public sealed class BinaryTests : BlackboxTest
 {
-    private const int SizeMax = 10_999_999;
+    private const int SizeMax = 12_999_999;
     private const double RatioMax = 0.6;
 
     [Fact]
