@@ -9,6 +9,22 @@ namespace Serf.Core.Tests.Simulation;
 /// <summary>A few worlds with everything on; <c>make simall</c> runs as many as there is time for.</summary>
 public sealed class FullWorldTests
 {
+    private static readonly string[] _expected =
+    [
+        "partition", "link broken", "connections blocked", "agent killed", "power lost", "agent frozen",
+        "agent left", "agent stopped", "machine replaced", "disk filled", "crash in a disk step",
+        "machine rebooted", "all machines shut down", "machine retired", "machine renamed",
+        "wait on a node that is alone",
+        "event for some nodes", "forged event refused", "report of a replaced event", "retry succeeded",
+        "success of an earlier agent reported", "equal jobs", "once: Won", "once: Taken", "once: NoMajority",
+        "deploy succeeded", "encode succeeded", "prefetch", "command with files: None", "stopped by anna",
+        "refused: the signature was used before", "refused: expired", "the agent ended during the run",
+        "kept: node caught up", "kept: handler skipped", "kept: record confirmed", "kept: rollout stopped",
+        .. from name in (string[])["notify", "configure", "release", "queue", "deploy", "run"]
+           from verdict in (string[])["success", "failure", "success in calm"]
+           select $"verdict {verdict}: {name}",
+    ];
+
     [Fact]
     [Trait("Category", "Long")]
     public void The_first_worlds_keep_the_promises_of_all_workloads_under_all_faults()
@@ -16,31 +32,16 @@ public sealed class FullWorldTests
         SortedDictionary<string, int> sights = [];
         ExcuseTally excuses = new();
 
-        // Only one world in ten stops a command while it runs.
-        for (ulong seed = 1; seed <= 20 || (seed <= 120 && !sights.ContainsKey("stopped by anna")); seed++)
+        // Some things happen in only one world in ten, and any change moves them to other seeds.
+        for (ulong seed = 1; seed <= 20 || (seed <= 120 && Unseen().Any()); seed++)
         {
             Assert.Null(new FullWorld(seed, sights, excuses).Run());
         }
 
         Assert.Empty(excuses.Overused());
-        Assert.All(
-            [
-                "partition", "link broken", "connections blocked", "agent killed", "power lost", "agent frozen",
-                "agent left", "agent stopped", "machine replaced", "disk filled", "crash in a disk step",
-                "machine rebooted", "all machines shut down", "machine retired", "machine renamed",
-                "wait on a node that is alone",
-                "event for some nodes", "forged event refused", "report of a replaced event", "retry succeeded",
-                "success of an earlier agent reported", "equal jobs", "once: Won", "once: Taken", "once: NoMajority",
-                "deploy succeeded", "encode succeeded", "prefetch", "command with files: None", "stopped by anna",
-                "refused: the signature was used before", "refused: expired", "the agent ended during the run",
-                "kept: node caught up", "kept: handler skipped", "kept: record confirmed", "kept: rollout stopped",
-            ],
-            sight => Assert.True(sights.GetValueOrDefault(sight) > 0, $"{sight} was not seen"));
-        Assert.All(
-            from name in (string[])["notify", "configure", "release", "queue", "deploy", "run"]
-            from verdict in (string[])["success", "failure", "success in calm"]
-            select $"verdict {verdict}: {name}",
-            sight => Assert.True(sights.GetValueOrDefault(sight) > 0, $"{sight} was not seen"));
+        Assert.Empty(Unseen());
+
+        IEnumerable<string> Unseen() => _expected.Where(sight => sights.GetValueOrDefault(sight) == 0);
     }
 
     [Fact]
