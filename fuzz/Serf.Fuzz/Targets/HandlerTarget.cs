@@ -19,7 +19,7 @@ internal sealed class HandlerTarget : FuzzTarget
     [
         "uptime", "*=a=b", "user:deploy=./d.sh x=y", "member-join,member-leave,query=x", "query:load=uptime", "=x",
         "user:,query:=", "member-failed,member-update,member-reap,user,*=", "bogus=x", "user,=x", "user:a:b,c=d",
-        "user:\u00e9=\u00e9", "",
+        "user:\u00e9=\u00e9", "", "one:video,timeout:1h,retries:2,concurrency:3=x", "user,no-repeat=x", "timeout:=",
     ];
 
     private static readonly string[] _words =
@@ -35,6 +35,12 @@ internal sealed class HandlerTarget : FuzzTarget
         string specification = ByteText.FromBytes(input);
         int equals = specification.IndexOf('=', StringComparison.Ordinal);
         string[] filters = equals < 1 ? ["*"] : specification[..equals].Split(',');
+        if (filters.Any(IsExtension))
+        {
+            RunExtended(specification, command: specification[(equals + 1)..]);
+            return;
+        }
+
         bool isValid = filters.All(filter => _words.Contains(filter)
             || filter.StartsWith("user:", StringComparison.Ordinal)
             || filter.StartsWith("query:", StringComparison.Ordinal));
@@ -61,6 +67,26 @@ internal sealed class HandlerTarget : FuzzTarget
             string expected = filters[index] is "user:" or "query:" ? filters[index][..^1] : filters[index];
             FuzzException.Check(shown == expected, $"'{shown}' in place of '{expected}'");
             FuzzException.Check(handlers[index].Command == specification[(equals + 1)..], "another command");
+        }
+    }
+
+    // The reference parser knows only the words of HashiCorp Serf.
+    private static bool IsExtension(string word) =>
+        word.Split(':')[0] is "one" or "no-repeat" or "timeout" or "retries" or "concurrency";
+
+    private static void RunExtended(string specification, string command)
+    {
+        try
+        {
+            IReadOnlyList<HandlerRule> handlers = HandlerRule.Parse(specification);
+            FuzzException.Check(handlers.Count > 0, "no handler");
+            FuzzException.Check(handlers.All(handler => handler.Command == command), "another command");
+        }
+        catch (SerfException exception)
+        {
+            FuzzException.Check(
+                exception.Message.StartsWith("Invalid event script: ", StringComparison.Ordinal),
+                "refused with other words: " + exception.Message);
         }
     }
 }
