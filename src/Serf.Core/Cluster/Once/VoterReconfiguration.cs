@@ -173,6 +173,9 @@ internal sealed class VoterReconfiguration(
             return failed;
         }
 
+        // A leaving voter may be gone before the next change. The others must then be a majority once they are back.
+        improvements = improvements.FindAll(
+            change => VoterRoster.HasMajority(set.Next(change), voter => !departing.Contains(voter)));
         int index = improvements.FindIndex(
             change => VoterRoster.HasMajority(set.Next(change), voter => roster.Answers(voter, now)));
         if (index >= 0)
