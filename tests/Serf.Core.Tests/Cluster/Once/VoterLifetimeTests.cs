@@ -64,6 +64,22 @@ public sealed class VoterLifetimeTests
     }
 
     [Fact]
+    public void No_replacement_leaves_the_majority_to_voters_that_retire()
+    {
+        Machine[] servers = Form(7);
+        VoterSet first = servers[0].Set!;
+        Machine[] voters = [.. servers.Where(server => first.Voters.Any(voter => $"{voter.Name}" == server.Name))];
+
+        voters[4].Leave();
+        voters[3].Retire();
+        voters[2].Retire();
+        _cluster.RunUntil(() => voters[0].Set!.Epoch > first.Epoch ? null : "the set is the same", step: 0.001);
+
+        Assert.Equal(4, voters[0].Set!.Voters.Length);
+        Assert.Contains(voters[0].Set!.Voters, voter => $"{voter.Name}" == voters[4].Name);
+    }
+
+    [Fact]
     public void A_call_that_only_its_own_node_has_accepted_does_not_release_the_winner()
     {
         Machine[] servers = Form(3);
