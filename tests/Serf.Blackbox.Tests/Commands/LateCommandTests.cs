@@ -58,6 +58,9 @@ public sealed class LateCommandTests : CommandCluster
 
         AwaitOutput(late, "refused: this node was cut off from new", "history");
         Assert.Equal(["new", "web1"], Recorded("runs").Order());
+
+        // The sender lists the node as leaving until the join has overtaken the prune.
+        AwaitStatus(sender, late, "alive");
         AssertEnds(0, "1 of 1", RunAsAnna(sender, "-node=late", "true"));
     }
 
