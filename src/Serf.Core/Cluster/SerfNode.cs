@@ -99,11 +99,11 @@ internal sealed partial class SerfNode
         _workQueue = new WorkQueueCoordinator(
             _node, _eventState, _members, _membership.Outdated, gossip.Peers, store?.Store, _events.Stored,
             _dispatcher.CutOff);
-        Kept = new KeptEvents(_node, _members, Absent, gossip.Peers, _workQueue.MayHaveStore, SendKept)
+        Files = new FileExchange(_node, _members, Absent, gossip.Peers, NeededFiles);
+        Kept = new KeptEvents(_node, _members, Absent, gossip.Peers, Files, _workQueue.MayHaveStore, SendKept)
         {
             OnSaved = OnResultsChanged,
         };
-        Files = new FileExchange(_node, _members, Absent, gossip.Peers, NeededFiles);
         _storeEnd = store?.Store.End ?? 0;
         _router = new ResultRouter(_node, _members, new MemberSender(_node, gossip.Peers));
         _outputs = new OutputExchange(_node, _members, gossip.Peers, _router);

@@ -219,6 +219,25 @@ public sealed class KeptRolloutTests : KeptCluster
     }
 
     [Fact]
+    public void A_handler_takes_other_events_while_its_node_waits_for_the_files_of_a_kept_version()
+    {
+        string handler = Handler("user:deploy,user:other");
+        Agent ops = Node("ops", null);
+        Agent web1 = Node("web1", ops, "-tag=role=web", handler);
+        RollOut(web1, "v1");
+        End(web1, Signal.Kill);
+        AwaitStatus(ops, web1, "failed");
+        Agent web2 = Node("web2", ops, "-tag=role=web", handler);
+        AwaitOutput(web2, "deploy", "kept");
+
+        AssertEnds(0, "1 of 1", web2.Cli("event", "-wait=30s", "-node=web2", "other", "x"));
+
+        Return("web1", ops);
+        AwaitTag(web2, "v1");
+        Assert.Equal("x? v1", Runs(web2));
+    }
+
+    [Fact]
     public void A_new_node_whose_handler_fails_has_no_tag_and_waits_for_a_repeat()
     {
         Agent web1 = Web("web1", null);

@@ -79,11 +79,18 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
     {
         Machine machine = agent.Machine;
         bool isWanted = machine.Files.Uploaded.Contains(id)
-            || _claims.Exists(claim => claim.Machine == machine && claim.Request.Event.Files!.Id == id);
+            || _claims.Exists(claim => claim.Machine == machine && claim.Request.Event.Files!.Id == id)
+            || IsKeptFor(agent, id);
         agent.Host.Require(isWanted ? null : "it fetches files for which no handler waits");
         agent.Host.Require(
             machine.Files.Size > machine.FileStoreSize + 4096 ? $"it stores {machine.Files.Size} bytes" : null);
     }
+
+    // A node fetches the files of a kept version before it asks its handlers to run it.
+    private static bool IsKeptFor(SimAgent agent, ByteString id) => agent.Host.Serf.Kept.Table.Records().Any(record =>
+        record.Files?.Id == id
+        && record.Target?.Selects(agent.Host.Serf.Name, agent.Machine.Tags) != false
+        && agent.Machine.HandlersOf(record.Name.ToString()).Count > 0);
 
     public override void OnRunStarted(SimRun run)
     {

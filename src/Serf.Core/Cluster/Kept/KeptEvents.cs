@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
@@ -30,14 +31,15 @@ internal sealed class KeptEvents : NodePart
 
     /// <param name="send">Sends an event with this name and payload, and calls back with null or the error.</param>
     public KeptEvents(
-        NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers,
+        NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers, FileExchange files,
         Predicate<ClusterMember> mayHaveStore, KeptRequests.Sender send)
         : base(node)
     {
         Exchange = new KeptExchange(
             node, members, absent, peers, Table, mayHaveStore, (record, now) => _ = Take(record, now),
             _ => Requests!.Update());
-        Requests = new KeptRequests(node, Table, Exchange, send, (tags, now) => _host!.SetTags(tags, now), Save);
+        Requests = new KeptRequests(
+            node, Table, Exchange, files, send, (tags, now) => _host!.SetTags(tags, now), Save);
     }
 
     public KeptTable Table { get; } = new();

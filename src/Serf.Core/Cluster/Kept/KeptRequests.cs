@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -8,12 +9,12 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Kept;
 
 /// <summary>
-/// Compares this node's handlers with the table (<c>docs/protocol/kept.md#runs</c>). If one is behind, the node sends
-/// the record to itself. The run then has the order, retries, files and results of any stored event.
+/// Compares this node's handlers with the table (<c>docs/protocol/kept.md#runs</c>). If one is behind, the node fetches
+/// the files, and then sends the record to itself. The run has the order, retries and results of any stored event.
 /// </summary>
 /// <param name="save">Runs when the table has changed.</param>
 internal sealed class KeptRequests(
-    NodeContext node, KeptTable table, KeptExchange exchange, KeptRequests.Sender send,
+    NodeContext node, KeptTable table, KeptExchange exchange, FileExchange files, KeptRequests.Sender send,
     Action<Tags, Instant> setTags, Action<Instant> save)
     : NodePart(node)
 {
@@ -68,14 +69,21 @@ internal sealed class KeptRequests(
 
         if (over.Keep is { Step: KeepStep.Record } mark)
         {
-            _requests.Find(one => one.Entry == entry && one.Serial == mark.Serial)?.End(hasFailed, now);
+            // The run may belong to a request of an earlier agent, while this one still fetches.
+            _requests.Find(one => one.Entry == entry && one.Serial == mark.Serial && one.Claim is null)
+                ?.End(hasFailed, now);
         }
     }
 
     public override void Advance(Instant now)
     {
         DueAt = Instant.Never;
-        _requests.RemoveAll(request => request.Entry.Serial != request.Serial);
+        foreach (Request outdated in _requests.FindAll(static one => one.Entry.Serial != one.Serial))
+        {
+            _requests.Remove(outdated);
+            Release(outdated);
+        }
+
         List<KeyValuePair<ByteString, ByteString>> tags = [];
         List<string> failed = [];
         foreach (KeptName state in _states)
@@ -100,7 +108,7 @@ internal sealed class KeptRequests(
 
             if (isBehind && exchange.IsCurrent && Node.IsAlive)
             {
-                Ask(entry, entry.Record!, now);
+                Ask(entry, entry.Record!, state, now);
             }
         }
 
@@ -120,6 +128,7 @@ internal sealed class KeptRequests(
     {
         foreach (Request request in _requests)
         {
+            Invariant.Holds(request.Claim is null || request.RepeatAt == Instant.Never, "a request has one fetch");
             Invariant.Holds(request.Serial <= request.Entry.Serial, "the serial of a name never falls");
             Invariant.Holds(_requests.Find(one => one.Entry == request.Entry) == request, "a name has one request");
         }
@@ -128,7 +137,7 @@ internal sealed class KeptRequests(
     private static KeyValuePair<ByteString, ByteString> Tag(string key, string value) =>
         new(ByteString.FromText(key), ByteString.FromText(value));
 
-    private void Ask(KeptEntry entry, UserEvent record, Instant now)
+    private void Ask(KeptEntry entry, UserEvent record, KeptName state, Instant now)
     {
         if (_requests.Find(one => one.Entry == entry) is not { } request)
         {
@@ -138,25 +147,83 @@ internal sealed class KeptRequests(
 
         if (request.RepeatAt <= now)
         {
-            request.RepeatAt = now + _timeout;
             request.Count++;
-            Node.Log.Write(LogLevel.Info, $"serf: Running the kept event {entry.Name} {KeptEntry.LabelOf(record)}");
-            ByteString name = new EventTarget([Node.Name], EventTarget.In(record.WireName).WireTags)
-                .AddTo(EventTarget.NameIn(record.WireName));
-            Node.Later(at => send(name, record.Payload is [] ? null : record.Payload, Sent, at));
+            if (record.Files is null || state.Content == KeptVersion.ContentOf(record))
+            {
+                Send(request, record, now);
+            }
+            else
+            {
+                Fetch(request, record);
+            }
         }
 
         DueAt = Instant.Min(DueAt, request.RepeatAt);
+    }
+
+    // A run holds its handler's turn while it waits for files. So files that are lost must not get as far as a run,
+    // or the repeated requests would keep the handler from all other events.
+    private void Fetch(Request request, UserEvent record)
+    {
+        FileClaim claim = new(record, isReplaceable: false, ended => Node.Later(at => Fetched(request, ended, at)))
+        {
+            IsForProgram = false,
+        };
+        request.Claim = claim;
+        request.RepeatAt = Instant.Never;
+        Node.Later(at => files.Claim(claim, at));
+    }
+
+    private void Fetched(Request request, FileClaim claim, Instant now)
+    {
+        // A later record has replaced the request.
+        if (request.Claim != claim)
+        {
+            return;
+        }
+
+        Release(request);
+        if (claim.Error is { } error)
+        {
+            Fail(request, error, now);
+            return;
+        }
+
+        Send(request, claim.Event, now);
+        Wake(now);
+    }
+
+    private void Release(Request request)
+    {
+        if (request.Claim is { } claim)
+        {
+            request.Claim = null;
+            Node.Later(at => files.Release(claim, at));
+        }
+    }
+
+    private void Send(Request request, UserEvent record, Instant now)
+    {
+        request.RepeatAt = now + _timeout;
+        Node.Log.Write(LogLevel.Info, $"serf: Running the kept event {record.Name} {KeptEntry.LabelOf(record)}");
+        ByteString name = new EventTarget([Node.Name], EventTarget.In(record.WireName).WireTags)
+            .AddTo(EventTarget.NameIn(record.WireName));
+        Node.Later(at => send(name, record.Payload is [] ? null : record.Payload, Sent, at));
 
         void Sent(string? error)
         {
             if (error is not null)
             {
-                Node.Log.Write(LogLevel.Warn, $"serf: Cannot run the kept event {entry.Name} yet: {error}");
-                request.End(hasFailed: true, now);
-                Wake(now);
+                Fail(request, error, now);
             }
         }
+    }
+
+    private void Fail(Request request, string error, Instant now)
+    {
+        Node.Log.Write(LogLevel.Warn, $"serf: Cannot run the kept event {request.Entry.Name} yet: {error}");
+        request.End(hasFailed: true, now);
+        Wake(now);
     }
 
     private sealed class Request(KeptEntry entry, ulong serial)
@@ -166,6 +233,9 @@ internal sealed class KeptRequests(
         public ulong Serial => serial;
 
         public int Count { get; set; }
+
+        /// <summary>Null unless the files are being fetched.</summary>
+        public FileClaim? Claim { get; set; }
 
         public Instant RepeatAt { get; set; }
 
