@@ -108,7 +108,7 @@ public sealed class KeptRefusalTests : KeptCluster
         AwaitRow(hub, 0, "deploy v1 - 1 of 1");
         End(web1, Signal.Kill);
         Agent web2 = Web("web2", hub);
-        AwaitOutput(web2, "waits for", "handlers");
+        web2.Process.WaitForOutput("Fetching the files of the kept event deploy v1", Patience);
         Assert.Equal(("", null), (Runs(web2), TagOf(web2)));
 
         Return("web1", hub);

@@ -228,7 +228,7 @@ public sealed class KeptRolloutTests : KeptCluster
         End(web1, Signal.Kill);
         AwaitStatus(ops, web1, "failed");
         Agent web2 = Node("web2", ops, "-tag=role=web", handler);
-        AwaitOutput(web2, "deploy", "kept");
+        web2.Process.WaitForOutput("Fetching the files of the kept event deploy v1", Patience);
 
         AssertEnds(0, "1 of 1", web2.Cli("event", "-wait=30s", "-node=web2", "other", "x"));
 

@@ -169,6 +169,8 @@ internal sealed class KeptRequests(
         {
             IsForProgram = false,
         };
+        Node.Log.Write(
+            LogLevel.Info, $"serf: Fetching the files of the kept event {record.Name} {KeptEntry.LabelOf(record)}");
         request.Claim = claim;
         request.RepeatAt = Instant.Never;
         Node.Later(at => files.Claim(claim, at));
