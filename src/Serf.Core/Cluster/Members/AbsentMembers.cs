@@ -46,6 +46,9 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
     /// <inheritdoc cref="Intents"/>
     public Removals Removals { get; } = new(node);
 
+    /// <inheritdoc cref="Intents"/>
+    public ClusterUptime Uptime => field ??= new(Intents);
+
     /// <summary>The nodes outside of the member list that this node looks for.</summary>
     public LostPeers Lost { get; } = new(members);
 
@@ -226,6 +229,39 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
         }
 
         Lost.Add(lost, node.Swim.Address);
+    }
+
+    /// <summary>
+    /// Looks for a server that a peer has described. When it returns, all the members that it knew may be gone.
+    /// </summary>
+    public void LookFor(GoneMember.Report report, Instant now)
+    {
+        ByteString name = report.Name;
+        if (report.Address.IsNone || report.Gone.Lifetime != NodeLifetime.Lasting || !IsUnseenExpected(name, now))
+        {
+            return;
+        }
+
+        // Only the latest report replaces an address, because the server may have moved.
+        ClusterMember? known = Lost.Find(name.Span);
+        if (known is not null && (known.Address == report.Address || report.Since != Intents.GoneSince(name)))
+        {
+            return;
+        }
+
+        if ((known is null && Lost.IsFull) || members.HasAliveAt(report.Address))
+        {
+            return;
+        }
+
+        ClusterMember lost = ClusterMember.Lost(new KnownPeer(name, report.Address), now);
+        lost.LeaveTime = report.Since ?? now;
+        lost.Lifetime = NodeLifetime.Lasting;
+        Lost.Add(lost, node.Swim.Address);
+        if (Lost.Find(name.Span) == lost)
+        {
+            node.Snapshot?.RecordAbsent(lost.Info, now);
+        }
     }
 
     /// <summary>The gossip layer reports a node as alive.</summary>

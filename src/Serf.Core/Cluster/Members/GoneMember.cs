@@ -34,6 +34,14 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
     public static void WriteAge(long milliseconds, ByteBuffer output) =>
         Varint.Write(Math.Min(((ulong)Math.Max(milliseconds, 0) + 999) / 1000, AgeMax), output);
 
+    /// <summary>Writes an element of the state's key <c>GoneFrom</c>.</summary>
+    public static void WriteAddress(in NodeAddress address, ByteBuffer output)
+    {
+        Span<byte> ip = stackalloc byte[16];
+        Varint.WriteText(ip[..address.WriteIp(ip)], output);
+        Varint.Write(address.Port, output);
+    }
+
     public void Write(ByteString name, ByteBuffer output)
     {
         Varint.WriteText(name.Span, output);
@@ -52,12 +60,14 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
     }
 
     /// <summary>Reads up to the first damaged or oversized entry.</summary>
-    /// <param name="goneFor">The age of each entry. Earlier releases send none.</param>
-    public static List<Report> Read(ReadOnlySpan<byte> source, ReadOnlySpan<byte> goneFor, Instant now)
+    /// <remarks>Earlier releases send no ages or no addresses.</remarks>
+    /// <param name="agesEnd">The instant up to which the peer has counted the ages.</param>
+    public static List<Report> Read(in SerfPushPullView state, Instant agesEnd)
     {
         List<Report> reports = [];
-        VarintReader ages = new(goneFor);
-        VarintReader parts = new(source);
+        VarintReader ages = new(state.GoneFor);
+        VarintReader addresses = new(state.GoneFrom);
+        VarintReader parts = new(state.Gone);
         while (reports.Count < Limits.RecentIntentCountMax && !parts.Rest.IsEmpty)
         {
             ReadOnlySpan<byte> name = parts.Text();
@@ -67,7 +77,8 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
             }
 
             TimeSpan age = TimeSpan.FromSeconds((long)ages.Number(AgeMax));
-            reports.Add(new Report(ByteString.Copy(name), gone, ages.IsDamaged ? null : now + -age));
+            Instant? since = ages.IsDamaged ? null : agesEnd + -age;
+            reports.Add(new Report(ByteString.Copy(name), gone, since, ReadAddress(ref addresses)));
         }
 
         return reports;
@@ -99,6 +110,19 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
         return parts.IsDamaged || parts.Rest.Length < end ? null : Tags.From(tags);
     }
 
+    private static NodeAddress ReadAddress(ref VarintReader parts)
+    {
+        ReadOnlySpan<byte> ip = parts.Text();
+        ushort port = (ushort)parts.Number(ushort.MaxValue);
+        if (parts.IsDamaged || port == 0 || !NodeAddress.TryFromBytes(ip, port, out NodeAddress address))
+        {
+            return default;
+        }
+
+        return address;
+    }
+
     /// <param name="Since">When the member went; null if the peer does not say.</param>
-    public sealed record Report(ByteString Name, GoneMember Gone, Instant? Since);
+    /// <param name="Address">Its last address; none if the peer does not say.</param>
+    public sealed record Report(ByteString Name, GoneMember Gone, Instant? Since, NodeAddress Address = default);
 }

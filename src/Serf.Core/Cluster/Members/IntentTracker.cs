@@ -220,7 +220,7 @@ internal sealed class IntentTracker(
         if (members.Find(report.Name.Span) is { Status: MemberStatus.Left } record)
         {
             members.SetStatusTime(record, Math.Max(time, record.StatusTime));
-            MembershipTracker.ApplyStop(record, absent.WallTimeOf(report.Since ?? Node.Swim.Now, Node.Swim.Now));
+            membership.ApplyStop(record, report.Since ?? Node.Swim.Now, Node.Swim.Now);
         }
 
         return true;
@@ -244,6 +244,7 @@ internal sealed class IntentTracker(
     {
         bool wasKnown = absent.DescriptionOf(report.Name) is not null;
         absent.Intents.Describe(report.Name.Span, report.Gone, report.Since);
+        absent.LookFor(report, now);
         if (!wasKnown && members.Find(report.Name.Span) is null && absent.Of(report.Name, now) == Presence.Expected)
         {
             persisted.Record();

@@ -19,6 +19,7 @@ internal sealed class MemberStateExchange(
     private readonly List<StatusTime> _statuses = [];
     private readonly ByteBuffer _gone = new();
     private readonly ByteBuffer _goneFor = new();
+    private readonly ByteBuffer _goneFrom = new();
     private readonly ByteBuffer _removed = new();
     private readonly ByteBuffer _removedSums = new();
     private readonly List<ByteString> _leftNames = [];
@@ -61,6 +62,8 @@ internal sealed class MemberStateExchange(
         state.Removed = _removed.Written;
         state.Gone = _gone.Written;
         state.GoneFor = _goneFor.Written;
+        state.GoneFrom = _goneFrom.Written;
+        state.Uptime = absent.Uptime.ValueAt(node.Swim.Now);
         state.LamportTime = clock.Time;
         state.Statuses = CollectionsMarshal.AsSpan(_statuses);
         state.LeftMembers = CollectionsMarshal.AsSpan(_leftNames);
@@ -83,7 +86,8 @@ internal sealed class MemberStateExchange(
         clock.WitnessClock(view.LamportTime);
         MergeRemovals(view, now);
         CollectLeft(view);
-        List<GoneMember.Report> absences = GoneMember.Read(view.Gone, view.GoneFor, now).ConvertAll(Review);
+        TimeSpan lag = absent.Uptime.Witness(view.Uptime, hasAbsences: !view.Gone.IsEmpty, now);
+        List<GoneMember.Report> absences = GoneMember.Read(view, now + -lag).ConvertAll(Review);
         MergeLeaves(view, now);
         MergeJoins(view, absences, now);
         absences.ForEach(one => intents.Describe(one, now));
@@ -120,22 +124,24 @@ internal sealed class MemberStateExchange(
     {
         _gone.Clear();
         _goneFor.Clear();
+        _goneFrom.Clear();
         if (buckets == 0)
         {
             return;
         }
 
+        Instant now = node.Swim.Now;
         foreach (ClusterMember member in members.All)
         {
             if (NeedsDescription(member) && IsIn(buckets, member.Name))
             {
                 GoneMember.Of(member).Write(member.Name, _gone);
                 bool isAbsent = member.Status is MemberStatus.Failed or MemberStatus.Left;
-                GoneMember.WriteAge(isAbsent ? node.Effects.WallTime - member.Since : 0, _goneFor);
+                GoneMember.WriteAge(isAbsent ? (long)(now - member.LeaveTime).TotalMilliseconds : 0, _goneFor);
+                GoneMember.WriteAddress(member.Address, _goneFrom);
             }
         }
 
-        Instant now = node.Swim.Now;
         foreach (ByteString name in absent.Described(now))
         {
             if (IsIn(buckets, name) && absent.Intents.GoneSince(name) is { } since)
@@ -144,6 +150,7 @@ internal sealed class MemberStateExchange(
                 _statuses.Add(new(name, time));
                 absent.DescriptionOf(name)!.Write(name, _gone);
                 GoneMember.WriteAge((long)(now - since).TotalMilliseconds, _goneFor);
+                GoneMember.WriteAddress(absent.Lost.Find(name.Span)?.Address ?? default, _goneFrom);
             }
         }
     }
@@ -177,7 +184,7 @@ internal sealed class MemberStateExchange(
             return;
         }
 
-        foreach (Removal removal in absent.Removals.Read(view.Removed, TimeSpan.Zero, now))
+        foreach (Removal removal in absent.Removals.Read(view.Removed, now))
         {
             LeaveIntent intent = new()
             {

@@ -184,10 +184,11 @@ internal sealed class MembershipTracker(
     }
 
     /// <summary>A retired member has returned and stopped, and this node has missed both.</summary>
-    public static void ApplyStop(ClusterMember record, long since)
+    public void ApplyStop(ClusterMember record, Instant since, Instant now)
     {
         record.HasStopped = true;
-        record.Explain(since, ClusterMember.StoppedReason);
+        record.LeaveTime = Instant.Max(record.LeaveTime, since);
+        record.Explain(absent.WallTimeOf(record.LeaveTime, now), ClusterMember.StoppedReason);
     }
 
     /// <summary>A join intent has arrived: a member that was leaving stays.</summary>

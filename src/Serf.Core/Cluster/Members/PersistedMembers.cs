@@ -20,7 +20,10 @@ internal sealed class PersistedMembers(
     // Changes in a large cluster are frequent, and its file is long.
     private static readonly TimeSpan _delayPerMember = TimeSpan.FromMilliseconds(2);
 
-    // The time in the file tells the next run since when the live members have not been heard of.
+    // Ten years, in milliseconds. The difference of two instants must not overflow.
+    private const long AgeMax = 10L * 365 * 24 * 3600 * 1000;
+
+    // Without a refresh, the time that this node has run would not count towards any absence after a crash.
     private static readonly TimeSpan _refreshInterval = TimeSpan.FromMinutes(30);
 
     private List<FormerTags> _ownTags = [];
@@ -83,7 +86,9 @@ internal sealed class PersistedMembers(
         FileContent content = file.Open(Node.Log);
         _place = place;
         _write = body => disk(() => file.Replace(body), (error, _) => EndWrite(error));
-        if (StoredMembers.Decode(content.Body) is { } stored)
+        StoredMembers? stored = StoredMembers.Decode(content.Body);
+        absent.Uptime.Resume(stored?.Uptime ?? 0, now);
+        if (stored is not null)
         {
             Load(stored, now);
         }
@@ -116,21 +121,22 @@ internal sealed class PersistedMembers(
         _isWriting = false;
     }
 
-    // Each member is treated as if a peer listed it.
+    // Each member is treated as if a peer listed it. No clock tells whether anybody has run since the file was written,
+    // so the absences continue where they were, until a peer shows a higher uptime.
     private void Load(StoredMembers stored, Instant now)
     {
         _ownTags = stored.OwnTags;
         foreach (Entry entry in stored.Entries)
         {
             bool wasAlive = entry.At == 0;
-            TimeSpan absence = AgeOf(wasAlive ? stored.WrittenAt : (ulong)entry.At);
+            TimeSpan absence = wasAlive ? TimeSpan.Zero : AgeIn(stored, (ulong)entry.At);
             ulong time = TryWitness(entry.StatusTime, now) ? entry.StatusTime : 0;
             Recall(entry with { StatusTime = time, IsLastPeer = entry.IsLastPeer || wasAlive }, absence, now);
         }
 
         foreach (StoredMembers.LostPeer peer in stored.Lost)
         {
-            absent.RecallAbsence(peer.Name, peer.Lifetime, now + -AgeOf(peer.At));
+            absent.RecallAbsence(peer.Name, peer.Lifetime, now + -AgeIn(stored, peer.At));
         }
 
         absent.AreLastPeersStored = stored.NamesLastPeers;
@@ -142,7 +148,7 @@ internal sealed class PersistedMembers(
             _elsewhere = new LastRun(stored.OwnNames.FirstOrDefault(), stored.Address);
         }
 
-        foreach (Removal removal in absent.Removals.Read(stored.Removals, AgeOf(stored.WrittenAt), now))
+        foreach (Removal removal in absent.Removals.Read(stored.Removals, now))
         {
             if (removal.Name == Node.Name)
             {
@@ -168,12 +174,12 @@ internal sealed class PersistedMembers(
         return true;
     }
 
-    // The system clock may have been set back.
-    private TimeSpan AgeOf(ulong wallTime)
-    {
-        ulong now = (ulong)Math.Max(Node.Effects.WallTime, 0);
-        return TimeSpan.FromMilliseconds((long)(now - ulong.Min(wallTime, now)));
-    }
+    // Earlier releases may have written a time from before the system clock was set back.
+    private static TimeSpan AgeIn(StoredMembers stored, ulong at) =>
+        TimeSpan.FromMilliseconds((long)Math.Min(stored.WrittenAt - Math.Min(at, stored.WrittenAt), AgeMax));
+
+    private static long TimeInFile(Instant at, long writtenAt, Instant now) =>
+        writtenAt - Math.Clamp((long)(now - at).TotalMilliseconds, 0, AgeMax);
 
     private void Recall(Entry entry, TimeSpan absence, Instant now)
     {
@@ -199,7 +205,7 @@ internal sealed class PersistedMembers(
         }
     }
 
-    private List<Entry> Entries(Instant now)
+    private List<Entry> Entries(long writtenAt, Instant now)
     {
         List<Entry> entries = [];
         if (Node.IsRetiring && !KeepsPeers)
@@ -213,7 +219,8 @@ internal sealed class PersistedMembers(
             bool isKept = isAlive ? KeepsPeers : member.IsExpected;
             if (isKept && member.Name != Node.Name)
             {
-                long at = isAlive || member.Status == MemberStatus.Leaving ? 0 : member.Since;
+                bool isPresent = isAlive || member.Status == MemberStatus.Leaving;
+                long at = isPresent ? 0 : TimeInFile(member.LeaveTime, writtenAt, now);
                 entries.Add(new Entry(member.Name, GoneMember.Of(member), at, member.StatusTime, member.HasStopped));
             }
         }
@@ -224,7 +231,7 @@ internal sealed class PersistedMembers(
             if (absent.LastDescriptionOf(name) is { } gone && goneSince is { } since)
             {
                 _ = absent.Intents.TryGet(name, IntentKind.Join, out ulong time);
-                long at = Math.Max(absent.WallTimeOf(since, now), 1);
+                long at = TimeInFile(since, writtenAt, now);
                 entries.Add(new Entry(name, gone, at, time, gone.HasStopped || absent.IsLastPeer(name)));
             }
         }
@@ -240,13 +247,17 @@ internal sealed class PersistedMembers(
         bool stays = Node.State == LifecycleState.Alive || self.HasStopped;
         using ByteBuffer removals = new();
         absent.Removals.Write(removals, now);
+
+        // A machine without a hardware clock boots in 1970, which would leave no room for the ages.
+        long writtenAt = Math.Max(Node.Effects.WallTime, AgeMax + 1);
         return new StoredMembers
         {
-            WrittenAt = (ulong)Node.Effects.WallTime,
+            WrittenAt = (ulong)writtenAt,
+            Uptime = absent.Uptime.ValueAt(now),
             OwnTags = [.. OwnTags, new(self.Tags, self.TaggedAt, stays ? ulong.MaxValue : self.GoneAt)],
-            Entries = Entries(now),
+            Entries = Entries(writtenAt, now),
             Lost = [.. absent.Lost.All.Select(peer => new StoredMembers.LostPeer(
-                peer.Name, (ulong)absent.WallTimeOf(peer.LeaveTime, now), peer.Lifetime))],
+                peer.Name, (ulong)TimeInFile(peer.LeaveTime, writtenAt, now), peer.Lifetime))],
             NamesLastPeers = NamesLastPeers(),
             WasInCluster = KeepsPeers && absent.HasBeenInCluster,
             StatusTime = self.StatusTime,

@@ -108,6 +108,15 @@ internal sealed class RecentIntents(int countMax)
         }
     }
 
+    /// <summary>Other nodes have run for this long, and this node has not counted that time.</summary>
+    public void LengthenAbsences(TimeSpan time)
+    {
+        for (LinkedListNode<Intent>? intent = _byArrival.First; intent is not null; intent = intent.Next)
+        {
+            intent.Value = intent.Value with { GoneSince = intent.Value.GoneSince + -time };
+        }
+    }
+
     /// <returns>The stored copy of the name; empty if there is no intent about it.</returns>
     public ByteString NameOf(ReadOnlySpan<byte> name) =>
         _byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out LinkedListNode<Intent>? known)

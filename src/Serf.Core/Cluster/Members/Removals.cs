@@ -90,8 +90,7 @@ internal sealed class Removals(NodeContext node)
     }
 
     /// <summary>Reads up to the first damaged entry, and leaves out those that have expired.</summary>
-    /// <param name="sourceAge">How long ago the bytes were written.</param>
-    public List<Removal> Read(ReadOnlySpan<byte> source, TimeSpan sourceAge, Instant now)
+    public List<Removal> Read(ReadOnlySpan<byte> source, Instant now)
     {
         List<Removal> removals = [];
         VarintReader parts = new(source);
@@ -99,7 +98,7 @@ internal sealed class Removals(NodeContext node)
         {
             ReadOnlySpan<byte> name = parts.Text();
             ulong time = parts.Number();
-            TimeSpan age = sourceAge + TimeSpan.FromSeconds((long)parts.Number(AgeMax));
+            TimeSpan age = TimeSpan.FromSeconds((long)parts.Number(AgeMax));
             bool isPruned = parts.Number(1) == 1;
             if (parts.IsDamaged || name.Length is 0 or > Limits.NameSizeMax)
             {
@@ -141,7 +140,7 @@ internal sealed class Removals(NodeContext node)
         Invariant.Holds(_sums.Differing(sums.All) == 0, "the sums are those of the removals");
     }
 
-    // By then no peer lists the node any more, even one that was down all the time.
+    // By then no peer lists the node any more, or it learns from the uptime that its entry is too old.
     private bool IsExpired(TimeSpan age) => age > node.Options.ReconnectTimeout && age > node.Options.TombstoneTimeout;
 
     private Removal? Find(ReadOnlySpan<byte> name) =>

@@ -7,14 +7,14 @@ namespace Serf.Cluster.Members;
 
 /// <summary>
 /// The body of the file of members (<c>docs/protocol/extensions.md#file-of-members</c>). Times are in milliseconds
-/// since 1970.
+/// since 1970, for earlier releases. This one uses only their distance from <see cref="WrittenAt"/>.
 /// </summary>
 internal sealed class StoredMembers
 {
     // Release 1.19 appends a part that begins with this, after an empty entry at which 1.18 stops.
     private const byte AppendixStart = 1;
 
-    // An empty name, at which 1.19 stops reading removals. The checksum follows it.
+    // An empty name, at which 1.19 stops reading removals. The uptime and the checksum follow it.
     private const byte RemovalsEnd = 0;
 
     private const ulong NamesLastPeersFlag = 1;
@@ -47,6 +47,9 @@ internal sealed class StoredMembers
 
     /// <summary>As <see cref="Members.Removals.Write"/> writes them.</summary>
     public byte[] Removals { get; set; } = [];
+
+    /// <summary>The <see cref="ClusterUptime"/> at the time of writing; 0 in a file of an earlier release.</summary>
+    public ulong Uptime { get; set; }
 
     /// <summary>
     /// From release 1.20, the time of writing has a needless last byte, which earlier releases accept. It shows that a
@@ -110,23 +113,19 @@ internal sealed class StoredMembers
         return body.Written.ToArray();
     }
 
-    private static bool AreWholeRemovals(ReadOnlySpan<byte> removals)
+    private static byte[] ReadRemovals(ref VarintReader parts)
     {
-        VarintReader parts = new(removals);
-        while (!parts.Rest.IsEmpty)
+        ReadOnlySpan<byte> all = parts.Rest;
+        while (!parts.IsDamaged && parts.Rest is [not RemovalsEnd, ..])
         {
-            if (parts.Text().IsEmpty)
-            {
-                return false;
-            }
-
-            // The Lamport time, the age, and whether the node is pruned.
+            // The name, the Lamport time, the age, and whether the node is pruned.
+            _ = parts.Text();
             _ = parts.Number();
             _ = parts.Number();
             _ = parts.Number(1);
         }
 
-        return !parts.IsDamaged;
+        return all[..^parts.Rest.Length].ToArray();
     }
 
     private bool TryReadAppendix(ref VarintReader parts, bool hasChecksum)
@@ -159,19 +158,14 @@ internal sealed class StoredMembers
 
         Place = parts.Number();
         Address = ByteString.Copy(parts.Text());
-        if (!hasChecksum)
+        Removals = ReadRemovals(ref parts);
+        if (hasChecksum)
         {
-            Removals = parts.Rest.ToArray();
-            return !parts.IsDamaged && AreWholeRemovals(Removals);
+            _ = parts.Number(RemovalsEnd);
+            Uptime = parts.Rest.IsEmpty ? 0 : parts.Number(ClusterUptime.ValueMax);
         }
 
-        if (parts.Rest is not [.., RemovalsEnd])
-        {
-            return false;
-        }
-
-        Removals = parts.Rest[..^1].ToArray();
-        return true;
+        return !parts.IsDamaged && parts.Rest.IsEmpty;
     }
 
     private void WriteAppendix(ByteBuffer body)
@@ -199,6 +193,7 @@ internal sealed class StoredMembers
         Varint.WriteText(Address.Span, body);
         body.Write(Removals);
         body.WriteByte(RemovalsEnd);
+        Varint.Write(Uptime, body);
     }
 
     /// <param name="At">When the member failed or stopped; 0 if it is alive.</param>

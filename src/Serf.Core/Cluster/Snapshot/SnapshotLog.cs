@@ -221,6 +221,15 @@ internal sealed class SnapshotLog
         }
     }
 
+    /// <summary>Adds a node that only peers have seen alive, so that it is looked for after the next start.</summary>
+    public void RecordAbsent(MemberInfo member, Instant now)
+    {
+        if (!_hasLeft && !_isClosed && !member.Name.Span.Contains((byte)'\n'))
+        {
+            Record(SerfEventKind.MemberFailed, member, now);
+        }
+    }
+
     /// <summary>
     /// Removes a node that left while it was not a member, so that it is not joined after the next start.
     /// </summary>

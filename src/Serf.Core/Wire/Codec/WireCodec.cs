@@ -78,7 +78,8 @@ internal static class WireCodec
         writer.WriteByte((byte)SerfMessageType.PushPull);
         writer.WriteMapHeader(
             6 + (message.Store.IsEmpty ? 0 : 1) + (message.Gone.IsEmpty ? 0 : 1) + (message.GoneFor.IsEmpty ? 0 : 1)
-            + (message.Removed.IsEmpty ? 0 : 1) + (message.RemovedSums.IsEmpty ? 0 : 1));
+            + (message.Removed.IsEmpty ? 0 : 1) + (message.RemovedSums.IsEmpty ? 0 : 1)
+            + (message.GoneFrom.IsEmpty ? 0 : 1) + (message.Uptime == 0 ? 0 : 1));
         writer.WriteText("EventLTime"u8);
         writer.WriteUnsigned(message.EventTime);
         writer.WriteText("Events"u8);
@@ -93,6 +94,12 @@ internal static class WireCodec
         {
             writer.WriteText("GoneFor"u8);
             writer.WriteBytes(message.GoneFor);
+        }
+
+        if (!message.GoneFrom.IsEmpty)
+        {
+            writer.WriteText("GoneFrom"u8);
+            writer.WriteBytes(message.GoneFrom);
         }
 
         writer.WriteText("LTime"u8);
@@ -119,6 +126,12 @@ internal static class WireCodec
         {
             writer.WriteText("Store"u8);
             writer.WriteBytes(message.Store);
+        }
+
+        if (message.Uptime != 0)
+        {
+            writer.WriteText("Uptime"u8);
+            writer.WriteUnsigned(message.Uptime);
         }
 
         return writer.Written;

@@ -405,6 +405,12 @@ internal ref struct SerfPushPull
     /// <summary>How long each of them has been gone.</summary>
     public ReadOnlySpan<byte> GoneFor;
 
+    /// <summary>The last address of each of them.</summary>
+    public ReadOnlySpan<byte> GoneFrom;
+
+    /// <summary>The milliseconds for which some node of the cluster has run; 0 if that is unknown.</summary>
+    public ulong Uptime;
+
     /// <summary>The nodes that were pruned; empty for none.</summary>
     public ReadOnlySpan<byte> Removed;
 
@@ -449,6 +455,8 @@ internal ref struct SerfPushPullView : IRecord
     public ReadOnlySpan<byte> Store;
     public ReadOnlySpan<byte> Gone;
     public ReadOnlySpan<byte> GoneFor;
+    public ReadOnlySpan<byte> GoneFrom;
+    public ulong Uptime;
     public ReadOnlySpan<byte> Removed;
     public ReadOnlySpan<byte> RemovedSums;
 
@@ -468,6 +476,11 @@ internal ref struct SerfPushPullView : IRecord
             fields.Bytes(8, "GoneFor"u8, ref GoneFor);
         }
 
+        if (fields.IncludesOwn(!GoneFrom.IsEmpty))
+        {
+            fields.Bytes(11, "GoneFrom"u8, ref GoneFrom);
+        }
+
         fields.Number(0, "LTime"u8, ref LamportTime);
         fields.List<TextElement>(2, "LeftMembers"u8, ref LeftMembers);
         fields.Number(5, "QueryLTime"u8, ref QueryTime);
@@ -485,6 +498,11 @@ internal ref struct SerfPushPullView : IRecord
         if (fields.IncludesOwn(!Store.IsEmpty))
         {
             fields.Bytes(6, "Store"u8, ref Store);
+        }
+
+        if (fields.IncludesOwn(Uptime != 0))
+        {
+            fields.Number(12, "Uptime"u8, ref Uptime);
         }
     }
 }

@@ -17,11 +17,12 @@ namespace Serf.Core.Tests.Cluster.Members;
 public sealed class AbsentMembersTests
 {
     private const int Count = 4;
+    private const long Week = 7L * 24 * 3600 * 1000;
 
     private static readonly ByteString _name = SimHost.NameOf(Count - 1);
     private static readonly TimeSpan _reapTime = TimeSpan.FromMinutes(10);
 
-    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, Count + 1));
+    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, Count + 2));
 
     private List<Machine> Machines => _cluster.Machines;
 
@@ -125,6 +126,94 @@ public sealed class AbsentMembersTests
             .Select(static name => $"{name}").Order());
     }
 
+    [Theory]
+    [InlineData("stop", 0)]
+    [InlineData("crash", 0)]
+    [InlineData("crash", Week)]
+    [InlineData("crash", -Week)]
+    public void Only_the_time_in_which_some_node_ran_counts_towards_an_absence(string end, long skewAtBoot)
+    {
+        Form(NodeLifetime.Lasting);
+        End(Last, end);
+        _cluster.Run(_reapTime.TotalSeconds / 2);
+        List<Machine> others = Machines.GetRange(0, Count - 1);
+        others.ForEach(machine => End(machine, "stop"));
+        _cluster.Run(3 * _reapTime.TotalSeconds);
+
+        others.ForEach(machine => machine.Skew = skewAtBoot);
+        others.ForEach(_cluster.Start);
+        _cluster.Run(30);
+        AssertAllSay(Presence.Expected);
+
+        _cluster.Run(_reapTime.TotalSeconds / 2);
+        AssertAllSay(Presence.Gone);
+    }
+
+    [Theory]
+    [InlineData(Week)]
+    [InlineData(-Week)]
+    [InlineData(-10_000 * Week)]
+    public void A_step_of_the_wall_clocks_changes_no_absence(long step)
+    {
+        Form(NodeLifetime.Lasting);
+        End(Last, "crash");
+        _cluster.Run(_reapTime.TotalSeconds / 2);
+
+        Machines.ForEach(machine => machine.Skew = step);
+        _cluster.Add().ReapTime = _reapTime;
+        _cluster.Start(Machines[^1]);
+        _cluster.Run(5);
+        AssertAllSay(Presence.Expected);
+        Machines.GetRange(0, Count - 1).ForEach(Reboot);
+        AssertAllSay(Presence.Expected);
+
+        _cluster.Run(_reapTime.TotalSeconds / 2);
+        AssertAllSay(Presence.Gone);
+    }
+
+    [Theory]
+    [InlineData("crash")]
+    [InlineData("retire")]
+    public void A_node_that_was_down_does_not_bring_back_a_member_that_the_others_have_forgotten(string end)
+    {
+        Form(NodeLifetime.Lasting, memoryTime: _reapTime);
+        End(Machines[2], "stop");
+        End(Last, end);
+        _cluster.Run(_reapTime.TotalSeconds + 30);
+        Machines.GetRange(0, 2).ForEach(Reboot);
+
+        _cluster.Start(Machines[2]);
+        _cluster.Run(5);
+        AssertAllSay(Presence.Gone);
+
+        Reboot(Machines[2]);
+        AssertAllSay(Presence.Gone);
+    }
+
+    [Theory]
+    [InlineData("stop")]
+    [InlineData("crash")]
+    public void A_server_is_found_again_after_all_peers_that_it_knew_were_replaced(string end)
+    {
+        Form(NodeLifetime.Lasting);
+        End(Last, end);
+        List<Machine> generation = Machines.GetRange(0, Count - 1);
+        for (int round = 0; round < 2; round++)
+        {
+            Machine successor = _cluster.Add();
+            _cluster.Start(successor);
+            _cluster.Run(5);
+            generation.ForEach(machine => End(machine, "retire"));
+            generation = [successor];
+        }
+
+        Reboot(generation[0]);
+        Last.Start(expectsPeers: true);
+        _cluster.Run(60);
+
+        Assert.Equal(Presence.Present, PresenceOn(generation[0].Agent!));
+    }
+
     [Fact]
     public void A_node_that_is_cut_off_expects_short_lived_members_for_a_minute()
     {
@@ -191,13 +280,14 @@ public sealed class AbsentMembersTests
         Assert.Equal(500UL, Machines[0].Agent!.Host.Serf.ClockTimes.Event);
     }
 
-    private void Form(NodeLifetime lifetime)
+    private void Form(NodeLifetime lifetime, TimeSpan? memoryTime = null)
     {
         while (Machines.Count < Count)
         {
             _cluster.Add().ReapTime = _reapTime;
         }
 
+        Machines.ForEach(machine => machine.MemoryTime = memoryTime);
         Last.Lifetime = lifetime;
         _cluster.Form(Count);
         _cluster.Run(3);
