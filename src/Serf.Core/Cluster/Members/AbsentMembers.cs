@@ -47,7 +47,7 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
     public Removals Removals { get; } = new(node);
 
     /// <inheritdoc cref="Intents"/>
-    public ClusterUptime Uptime => field ??= new(Intents);
+    public ClusterUptime Uptime => field ??= new(Intents, Removals);
 
     /// <summary>The nodes outside of the member list that this node looks for.</summary>
     public LostPeers Lost { get; } = new(members);

@@ -8,13 +8,14 @@ namespace Serf.Cluster.Members;
 /// monotonic clock, is stored across restarts, and takes the highest value that a peer shows. A node that returns
 /// learns from it whether the others have run meanwhile, or were switched off too.
 /// </summary>
-internal sealed class ClusterUptime(RecentIntents intents)
+internal sealed class ClusterUptime(RecentIntents intents, Removals removals)
 {
     /// <summary>Thirty years, in milliseconds. The difference of two instants must not overflow.</summary>
     public const ulong ValueMax = 30UL * 365 * 24 * 3600 * 1000;
 
     // When the value would have been 0. Null on a node that neither stores the uptime nor has heard it.
     private Instant? _origin;
+    private Instant _resumedAt = Instant.LongAgo;
 
     // All absences that this node knows at second hand were measured against this uptime.
     private bool _measuresAbsences;
@@ -27,6 +28,7 @@ internal sealed class ClusterUptime(RecentIntents intents)
     public void Resume(ulong stored, Instant now)
     {
         _origin = now + -SpanOf(stored);
+        _resumedAt = now;
         _measuresAbsences = stored > 0;
     }
 
@@ -53,6 +55,7 @@ internal sealed class ClusterUptime(RecentIntents intents)
         if (_measuresAbsences)
         {
             intents.LengthenAbsences(lead);
+            removals.Age(lead, _resumedAt, now);
         }
 
         return TimeSpan.Zero;

@@ -84,9 +84,9 @@ internal sealed class MemberStateExchange(
     public void Merge(in SerfPushPullView view, Instant now)
     {
         clock.WitnessClock(view.LamportTime);
-        MergeRemovals(view, now);
-        CollectLeft(view);
         TimeSpan lag = absent.Uptime.Witness(view.Uptime, hasAbsences: !view.Gone.IsEmpty, now);
+        MergeRemovals(view, lag, now);
+        CollectLeft(view);
         List<GoneMember.Report> absences = GoneMember.Read(view, now + -lag).ConvertAll(Review);
         MergeLeaves(view, now);
         MergeJoins(view, absences, now);
@@ -177,14 +177,14 @@ internal sealed class MemberStateExchange(
         return report with { Gone = report.Gone with { HasStopped = true } };
     }
 
-    private void MergeRemovals(in SerfPushPullView view, Instant now)
+    private void MergeRemovals(in SerfPushPullView view, TimeSpan lag, Instant now)
     {
         if (view.Removed.IsEmpty)
         {
             return;
         }
 
-        foreach (Removal removal in absent.Removals.Read(view.Removed, now))
+        foreach (Removal removal in absent.Removals.Read(view.Removed, lag, now))
         {
             LeaveIntent intent = new()
             {

@@ -148,7 +148,7 @@ internal sealed class PersistedMembers(
             _elsewhere = new LastRun(stored.OwnNames.FirstOrDefault(), stored.Address);
         }
 
-        foreach (Removal removal in absent.Removals.Read(stored.Removals, now))
+        foreach (Removal removal in absent.Removals.Read(stored.Removals, TimeSpan.Zero, now))
         {
             if (removal.Name == Node.Name)
             {

@@ -60,6 +60,22 @@ internal sealed class Removals(NodeContext node)
         return _all.Remove(removal);
     }
 
+    /// <summary>Other nodes have run for this long before <paramref name="start"/>, while this one was down.</summary>
+    public void Age(TimeSpan time, Instant start, Instant now)
+    {
+        for (int index = 0; index < _all.Count; index++)
+        {
+            Removal removal = _all[index];
+            if (removal.At <= start)
+            {
+                _all[index] = removal with { At = removal.At + -time };
+                _byName[removal.Name] = _all[index];
+            }
+        }
+
+        Expire(now);
+    }
+
     public void Expire(Instant now)
     {
         for (int index = _all.Count - 1; index >= 0; index--)
@@ -90,7 +106,8 @@ internal sealed class Removals(NodeContext node)
     }
 
     /// <summary>Reads up to the first damaged entry, and leaves out those that have expired.</summary>
-    public List<Removal> Read(ReadOnlySpan<byte> source, Instant now)
+    /// <param name="sourceAge">How much the ages in the bytes fall short.</param>
+    public List<Removal> Read(ReadOnlySpan<byte> source, TimeSpan sourceAge, Instant now)
     {
         List<Removal> removals = [];
         VarintReader parts = new(source);
@@ -98,7 +115,7 @@ internal sealed class Removals(NodeContext node)
         {
             ReadOnlySpan<byte> name = parts.Text();
             ulong time = parts.Number();
-            TimeSpan age = TimeSpan.FromSeconds((long)parts.Number(AgeMax));
+            TimeSpan age = sourceAge + TimeSpan.FromSeconds((long)parts.Number(AgeMax));
             bool isPruned = parts.Number(1) == 1;
             if (parts.IsDamaged || name.Length is 0 or > Limits.NameSizeMax)
             {
