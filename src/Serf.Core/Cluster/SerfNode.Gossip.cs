@@ -31,6 +31,7 @@ internal sealed partial class SerfNode : ISwimObserver
     void ISwimObserver.MemberGone(SwimMember member, Instant now)
     {
         _membership.Tracker.MarkGone(member, now);
+        Health.Forget(member.Name);
         _workQueue.OnMemberChanged(member.Name, isGone: true, now);
     }
 
@@ -192,6 +193,12 @@ internal sealed partial class SerfNode : ISwimObserver
     void ISwimObserver.PingCompleted(
         SwimMember member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now) =>
         _coordinates?.Observe(member, roundTrip, payload, now);
+
+    NodeHealth ISwimObserver.HealthFor(SwimMember member) =>
+        ProgramRelease.In(member.Meta).ReportsHealth ? Health.Own : default;
+
+    void ISwimObserver.HealthReported(SwimMember member, TimeSpan roundTrip, NodeHealth health, Instant now) =>
+        Health.Record(member.Name, roundTrip, health, now);
 
     void ISwimObserver.ProbeAnswered(Instant now) => _dispatcher.CutOff.OnProbeAnswered(now);
 

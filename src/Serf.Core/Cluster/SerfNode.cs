@@ -6,6 +6,7 @@ using Serf.Cluster.Delivery;
 using Serf.Cluster.Events;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
+using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
@@ -107,7 +108,10 @@ internal sealed partial class SerfNode
         _storeEnd = store?.Store.End ?? 0;
         _router = new ResultRouter(_node, _members, new MemberSender(_node, gossip.Peers));
         _outputs = new OutputExchange(_node, _members, gossip.Peers, _router);
-        _results = new(_node, _members, _membership, _eventState, gossip.Peers, _router, _workQueue, Files, _outputs);
+        StoreWriter? writer = _events.Stored?.Writer;
+        _results = new ResultCollector(
+            _node, _members, _membership, _eventState, gossip.Peers, _router, _workQueue, Files, _outputs, writer);
+        Health = new ClusterHealth(_node, _members, writer);
         Commands = new CommandShutdown(_node, _members, _results);
         _once = new OnceCoordinator(_node, _members, Absent, _membership.Outdated, gossip.Peers);
         _coordinates = options.DisableCoordinates ? null : new CoordinateTracker(_node, _members);
@@ -137,6 +141,9 @@ internal sealed partial class SerfNode
 
     /// <summary>The commands that a stopping agent waits for.</summary>
     public CommandShutdown Commands { get; }
+
+    /// <summary>The members whose clocks are wrong, or whose disks fail.</summary>
+    public ClusterHealth Health { get; }
 
     public SerfOptions Options => _node.Options;
 

@@ -101,6 +101,14 @@ internal interface ISwimObserver
     /// <summary>A probed member has answered a direct ping in time.</summary>
     void PingCompleted(SwimMember member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now);
 
+    /// <summary>What this node says about itself in an ack to a member.</summary>
+    NodeHealth HealthFor(SwimMember member) => default;
+
+    /// <summary>Follows <see cref="PingCompleted"/>, with what the member has said about itself.</summary>
+    void HealthReported(SwimMember member, TimeSpan roundTrip, NodeHealth health, Instant now)
+    {
+    }
+
     /// <summary>A probed member has answered in any way.</summary>
     void ProbeAnswered(Instant now)
     {

@@ -25,6 +25,10 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'serf_member_failed{instance="brief",member="db3"}', values: _x10 1x17 stale }
         - { series: 'serf_member_stopped{instance="bad",member="db4"}', values: _x10 1x20 }
         - { series: 'serf_member_stopped{instance="brief",member="db5"}', values: _x20 1x10 }
+        - { series: 'serf_member_clock_error{instance="bad",member="db6"}', values: _x10 1x20 }
+        - { series: 'serf_member_clock_error{instance="brief",member="db7"}', values: _x28 1x2 }
+        - { series: 'serf_member_disk_error{instance="bad",member="db8"}', values: _x10 1x20 }
+        - { series: 'serf_member_disk_error{instance="brief",member="db9"}', values: _x28 1x2 }
         - { series: 'serf_handler_failures_total{instance="bad",command="deploy"}', values: 0x25 1x5 }
         - { series: 'serf_handler_failures_total{instance="good",command="deploy"}', values: 3x30 }
         - { series: 'serf_handler_failures_total{instance="brief",command="deploy"}', values: 3x25 0x5 }
@@ -60,6 +64,8 @@ public sealed class MonitoringPageTests : BlackboxTest
         ("SerfAgentDown", "job: serf, instance: bad", "Prometheus cannot scrape the agent at bad"),
         ("SerfMemberFailed", "member: db1", "Member db1 has failed"),
         ("SerfMemberStopped", "member: db4", "Member db4 has stopped, and has not returned"),
+        ("SerfClockWrong", "member: db6", "The clock of db6 is wrong"),
+        ("SerfDiskFailing", "member: db8", "Member db8 cannot write its event store"),
         ("SerfHandlerFailed", "instance: bad, command: deploy", "Handler deploy failed on bad"),
         ("SerfHandlerHangs", "instance: bad, command: deploy", "Handler deploy has been running for over 10 minutes on bad"),
         ("SerfEventsLost", "instance: bad, reason: missed", "Events were lost on bad (missed)"),

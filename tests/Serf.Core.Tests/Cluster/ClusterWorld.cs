@@ -151,7 +151,10 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
     /// <summary>Change it only while the store has no work.</summary>
     public TimeSpan DiskTime { get; set; } = TimeSpan.FromMicroseconds(50);
 
-    public long WallTime => 1_800_000_000_000 + (World.Now.Nanoseconds / 1_000_000);
+    /// <summary>How far the wall clock is ahead.</summary>
+    public TimeSpan Skew { get; set; }
+
+    public long WallTime => 1_800_000_000_000 + ((World.Now + Skew).Nanoseconds / 1_000_000);
 
     /// <summary>
     /// The disk takes a moment, and so does the way back. Nothing is done after the end of the process.

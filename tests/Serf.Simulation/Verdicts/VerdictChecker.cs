@@ -84,6 +84,12 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
             return $"{node} reports a success, and has not had one of each handler";
         }
 
+        cluster.See("report of a disk error", report.HasDiskError);
+        if (report.HasDiskError && machine.DiskFullUntil < wait.BegunAt)
+        {
+            return $"{node} reports '{report.Results[0].Failure}', and has had room since before the wait";
+        }
+
         if (report.State == RunState.NoHandler && wait.Counted.Contains(machine))
         {
             return $"{node} reports that it has no handler";

@@ -17,7 +17,7 @@ internal static class CommandAdmission
     public const int CountMax = 8;
 
     /// <summary>A command must not wait for room in the event store. The refusal stands when there is room.</summary>
-    public static Admission WithoutRoom(string error) => new(null, "the event store cannot be written: " + error);
+    public static Admission WithoutRoom(string error) => new(null, FailureText.Unwritable(error));
 
     /// <summary>Decides about a command that has just arrived. Nothing else allows one to start.</summary>
     public static Admission OnArrival(

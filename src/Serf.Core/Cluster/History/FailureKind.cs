@@ -41,6 +41,9 @@ internal enum FailureKind : byte
 
     /// <summary>The node has skipped the event while it fetched its files, because a newer one has come.</summary>
     Replaced,
+
+    /// <summary>The node cannot store the event, and runs it only when its disk works again.</summary>
+    Unwritable,
 }
 
 /// <summary>Groups of <see cref="FailureKind"/>.</summary>

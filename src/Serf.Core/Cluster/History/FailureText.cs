@@ -37,6 +37,7 @@ internal static class FailureText
     private const string StopPrefix = "stopped by ";
     private const string ExitPrefix = "exit status ";
     private const string ReplacedPrefix = "skipped, because the newer event ";
+    private const string UnwritablePrefix = "the event store cannot be written: ";
 
     // The first match counts.
     private static readonly (string Prefix, FailureKind Kind)[] _kinds =
@@ -53,6 +54,7 @@ internal static class FailureText
         (NewAgent, FailureKind.NewAgent),
         (ResultLost, FailureKind.ResultLost),
         (ReplacedPrefix, FailureKind.Replaced),
+        (UnwritablePrefix, FailureKind.Unwritable),
     ];
 
     public static string Exit(int status) => $"{ExitPrefix}{status}";
@@ -61,6 +63,8 @@ internal static class FailureText
 
     public static bool IsUnsigned(string failure) =>
         failure is RefusalPrefix + Unsigned or RefusalPrefix + UnsignedRetry;
+
+    public static string Unwritable(string error) => UnwritablePrefix + error;
 
     public static string StoppedBy(string signer) => StopPrefix + signer;
 

@@ -63,6 +63,9 @@ internal sealed record EventReport(
     /// <inheritdoc cref="FailureKind.NewAgent"/>
     public bool IsFromNewAgent => Results is [{ Kind: FailureKind.NewAgent }];
 
+    /// <inheritdoc cref="FailureKind.Unwritable"/>
+    public bool HasDiskError => State == RunState.Unknown && Results is [{ Kind: FailureKind.Unwritable }];
+
     /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
     public bool IsJob { get; init; }
 

@@ -7,6 +7,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
+using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
@@ -18,7 +19,7 @@ namespace Serf.Cluster.Results;
 /// </summary>
 internal sealed class ResultCollector(
     NodeContext node, IMemberView members, MembershipParts membership, UserEventState eventState, PeerClient peers,
-    ResultRouter router, WorkQueueCoordinator workQueue, FileExchange files, OutputExchange outputs)
+    ResultRouter router, WorkQueueCoordinator workQueue, FileExchange files, OutputExchange outputs, StoreWriter? store)
     : NodePart(node)
 {
     /// <summary>
@@ -62,7 +63,8 @@ internal sealed class ResultCollector(
     public ResultSelection Selection { get; } = new(node, members, membership.Absent, eventState);
 
     public ResultResponder Responder => field ??= new ResultResponder(
-        Node, members, membership.Persisted, eventState, new MemberSender(Node, peers), router, files, HandleOwnReport);
+        Node, members, membership.Persisted, eventState, new MemberSender(Node, peers), router, files, store,
+        HandleOwnReport);
 
     public override Instant Deadline => _unwatched.Count > 0 ? default : Instant.Min(
         Instant.Min(Responder.Deadline, Earliest(_stops, static stop => stop.SendAt)),
@@ -528,6 +530,12 @@ internal sealed class ResultCollector(
 
         // A member that is down may stay down for days. It can be asked for its results when it is back.
         if (member.Status != MemberStatus.Alive)
+        {
+            return false;
+        }
+
+        // A disk may stay broken as long. The node is still asked while the others are waited for.
+        if (pending.LastOf(name) is { HasDiskError: true })
         {
             return false;
         }

@@ -6,6 +6,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
+using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Swim.PushPull;
 
@@ -16,10 +17,11 @@ namespace Serf.Cluster.Results;
 /// they have not ended, the last member that asked receives another answer when they end. That is only a
 /// shortcut: members ask again, so this state need not survive a restart.
 /// </summary>
+/// <param name="store">Null without an event store.</param>
 /// <param name="loopback">Receives the answers for this node itself, with their tokens.</param>
 internal sealed class ResultResponder(
     NodeContext node, IMemberView members, PersistedMembers persisted, UserEventState eventState, MemberSender sender,
-    ResultRouter router, FileExchange files, Action<EventReport, ulong, Instant> loopback)
+    ResultRouter router, FileExchange files, StoreWriter? store, Action<EventReport, ulong, Instant> loopback)
     : NodePart(node)
 {
     /// <summary>Answers about runs that are looked up at the same time, and answers that are sent over TCP.</summary>
@@ -122,9 +124,11 @@ internal sealed class ResultResponder(
         }
 
         _responseCount++;
-        Ask(runs, requester.Id, retry, found => Node.Later(now =>
+        Ask(runs, requester.Id, retry, found => Node.Later(
+            now => AddDiskError(Review(found, requester.Id), Respond, now)));
+
+        void Respond(EventReport report, Instant now)
         {
-            EventReport report = Review(found, requester.Id);
             if (!report.IsFinal && files.FetchedOf(report.ReplacedBy ?? requester.Id) is { } fetched)
             {
                 report = report with { Fetched = fetched };
@@ -144,6 +148,27 @@ internal sealed class ResultResponder(
             {
                 Send(requester, report, call, now);
             }
+        }
+    }
+
+    // The status stays "unknown": the event may still run here, and earlier releases go on waiting for that.
+    private void AddDiskError(EventReport report, Action<EventReport, Instant> respond, Instant now)
+    {
+        if (report is not { State: RunState.Unknown, NeverReceives: false } || store?.Error is null)
+        {
+            respond(report, now);
+            return;
+        }
+
+        store.Retry((error, _) => Node.Later(at =>
+        {
+            List<HandlerResult> results = [];
+            if (error is not null)
+            {
+                results.Add(new HandlerResult("", 1, FailureText.Unwritable(error), default, 0, [], IsOver: false));
+            }
+
+            respond(report with { Results = results }, at);
         }));
     }
 

@@ -83,6 +83,12 @@ internal sealed class ResultSelection(
             return EventReport.RefusalOfCommand(SignatureGate.NoCommands);
         }
 
+        // The command may still arrive. Only the node's refusal promises that it will not start.
+        if (pending.Command is not null && report.HasDiskError)
+        {
+            report = report with { Results = [] };
+        }
+
         // The replacement of a node has fetched the command. Its refusal would claim that the command has not begun.
         if (pending.HasBegun(member.Name) && report.Results is [{ Kind: FailureKind.RefusedByNewAgent }])
         {
@@ -109,7 +115,7 @@ internal sealed class ResultSelection(
 
         if (HasJoinedLater(pending, member, report))
         {
-            return report with { State = RunState.JoinedLater };
+            return report with { State = RunState.JoinedLater, Results = [] };
         }
 
         // This is no refusal, because the agent before may have started the command.

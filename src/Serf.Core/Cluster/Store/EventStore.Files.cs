@@ -121,6 +121,21 @@ internal sealed partial class EventStore
         return error;
     }
 
+    /// <summary>Finds out whether the disk takes writes, with some that change nothing.</summary>
+    /// <returns>Null, or the reason why it does not.</returns>
+    public string? WriteTest()
+    {
+        // On a full disk, a short record may still fit into the last block of its file. A new head needs a new block.
+        if (WriteHead() is { } error)
+        {
+            return error;
+        }
+
+        _output.Clear();
+        RecordContent.WriteTime(_segments[^1].NewestAt, _output);
+        return WriteOutput(syncs: true);
+    }
+
     // If the write or its sync fails, the records are not in the last file.
     private string? AppendToFile(ReadOnlySpan<byte> records, bool syncs)
     {

@@ -48,6 +48,12 @@ internal static class RpcNames
     /// <summary>The prefix of the error of <c>ready</c>.</summary>
     public const string NotReady = "the agent is not ready: ";
 
+    /// <summary>The section of the statistics that names the members with a wrong clock.</summary>
+    public const string ClockErrors = "clock_errors";
+
+    /// <summary>The section of the statistics that names the members that cannot write.</summary>
+    public const string DiskErrors = "disk_errors";
+
     /// <summary>The reason why a node that has joined is no longer ready.</summary>
     public const string Leaving = "leaving";
 

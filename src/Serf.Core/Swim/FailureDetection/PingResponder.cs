@@ -25,13 +25,14 @@ internal sealed class PingResponder(
         NodeAddress reply = node.Packet.ReplyAddress(ping.SourceAddress, ping.SourcePort);
         SwimMember? source = node.Members.Find(ping.SourceNode);
         Span<byte> payload = stackalloc byte[Limits.AckPayloadSizeMax];
-        int size = source?.Address == reply || reply.HasSameIp(node.Packet.Source)
-            ? node.Observer.WriteAckPayload(payload) : 0;
+        bool getsPayload = source?.Address == reply || reply.HasSameIp(node.Packet.Source);
+        int size = getsPayload ? node.Observer.WriteAckPayload(payload) : 0;
         sender.SendAck(
             reply,
             ping.SequenceNumber,
             gossipPeers.WaitsForTicks(ping.SourceNode, reply),
-            size == 0 ? default : payload[..size]);
+            size == 0 ? default : payload[..size],
+            getsPayload && source is not null ? node.Observer.HealthFor(source) : default);
         if (source is { IsGone: true })
         {
             rejoinSync.Readmit(source, reply, now);

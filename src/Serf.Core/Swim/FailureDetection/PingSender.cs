@@ -69,8 +69,18 @@ internal sealed class PingSender(SwimContext node, GossipPeerSet gossipPeers, Ou
     }
 
     public void SendAck(
-        in NodeAddress target, uint number, bool withGossip, ReadOnlySpan<byte> payload = default) =>
-        Send(target, node.Encode(new Ack { SequenceNumber = number, Payload = payload }), withGossip);
+        in NodeAddress target, uint number, bool withGossip, ReadOnlySpan<byte> payload = default,
+        NodeHealth health = default)
+    {
+        Ack ack = new()
+        {
+            SequenceNumber = number,
+            Payload = payload,
+            Clock = health.WallTime,
+            DiskError = health.DiskError,
+        };
+        Send(target, node.Encode(ack), withGossip);
+    }
 
     public void SendNack(in NodeAddress target, uint number, bool withGossip, bool isRefused) =>
         Send(target, node.Encode(new Nack { SequenceNumber = number, IsRejected = isRefused }), withGossip);

@@ -133,6 +133,7 @@ internal sealed class Prober(
             Node.Requests.RecordAck(probe.Address, probe.Number, now);
             rates.RecordResponse(target, probe.Address, isInTime: true);
             Node.Observer.PingCompleted(target, now - probe.BegunAt, ack.Payload, now);
+            Node.Observer.HealthReported(target, now - probe.BegunAt, new NodeHealth(ack.Clock, ack.DiskError), now);
         }
 
         if (target is { State: MemberState.Suspect } && Node.Packet.Source != probe.Address)

@@ -87,10 +87,26 @@ internal ref struct Ack : IRecord
     public uint SequenceNumber;
     public ReadOnlySpan<byte> Payload;
 
+    /// <summary>The sender's time in milliseconds since 1970, or 0. Originals get neither field.</summary>
+    public long Clock;
+
+    /// <summary>Why the sender cannot write its event store; empty if it can.</summary>
+    public ReadOnlySpan<byte> DiskError;
+
     public static byte? TypeByte => (byte)MessageType.Ack;
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        if (fields.IncludesOwn(Clock != 0))
+        {
+            Clock = fields.Number(2, "Clock"u8, Clock);
+        }
+
+        if (fields.IncludesOwn(!DiskError.IsEmpty))
+        {
+            fields.Text(3, "Disk"u8, ref DiskError);
+        }
+
         fields.Bytes(1, "Payload"u8, ref Payload);
         fields.Number(0, "SeqNo"u8, ref SequenceNumber);
     }

@@ -10,6 +10,7 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Host;
 using Serf.Linux.Interop;
+using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 using Section = System.Collections.Generic.KeyValuePair<string, Serf.Wire.Messages.Tags>;
 
@@ -41,6 +42,8 @@ internal sealed class AgentStats(
         new("agent", AgentOptions.ToTags(options.Label.IsEmpty
             ? [new("name", node.Name.ToString())]
             : [new("label", options.Label.ToString()), new("name", node.Name.ToString())])),
+        .. UnlessEmpty(RpcNames.ClockErrors, node.Health.WrongClocks(MonotonicClock.Now)),
+        .. UnlessEmpty(RpcNames.DiskErrors, node.Health.DiskErrors()),
         new("event_handlers", HandlerStats()),
         .. hasStore ? [new("event_store", AgentOptions.ToTags(node.StoreStats()))] : (Section[])[],
         .. LossStats(),
@@ -56,6 +59,9 @@ internal sealed class AgentStats(
         .. SignerStats(),
         new("tags", node.LocalMember.Tags),
     ];
+
+    private static Section[] UnlessEmpty(string name, List<KeyValuePair<string, string>> entries) =>
+        entries.Count == 0 ? [] : [new(name, AgentOptions.ToTags(entries))];
 
     private static Tags RuntimeStats()
     {

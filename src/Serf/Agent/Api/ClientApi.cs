@@ -54,7 +54,8 @@ internal sealed class ClientApi(
 
     string? IClientAgent.NotReadyReason => router.Joins.NotReadyReason;
 
-    string? IClientAgent.UnhealthyReason => router.Joins.NotReadyReason ?? router.Joins.IsolationReason;
+    string? IClientAgent.UnhealthyReason =>
+        router.Joins.NotReadyReason ?? _node.Health.OwnDiskError ?? router.Joins.IsolationReason;
 
     IJobQueues IClientAgent.Jobs => _node.Jobs;
 

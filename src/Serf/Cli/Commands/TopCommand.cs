@@ -11,6 +11,7 @@ using Serf.Host;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Commands;
 
@@ -134,10 +135,14 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             ? (count - before.Count) / (now - before.At).TotalSeconds
             : null;
         _events = count is null ? null : (count.Value, now);
+        List<KeyValuePair<string, Tags>> stats = client.Stats();
+        Tags Section(string name) => stats.Find(one => one.Key == name).Value ?? Tags.Empty;
         return new TopState(_node, members, handlers?.Handlers, rate)
         {
             NotReadyReason = notReadyReason,
-            MissingVoters = client.Stat("once", "missing_voters"u8),
+            MissingVoters = Section("once")["missing_voters"u8] is { Length: > 0 } voters ? voters.ToString() : null,
+            ClockErrors = Section(RpcNames.ClockErrors),
+            DiskErrors = Section(RpcNames.DiskErrors),
             Queues = _hasQueues ? client.Queues() : default,
         };
     }
@@ -154,6 +159,16 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         if (state.MissingVoters is { } missingVoters)
         {
             json.Text("missing_voters"u8, missingVoters);
+        }
+
+        if (state.ClockErrors.Count > 0)
+        {
+            json.Key("clock_errors"u8).Texts(state.ClockErrors.Entries);
+        }
+
+        if (state.DiskErrors.Count > 0)
+        {
+            json.Key("disk_errors"u8).Texts(state.DiskErrors.Entries);
         }
 
         json.Key("members"u8).BeginObject();

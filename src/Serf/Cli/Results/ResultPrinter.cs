@@ -169,7 +169,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             RunState.Waiting or RunState.Taken when report.Holder is { } holder => $"not finished: {holder.Text}",
             RunState.Waiting => "not finished",
             RunState.Taken => "has the item, not finished",
-            RunState.Unknown => "does not know the event",
+            RunState.Unknown when !report.HasDiskError => "does not know the event",
             RunState.NotRun => "no handler has run for it",
             _ => null,
         };
@@ -190,7 +190,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     public static string Status(string failure, TimeSpan duration, bool isFetchOnly = false) =>
         FailureText.KindOf(failure) switch
         {
-            { IsRefusal: true } => failure,
+            { IsRefusal: true } or FailureKind.Unwritable => failure,
             FailureKind.None => isFetchOnly ? "has fetched the files" : $"ok after {Shown(duration)}",
             _ when isFetchOnly => "failed to fetch: " + failure,
             FailureKind.NewAgent => "failed: " + failure,

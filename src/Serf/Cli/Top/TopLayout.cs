@@ -7,8 +7,10 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Queues;
 using Serf.Cluster.Members;
 using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Top;
 
@@ -28,6 +30,12 @@ internal sealed record TopState(
 
     /// <summary>The voters whose absence blocks <c>serf once</c>; null if it is not blocked.</summary>
     public string? MissingVoters { get; init; }
+
+    /// <summary>The members with a wrong clock, each with a sentence.</summary>
+    public Tags ClockErrors { get; init; } = Tags.Empty;
+
+    /// <summary>The members that cannot write, each with its error.</summary>
+    public Tags DiskErrors { get; init; } = Tags.Empty;
 
     /// <summary>The work queues; the default if the agent does not report them.</summary>
     public QueueList Queues { get; init; }
@@ -86,6 +94,7 @@ internal static class TopLayout
     {
         List<RpcMember> gone = state.Gone;
         bool isBad = state.NotReadyReason is not null || state.MissingVoters is not null
+            || state.ClockErrors.Count > 0 || state.DiskErrors.Count > 0
             || gone.Exists(static member => member.IsExpected);
         string summary = $"{VisibleText.Of(state.Node)}: {Summary(state)}{JobSummary(state.Queues)}";
         List<ScreenRow> rows = [new(summary, isBad ? Colour.Bad : Colour.Good)];
@@ -102,6 +111,9 @@ internal static class TopLayout
             table.End("ONCE IS BLOCKED");
         }
 
+        AddFaults(table, state.DiskErrors);
+        AddFaults(table, state.ClockErrors);
+        table.End("UNHEALTHY", "REASON");
         foreach (RpcMember member in gone)
         {
             table.Add(
@@ -153,6 +165,14 @@ internal static class TopLayout
             _ => (seconds / 86400, 'd'),
         };
         return since == 0 ? "-" : $"{count}{unit}";
+    }
+
+    private static void AddFaults(Table table, Tags faults)
+    {
+        foreach ((ByteString member, ByteString text) in faults.Entries)
+        {
+            table.Add(Colour.Bad, member.ToString(), text.ToString());
+        }
     }
 
     private static void AddQueues(Table table, QueueList list, long now)

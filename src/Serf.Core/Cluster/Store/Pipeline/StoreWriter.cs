@@ -39,8 +39,11 @@ internal sealed class StoreWriter : NodePart
     // keep the new events until then.
     private static readonly TimeSpan _longRoomTimeout = TimeSpan.FromMinutes(10);
 
+    // A disk that has had room for this long is no longer too small for the store, and gets both timeouts again.
+    private static readonly TimeSpan _shortageLifetime = TimeSpan.FromHours(1);
+
     // Events from other nodes that could not be written are retried after this time. Later events wait for
-    // them.
+    // them. If none waits, a test write finds out whether the disk works again.
     private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(1);
 
     private readonly IStoreRunner _runner;
@@ -55,15 +58,17 @@ internal sealed class StoreWriter : NodePart
     private ulong _endedCount;
     private bool _isWriting;
     private Instant _tidyAt = Instant.Never;
-    private bool _isSyncFailing;
+    private string? _syncError;
+    private string? _writeError;
     private Instant _retryAt = Instant.Never;
 
     // Since when writes have been failing.
     private Instant _errorSince = Instant.Never;
 
-    // The disk has been full for a long time. From now on, drop old events at once to make room.
+    // The disk has been full for a long time. Until the shortage ends, drop old events at once to make room.
     private bool _makesRoom;
     private bool _dropsNeeded;
+    private Instant _shortageEnd;
 
     // See StoreStatus.Total.
     private ulong _storeTotal;
@@ -107,10 +112,10 @@ internal sealed class StoreWriter : NodePart
     /// <summary>The highest Lamport time of an event in the store.</summary>
     public ulong TimeMax { get; private set; }
 
-    /// <summary>
-    /// Writes are failing, and events wait until one succeeds. A refused event of this node does not wait, so no
-    /// retry would show that the disk works again.
-    /// </summary>
+    /// <summary>Why the last write or the last sync has failed; null if both have succeeded.</summary>
+    public string? Error => _writeError ?? _syncError;
+
+    /// <summary>Writes are failing, and events wait until one succeeds.</summary>
     public bool IsRejected => _errorSince != Instant.Never && _endedCount < _keptCount;
 
     /// <summary>The number of events fetched from other stores.</summary>
@@ -183,6 +188,23 @@ internal sealed class StoreWriter : NodePart
         }
     }
 
+    /// <summary>Tries a failing disk again at once, so that nobody is told of an error that is over.</summary>
+    /// <param name="written">Called with null, or with the reason why the write has failed.</param>
+    public void Retry(Action<string?, Instant> written)
+    {
+        if (_endedCount == _keptCount)
+        {
+            WriteTest(written);
+            return;
+        }
+
+        Follow(written);
+        if (!_isWriting)
+        {
+            WriteWaiting();
+        }
+    }
+
     /// <summary>
     /// Works on the store. The continuation runs on the node's thread, which then knows what has changed.
     /// </summary>
@@ -235,6 +257,16 @@ internal sealed class StoreWriter : NodePart
             {
                 WriteWaiting();
             }
+            else if (!_isWriting && _writeError is not null)
+            {
+                WriteTest(written: null);
+            }
+        }
+
+        if (_shortageEnd <= now)
+        {
+            _makesRoom = false;
+            _dropsNeeded = false;
         }
 
         if (_tidyAt <= now)
@@ -272,26 +304,51 @@ internal sealed class StoreWriter : NodePart
 
     private void Tidy(Instant at)
     {
-        bool wasFailing = _isSyncFailing;
+        bool wasFailing = _syncError is not null;
         Run((store, wallTime) =>
         {
             string? error = store.Sync();
             store.Tidy(wallTime, at);
             return error is null && !wasFailing ? null : now =>
             {
-                if (error is not null && !_isSyncFailing)
+                if (error is not null && _syncError is null)
                 {
                     Report(error);
                 }
 
                 // The next call writes the unsynced events again.
-                _isSyncFailing = error is not null;
-                if (_isSyncFailing)
+                _syncError = error;
+                if (error is not null)
                 {
                     _tidyAt = Instant.Min(_tidyAt, now + _tidyInterval);
                 }
             };
         });
+    }
+
+    private void WriteTest(Action<string?, Instant>? written) => Run((store, _) =>
+    {
+        string? error = store.WriteTest();
+        return now =>
+        {
+            RecordWrite(error, now);
+            written?.Invoke(error, now);
+        };
+    });
+
+    private void RecordWrite(string? error, Instant now)
+    {
+        _writeError = error;
+        if (error is null)
+        {
+            _errorSince = Instant.Never;
+            return;
+        }
+
+        _errorSince = Instant.Min(_errorSince, now);
+
+        // Events of this node must not postpone the retry: it may succeed without them, and their sync.
+        _retryAt = Instant.Min(_retryAt, now + _retryInterval);
     }
 
     private void WriteWaiting()
@@ -306,6 +363,7 @@ internal sealed class StoreWriter : NodePart
         {
             UserEvent[] found = makesRoom ? store.SelectNew(events) : events;
             string? error = store.Append(found, wallTime, areNew: makesRoom);
+            bool wasFull = error is not null && store.Directory.IsFull;
             while (error is not null && makesRoom)
             {
                 if (!store.MakeRoom(dropsNeeded))
@@ -328,6 +386,11 @@ internal sealed class StoreWriter : NodePart
 
             return now =>
             {
+                if (wasFull)
+                {
+                    _shortageEnd = now + _shortageLifetime;
+                }
+
                 EndWrite(batch, error, missing, isTidyDue, now);
                 if (hasNoRoom)
                 {
@@ -359,7 +422,7 @@ internal sealed class StoreWriter : NodePart
     {
         Invariant.Holds(_isWriting, "a batch ends once");
         _tidyAt = Instant.Min(_tidyAt, now + (isTidyDue ? _busyTidyInterval : _tidyInterval));
-        _errorSince = error is null ? Instant.Never : Instant.Min(_errorSince, now);
+        RecordWrite(error, now);
         TimeSpan time = _errorSince == Instant.Never ? default : now - _errorSince;
         _makesRoom |= time >= _roomTimeout;
         _dropsNeeded |= time >= _longRoomTimeout;
@@ -401,9 +464,6 @@ internal sealed class StoreWriter : NodePart
             Node.ThrottledLog.Write(
                 now, LogLevel.Err, $"serf: Event store: {batch.Count} events not written: {error}");
             _waiting.InsertRange(0, unwritten);
-
-            // Events of this node must not postpone the retry: it may succeed without them, and their sync.
-            _retryAt = Instant.Min(_retryAt, now + _retryInterval);
         }
         else if (_waiting.Count > 0)
         {

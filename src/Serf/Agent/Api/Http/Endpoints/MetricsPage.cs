@@ -118,7 +118,10 @@ internal sealed class MetricsPage(
     private void WriteStatistics()
     {
         Dictionary<string, string> stats = [];
-        foreach ((string section, Tags list) in agent.Stats())
+        IReadOnlyList<KeyValuePair<string, Tags>> sections = agent.Stats();
+        WriteFaults("serf_member_clock_error", "1 for each member with a wrong clock.", sections, RpcNames.ClockErrors);
+        WriteFaults("serf_member_disk_error", "1 for each member that cannot write.", sections, RpcNames.DiskErrors);
+        foreach ((string section, Tags list) in sections)
         {
             // The signers may be many, and have their own metrics.
             foreach ((ByteString key, ByteString value) in section is "signers" or "run_signers" ? [] : list.Entries)
@@ -151,6 +154,24 @@ internal sealed class MetricsPage(
         }
 
         Add("serf_lost_events_total", Number(stats, "loss.jobs"), ("reason", "jobs"));
+    }
+
+    private void WriteFaults(
+        string metric, string help, IReadOnlyList<KeyValuePair<string, Tags>> sections, string section)
+    {
+        Begin(metric, Gauge, help);
+        Tags faults = sections.FirstOrDefault(one => one.Key == section).Value ?? Tags.Empty;
+
+        // Two names may look alike.
+        HashSet<string> names = [];
+        foreach ((ByteString member, _) in faults.Entries)
+        {
+            string name = VisibleText.Of(member.ToString());
+            if (names.Count < MemberCountMax && names.Add(name))
+            {
+                Add(metric, 1, ("member", name));
+            }
+        }
     }
 
     private void WriteReload(string? result, string? time)
