@@ -15,7 +15,6 @@ public sealed class FullDiskTests : MixedTest
     public void A_node_with_a_full_disk_is_not_ready_is_named_and_ends_waits_until_it_has_room()
     {
         Require.MountNamespaces();
-        string folder = Directory.CreateDirectory(PathOf("disk")).FullName;
         string address = NextAddress();
         Agent good = Keep(new Agent(
             Binaries.Ours,
@@ -25,20 +24,10 @@ public sealed class FullDiskTests : MixedTest
                 $"-event-store={PathOf("events")}", HttpPort.Flag(address),
                 "-event-handler=user:deploy=true", "-event-handler=one:mail=true",
             ])).Started();
-        string script = $"mount -t tmpfs -o size=256k none {folder} && exec \"$@\"";
-        Agent full = Keep(new Agent(
-            Binaries.Ours,
-            "full",
-            NextAddress(),
-            [$"-event-store={folder}/events", "-event-handler=user:deploy=true", $"-join={good.Gossip}"],
-            inside: ["unshare", "-m", "sh", "-c", script, "sh"])).Started();
+        Agent full = StartOnSmallDisk(NextAddress(), "-event-handler=user:deploy=true", $"-join={good.Gossip}");
         good.AwaitStatuses("full=alive good=alive", Patience);
         good.Run("event", "-wait", "mail", "first");
-        string fill = $"/proc/{full.Process.Id}/root{folder}/fill";
-        using (FileStream file = new(fill, FileMode.Create, FileAccess.Write, FileShare.None, 0))
-        {
-            Assert.Throws<IOException>(() => file.Write(new byte[512 * 1024]));
-        }
+        string fill = Fill(full);
 
         // These fill the last page of the store's file.
         for (int number = 0; number < 12; number++)
@@ -62,6 +51,43 @@ public sealed class FullDiskTests : MixedTest
         File.Delete(fill);
         full.Run("wait", "-ready");
         Eventually.True("the metrics no longer name the member", Patience, () => !IsNamed(port));
+    }
+
+    [Fact]
+    public void The_dashboard_names_a_full_disk()
+    {
+        Require.MountNamespaces();
+        Require.Browser();
+        string address = NextAddress();
+        Agent full = StartOnSmallDisk(address, HttpPort.Flag(address));
+        Fill(full);
+        Eventually.True("an event is refused", Patience, () => full.Cli("event", "item", new string('x', 400)).ExitCode == 1);
+
+        Browser browser = Keep(new Browser(PathOf("browser"), 1280));
+        browser.Open($"http://{address}:{HttpPort.Port}/");
+        browser.AwaitText("#faults", "no space left on device");
+        browser.AwaitText("#faults", "full");
+        Assert.Empty(browser.Surprises);
+    }
+
+    private Agent StartOnSmallDisk(string address, params string[] flags)
+    {
+        string folder = Directory.CreateDirectory(PathOf("disk")).FullName;
+        string script = $"mount -t tmpfs -o size=256k none {folder} && exec \"$@\"";
+        return Keep(new Agent(
+            Binaries.Ours,
+            "full",
+            address,
+            [$"-event-store={folder}/events", .. flags],
+            inside: ["unshare", "-m", "sh", "-c", script, "sh"])).Started();
+    }
+
+    private string Fill(Agent agent)
+    {
+        string path = $"/proc/{agent.Process.Id}/root{PathOf("disk")}/fill";
+        using FileStream file = new(path, FileMode.Create, FileAccess.Write, FileShare.None, 0);
+        Assert.Throws<IOException>(() => file.Write(new byte[512 * 1024]));
+        return path;
     }
 
     private static bool IsNamed(HttpPort port) =>
