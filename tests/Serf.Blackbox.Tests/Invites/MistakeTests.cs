@@ -25,7 +25,7 @@ public sealed class MistakeTests : InviteTest
 
         // As after a rotation by an earlier release.
         File.Delete(web3.Keyring + ".removed");
-        Fail(web3.Join(web1.Invite()), "works with other members", "is the one with the stale key");
+        Fail(web3.Join(web1.Invite()), "works with other members", "nothing tells");
         Stop(web2);
         Fail(web2.Join(web1.Invite()), "has had and removed", "is the one with the stale key");
 
@@ -52,7 +52,7 @@ public sealed class MistakeTests : InviteTest
         File.Delete(web3.Keyring + ".removed");
         string token = web1.Start().Invite();
 
-        Fail(web3.Join(token), "works with other members", $"delete {web3.Keyring}");
+        Fail(web3.Join(token), "works with other members", "Recover a node that has an old key");
 
         Assert.Equal(web2.Keys, web3.Keys);
         File.Delete(web3.Keyring);

@@ -69,6 +69,40 @@ public sealed class RepeatTests : InviteTest
     }
 
     [Fact]
+    public void One_handler_is_added_or_removed_and_each_removal_is_named()
+    {
+        Machine web1 = Blank("web1");
+        Succeed(web1.Init("-event-handler=user:deploy=true", "-add-handler=query:load=uptime", "-tag=role=web"));
+        Write("web1/serf.json", """{ "event_handlers": ["user:own=true"] }""");
+
+        Assert.All([1, 2], _ => Succeed(web1.Init("-remove-handler=query:load", "-add-handler=query:load=w")));
+        Fail(web1.Init("-remove-handler=user:own"), "serf.json", "Nothing was changed");
+        Assert.Contains("no handler", web1.Init("-remove-handler=user:dep").Error, StringComparison.Ordinal);
+
+        Assert.Equal(["user:deploy=true", "query:load=w", "user:own=true"], SettingsOf(web1)["event_handlers"].Deserialize<string[]>()!);
+        Assert.Contains(
+            "Removed the handler \"user:deploy=true\".\nRemoved the tag \"role\".\n",
+            Succeed(web1.Init("-event-handler=query:load=w", "-tag=zone=a")),
+            StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("{}", true)]
+    [InlineData("""{ "returns_after_stop": false }""", false)]
+    [InlineData("""{ "ephemeral": true }""", false)]
+    public void A_node_of_an_earlier_release_gets_a_lifetime_unless_its_operator_has_chosen(string own, bool isLasting)
+    {
+        Machine web1 = Blank("web1");
+        Succeed(web1.Init());
+        Succeed(CliResult.Of("sed", "-i", "/returns_after_stop/d", web1.Configuration));
+        Write("web1/serf.json", own);
+
+        Succeed(web1.Init());
+
+        Assert.Equal(isLasting, (bool)SettingsOf(web1)["returns_after_stop"]!);
+    }
+
+    [Fact]
     public void An_option_that_needs_a_restart_says_so_and_an_empty_one_is_removed()
     {
         Machine web1 = First();

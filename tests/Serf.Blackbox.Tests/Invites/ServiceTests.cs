@@ -296,6 +296,74 @@ public sealed class ServiceTests : InviteTest
         Assert.Contains("This retires the node web1", machine.Run("serf reset -yes"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Under_root_handlers_and_workers_have_the_usual_umask_and_the_agent_keeps_its_own()
+    {
+        ServiceMachine machine = Bare();
+        machine.Run($$"""
+            ./serf init -service -root {{Node("web1")}} {{Signer}} -event-handler=user=umask
+            echo '{"event_workers": ["member-join=umask >/run/worker; cat >/dev/null"]}' >/etc/serf/worker.json
+            env $(sed -n s/^Environment=//p {{RootDropIn}}) systemctl restart serf
+            """);
+
+        Assert.Contains("): 0022", machine.Run("serf event -wait -sign=key deploy"), StringComparison.Ordinal);
+        Eventually.True("the worker's umask", Machine.Patience, () => machine.Try("cat /run/worker").Output == "0022\n");
+        Assert.Empty(machine.Run("find /var/lib/serf -perm /077"));
+    }
+
+    [Theory]
+    [InlineData("Defaults    secure_path = /sbin:/bin:/usr/sbin:/usr/bin", true)]
+    [InlineData("Defaults secure_path=\"/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin\"", false)]
+    [InlineData("# Defaults secure_path=/usr/sbin:/usr/bin", false)]
+    public void Sudo_gets_a_link_to_the_program_if_it_needs_one(string sudoers, bool isLinked)
+    {
+        const string Mount = "mkdir -p sbin; mount --bind sbin /usr/sbin";
+        ServiceMachine machine = Bare();
+        File.WriteAllText(machine.PathOf("etc/sudoers"), sudoers);
+
+        machine.Run($"{Mount}; ./serf install; ./serf install");
+        Assert.Equal(isLinked ? Program : null, new FileInfo(machine.PathOf("sbin/serf")).LinkTarget);
+
+        machine.Run($"{Mount}; ./serf install -remove");
+        Assert.Empty(Directory.GetFileSystemEntries(machine.PathOf("sbin")));
+    }
+
+    [Fact]
+    public void An_upgrade_refuses_a_group_that_lacks_the_user_of_the_service()
+    {
+        ServiceMachine machine = Bare();
+        machine.Run($$"""./serf init -service {{Node("web1")}}; echo '{"rpc_group": "77"}' >/etc/serf/group.json""");
+
+        Machine.Fail(machine.Try("newer/serf install"), "usermod -aG 77 serf", "Nothing was changed");
+
+        machine.WriteTool("id", "echo 999 77");
+        machine.Run("newer/serf install");
+    }
+
+    [Fact]
+    public void An_upgrade_fails_while_an_agent_that_was_started_by_hand_runs_the_earlier_program()
+    {
+        ServiceMachine machine = Bare();
+        Machine node = Keep(new Machine("web1", machine.PathOf(".serf"), NextAddress()));
+        Machine.Succeed(node.Init());
+        node.Start();
+
+        Machine.Fail(machine.Try("newer/serf install"), $"'kill {node.Process.Id}'", "init -service");
+
+        Assert.Contains("runs this program already", machine.Run("./serf install"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_upgrade_names_the_step_that_brings_an_earlier_setup_up_to_date()
+    {
+        ServiceMachine machine = Bare();
+        machine.Run($"./serf init -service {Node("web1")}; sed -i /returns_after_stop/d /etc/serf/00-cluster.json");
+
+        Assert.Contains("run 'serf init'", machine.Run("serf install 2>&1"), StringComparison.Ordinal);
+
+        Assert.DoesNotContain("Hint", machine.Run("serf init; serf install 2>&1"), StringComparison.Ordinal);
+    }
+
     private static string Node(string name) => $"-node={name} -bind={NextAddress()}:{Agent.GossipPort}";
 
     private ServiceMachine Bare(string name = "web1")

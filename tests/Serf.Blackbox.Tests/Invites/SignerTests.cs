@@ -65,6 +65,21 @@ public sealed class SignerTests : InviteTest
     }
 
     [Fact]
+    public void One_signer_is_removed_unless_a_file_of_the_operator_lists_them()
+    {
+        Machine web1 = Blank("web1");
+        Succeed(web1.Init($"-signer=anna:{Key(1)}", $"-signer=bob:{Key(2)}", $"-signer=bob:{Key(3)}", $"-signer=cleo:{Key(4)}"));
+        Write("web1/serf.json", $$"""{ "signers": { "deploy": ["cleo:{{Key(4)}}"] } }""");
+        web1.Start();
+
+        Fail(web1.Init("-remove-signer=cleo"), "serf.json", "Nothing was changed");
+        Succeed(web1.Init("-remove-signer=anna", "-remove-signer=bob", $"-signer=bob:{Key(3)}"));
+
+        Assert.Equal([$"bob {Key(3)}", $"cleo {Key(4)}"], SignersOf(web1));
+        Assert.Contains("no signer", web1.Init("-remove-signer=anna").Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_wrong_key_changes_nothing()
     {
         Machine web1 = First();

@@ -82,6 +82,30 @@ public sealed class TokenSettingTests : InviteTest
         }
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_volume_keeps_its_data_only_with_a_token_of_its_cluster(bool isSameCluster)
+    {
+        Machine web = First();
+        SerfProcess agent = Container(new() { ["SERF_JOIN_TOKEN"] = web.Invite() });
+        web.AwaitAlive(2);
+        agent.WaitForOutput(Running, Machine.Patience);
+        agent.Send(Signal.Interrupt);
+        _ = agent.WaitForExit(Machine.Patience);
+        File.Delete(PathOf("snapshot.keyring"));
+        if (!isSameCluster)
+        {
+            web = Blank("other");
+            Machine.Succeed(web.Init());
+            web.Start();
+        }
+
+        Container(new() { ["SERF_JOIN_TOKEN"] = web.Invite() }, "-node=recreated").WaitForOutput(Running, Machine.Patience);
+
+        Assert.Equal(!isSameCluster, File.Exists(PathOf("events.other-cluster/head")));
+    }
+
     [Fact]
     public void A_token_in_the_wrong_place_is_refused_and_not_shown()
     {

@@ -25,8 +25,9 @@ bare() {
     cp "$directory/serf" "$directory/key" "$directory/newer.deb" "$directory/web$1/opt"
     cp "$directory/newer/usr/bin/serf" "$directory/web$1/opt/newer"
     cp "$package" "$directory/web$1/opt/serf.deb"
-    # The commands of these tests have no /usr/local/bin in their PATH.
-    ln -s /usr/local/bin/serf "$directory/web$1/usr/sbin/serf"
+    # As on RHEL.
+    mkdir -p "$directory/web$1/etc/sudoers.d"
+    echo 'Defaults secure_path = /sbin:/bin:/usr/sbin:/usr/bin' >"$directory/web$1/etc/sudoers.d/path"
     boot "web$1" "10.0.0.$1"
 }
 
@@ -66,6 +67,7 @@ fleet() {
         -event-handler='user:ping=touch /srv/ping' -event-handler=member-join=true >/root/out 2>&1; cat /root/out
         grep 'anna may run any command here, as root' /root/out && grep 'runs as root for member events' /root/out"
     runs root /opt/serf
+    check 'the path of sudo has the program' 'env PATH=/sbin:/bin:/usr/sbin:/usr/bin serf version'
     check 'a second init is harmless' "old=\$(cat /var/lib/serf/keyring.json); /opt/serf init -service -root -signer=$signer &&
         [ \"\$(cat /var/lib/serf/keyring.json)\" = \"\$old\" ]"
     token=$(inside 'serf invite')
@@ -92,7 +94,7 @@ fleet() {
     for number in 2 1; do boot "web$number" "10.0.0.$number"; done
     reaches_all
     check 'only a signed event starts a handler' '! serf event -wait ping && [ ! -e /srv/ping ] &&
-        serf event -wait -sign=/opt/key ping && rm /srv/ping'
+        serf event -wait -sign=/opt/key ping && [ "$(stat -c %a /srv/ping)" = 644 ] && rm /srv/ping'
     check 'also without the last signer' 'mv /etc/serf/run-signer-anna.json /root && serf reload && serf install &&
         serf wait -alive=2 && ! serf event -wait ping && ! serf event -wait -sign=/opt/key ping && [ ! -e /srv/ping ] &&
         mv /root/run-signer-anna.json /etc/serf && serf reload'
@@ -108,7 +110,7 @@ fleet() {
         check "by the package ${file%:*}" "serf wait -alive=2 && $run -batch=1 -- dpkg -i /opt/${file%:*}"
         for host in web2 web1; do
             runs root "${file#*:}"
-            check 'the package is whole, and alone' '[ -z "$(dpkg --audit)" ] && [ ! -e /usr/local/bin/serf ] &&
+            check 'the package is whole, and alone' '[ -z "$(dpkg --audit)" ] && [ ! -e /usr/local/bin/serf ] && [ ! -L /usr/sbin/serf ] &&
                 systemctl is-enabled serf && [ -e /etc/systemd/system/multi-user.target.wants/serf.service ] &&
                 ! find /var/lib/serf ! -user root | grep .'
         done

@@ -25,6 +25,9 @@ internal sealed unsafe class HandlerEnvironment
     /// <summary>The variable from which commands read the address of their agent.</summary>
     public const string AddressVariable = "SERF_RPC_ADDR";
 
+    // Lets the agent keep a strict umask for its own files. The drop-in of -root sets it.
+    private const string UmaskVariable = "SERF_HANDLER_UMASK";
+
     // A handler does not inherit these variables: they describe another event, name the agent's own event
     // store, or let a process report to the service manager in the agent's name.
     private static readonly byte[][] _ownedNames =
@@ -94,6 +97,9 @@ internal sealed unsafe class HandlerEnvironment
         }
     }
 
+    /// <summary>The umask of handlers and workers; null for the agent's.</summary>
+    public string? Umask { get; private init; }
+
     /// <summary>Number of variables.</summary>
     public int Count => _count;
 
@@ -101,7 +107,10 @@ internal sealed unsafe class HandlerEnvironment
     public byte** Block => (byte**)AddressOf(_pointers);
 
     /// <summary>Uses the variables that this process was started with.</summary>
-    public static HandlerEnvironment OfThisProcess(string rpcAddress = "") => new(EntriesOfThisProcess(), rpcAddress);
+    public static HandlerEnvironment OfThisProcess(string rpcAddress = "") => new(EntriesOfThisProcess(), rpcAddress)
+    {
+        Umask = Environment.GetEnvironmentVariable(UmaskVariable) is { Length: > 0 } umask ? umask : null,
+    };
 
     /// <summary>The variables that this process was started with, as <c>NAME=value</c>.</summary>
     public static List<byte[]> EntriesOfThisProcess()

@@ -257,7 +257,8 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         fixed (byte* command = Script.CommandBytes)
         {
             error = Spawn.Shell(
-                command, environment.Block, input, output, IsLimited, out _process, Invocation.Directory);
+                command, environment.Block, input, output, IsLimited, out _process, Invocation.Directory,
+                environment.Umask);
         }
 
         Descriptors.Close(ref input);

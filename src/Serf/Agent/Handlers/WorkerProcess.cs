@@ -52,7 +52,7 @@ internal sealed unsafe class WorkerProcess
         int process = 0;
         if (error == 0)
         {
-            error = Spawn.Program(command, environment.Block, childInput, childOutput, out process);
+            error = Spawn.Program(command, environment.Block, childInput, childOutput, out process, environment.Umask);
         }
 
         Descriptors.Close(ref childInput);

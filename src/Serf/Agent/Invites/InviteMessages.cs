@@ -1,6 +1,7 @@
 using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
+using Serf.Agent.State;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -68,6 +69,9 @@ internal sealed record AdmissionRequest(byte[] Key, ByteString Name, NodeAddress
     /// <summary>The node has the files of a member, so only its own cluster may admit it.</summary>
     public bool IsBack { get; init; }
 
+    /// <summary>The cluster of a node that is back; empty if its data has no ID.</summary>
+    public ByteString ClusterId { get; init; }
+
     /// <returns>Null if the content is damaged.</returns>
     public static AdmissionRequest? Read(ReadOnlySpan<byte> content)
     {
@@ -76,6 +80,7 @@ internal sealed record AdmissionRequest(byte[] Key, ByteString Name, NodeAddress
             new(reader.Text().ToArray(), ByteString.Copy(reader.Text()), InviteFrame.ReadAddress(ref reader))
             {
                 IsBack = !reader.Rest.IsEmpty && reader.Number() == 1,
+                ClusterId = reader.Rest.IsEmpty ? default : ByteString.Copy(reader.Text()),
             };
         return reader.IsDamaged || request.Key.Length != BoxKey.Size || request.Address.IsNone ? null : request;
     }
@@ -86,9 +91,14 @@ internal sealed record AdmissionRequest(byte[] Key, ByteString Name, NodeAddress
         Varint.WriteText(Key, output);
         Varint.WriteText(Name.Span, output);
         InviteFrame.WriteAddress(Address, output);
-        if (IsBack)
+        if (IsBack || !ClusterId.IsEmpty)
         {
-            Varint.Write(1, output);
+            Varint.Write(IsBack ? 1u : 0, output);
+        }
+
+        if (!ClusterId.IsEmpty)
+        {
+            Varint.WriteText(ClusterId.Span, output);
         }
 
         return output.Written.ToArray();
@@ -121,8 +131,14 @@ internal sealed record AdmissionResponse(string Refusal)
     /// <summary>The invite is for ephemeral nodes. It is sent after the signers.</summary>
     public bool IsEphemeral { get; set; }
 
-    /// <summary>The address that the inviter advertises; none if its release does not tell. It is sent last.</summary>
+    /// <summary>The address that the inviter advertises; none if its release does not tell.</summary>
     public NodeAddress Advertised { get; set; }
+
+    /// <summary>Whether the inviter has a member of the node's name; null if its release does not tell.</summary>
+    public bool? KnowsName { get; set; }
+
+    /// <summary>Empty if the inviter has none. It is sent last.</summary>
+    public ByteString ClusterId { get; set; }
 
     /// <param name="nonce">The nonce of the request.</param>
     /// <returns>Null if the content is damaged, or belongs to another request.</returns>
@@ -146,6 +162,12 @@ internal sealed record AdmissionResponse(string Refusal)
 
         response.IsEphemeral = !reader.Rest.IsEmpty && reader.Number() == 1;
         response.Advertised = reader.Rest.IsEmpty ? default : InviteFrame.ReadAddress(ref reader);
+        if (!response.Advertised.IsNone && !reader.Rest.IsEmpty)
+        {
+            response.KnowsName = reader.Number() == 1;
+            response.ClusterId = ByteString.Copy(reader.Text());
+        }
+
         foreach (ByteString text in signers)
         {
             if (Signer.Parse(ByteText.FromBytes(text.Span), out _, out string bare) is not null)
@@ -157,6 +179,7 @@ internal sealed record AdmissionResponse(string Refusal)
         bool isUsable = response.Refusal.Length > 0
             || (response.Keys.Count > 0 && response.Keys.TrueForAll(static key => Keyring.IsKeySize(key.Length))
                 && ByteText.ToBytes(response.ClusterLabel).Length <= Label.SizeMax
+                && response.ClusterId.Length is 0 or ClusterFile.IdSize
                 && response.Members.TrueForAll(static member => InviteToken.IsAddress(member.ToString())));
         return isForRequest && isUsable && !reader.IsDamaged ? response : null;
     }
@@ -190,6 +213,12 @@ internal sealed record AdmissionResponse(string Refusal)
             if (!Advertised.IsNone)
             {
                 InviteFrame.WriteAddress(Advertised, output);
+            }
+
+            if (!Advertised.IsNone && KnowsName is { } knowsName)
+            {
+                Varint.Write(knowsName ? 1u : 0, output);
+                Varint.WriteText(ClusterId.Span, output);
             }
         }
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Agent.Configuration;
+using Serf.Agent.State;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Host;
@@ -38,6 +39,9 @@ internal sealed class InviteRegistry(
 
     private readonly List<Invite> _invites = file?.Invites ?? [];
 
+    /// <summary>What admitted nodes record as their cluster; empty if this node has no ID.</summary>
+    public ByteString ClusterId { get; private init; }
+
     public bool IsEmpty => _invites.Count == 0;
 
     private string? Obstacle =>
@@ -58,7 +62,10 @@ internal sealed class InviteRegistry(
             ? null
             : new(path, options.Get(Settings.NodeName), work => router.Loop.Post(work));
         file?.Load(log);
-        return new InviteRegistry(file, keyring, options, signers, router);
+        return new InviteRegistry(file, keyring, options, signers, router)
+        {
+            ClusterId = ClusterFile.Open(options.Config, log),
+        };
     }
 
     public Invite? Find(ReadOnlySpan<byte> key)
@@ -118,7 +125,7 @@ internal sealed class InviteRegistry(
         file!.Save((error, end) => respond(
             error is not null ? new($"the inviting node cannot record the join: {error}. Fix that, and try again")
             : invite.IsCanceled ? new("the token was canceled")
-            : NewAdmission(invite),
+            : NewAdmission(invite, request.Name),
             end));
     }
 
@@ -233,10 +240,16 @@ internal sealed class InviteRegistry(
     {
         long now = router.WallTime;
         MemberInfo? owner = router.Node.MembersOfCluster(MonotonicClock.Now).Find(one => one.Name == request.Name);
-        if (request.IsBack && !isRepeated && owner is null)
+        const string Move = "To move this node there, run 'serf reset' and repeat this command. The token stays valid";
+        bool haveIds = !request.ClusterId.IsEmpty && !ClusterId.IsEmpty;
+        if (haveIds && request.ClusterId != ClusterId)
         {
-            return $"that cluster has no member {request.Name}. To move this node there, run 'serf reset' and repeat "
-                + "this command. The token stays valid";
+            return "the token is from another cluster than this node's data. " + Move;
+        }
+
+        if (request.IsBack && !haveIds && !isRepeated && owner is null)
+        {
+            return $"that cluster has no member {request.Name}. {Move}";
         }
 
         // A node that a rotation has just locked out still counts as alive.
@@ -266,7 +279,7 @@ internal sealed class InviteRegistry(
             + "member; or use -node to choose another name. The token stays valid";
     }
 
-    private AdmissionResponse NewAdmission(Invite invite)
+    private AdmissionResponse NewAdmission(Invite invite, ByteString name)
     {
         List<ByteString> keys = [];
         for (int index = 0; index < keyring!.Count; index++)
@@ -288,6 +301,8 @@ internal sealed class InviteRegistry(
             Signers = people.Count <= AdmissionResponse.SignerCountMax ? people : [],
             IsEphemeral = invite.IsEphemeral,
             Advertised = router.Node.Swim.Address,
+            KnowsName = router.Node.MembersOfCluster(MonotonicClock.Now).Exists(member => member.Name == name),
+            ClusterId = ClusterId,
         };
     }
 

@@ -22,6 +22,11 @@ internal sealed record TokenAdmission(InviteToken Token, string KeyringPath)
 
     private string PendingPath => KeyringPath + ".join";
 
+    /// <summary>The addresses that the last admission has named; empty before the first.</summary>
+    public IReadOnlyList<string> EarlierMembers => Exists(KeyringPath + SettingsSuffix)
+        ? ConfigFile.Load(KeyringPath + SettingsSuffix, new ConfigWarnings())[0].Get(Settings.RetryJoin)
+        : [];
+
     /// <summary>Adds the keyring file and what the inviter has sent to the settings, also without the token.</summary>
     /// <returns>Null unless the agent must be admitted before it starts.</returns>
     /// <exception cref="SerfException">The token cannot be used.</exception>

@@ -1,4 +1,5 @@
 using Serf.Agent.Configuration;
+using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Setup;
 using Serf.Cli.Setup.Service;
@@ -61,15 +62,21 @@ internal sealed class InstallCommand(FlagSet flags) : Command(flags)
         }
 
         bool? root = _root.IsSet ? _root.Value : null;
-        Check(installer, root);
+        AgentOptions options = Check(installer, root);
         installer.Install(root);
         installer.SetMode(root);
         context.Output.Write(installer.OwnsFiles ? "" : $"Note: {installer.Owner}.\n");
-        context.Output.Write(Restart(installer) + "\n");
+        context.Output.Write(Restart(installer, context) + "\n");
+        if (installer.Unit.Place.IsSetUp && NodeUpgrade.LacksLifetime(options.Config))
+        {
+            Hint.Write(context, "an earlier release has set this node up, so nobody waits for it while it is stopped, "
+                + "and a restart undoes 'serf tags'. To bring it up to date, run 'serf init', which keeps its key");
+        }
+
         return 0;
     }
 
-    private static void Check(ServiceInstaller installer, bool? root)
+    private static AgentOptions Check(ServiceInstaller installer, bool? root)
     {
         try
         {
@@ -92,6 +99,9 @@ internal sealed class InstallCommand(FlagSet flags) : Command(flags)
             {
                 RootMode.Check(options, needsSigner: !RootMode.IsOn);
             }
+
+            installer.CheckGroup(options, root);
+            return options;
         }
         catch (SerfException exception)
         {
@@ -99,11 +109,16 @@ internal sealed class InstallCommand(FlagSet flags) : Command(flags)
         }
     }
 
-    private static string Restart(ServiceInstaller installer)
+    private static string Restart(ServiceInstaller installer, CliContext context)
     {
         ServiceManager manager = installer.Manager;
         if (!manager.IsRunning)
         {
+            if (ManualNode.Describe(installer, context) is { } state)
+            {
+                return state;
+            }
+
             return ServiceFiles.Exists(installer.Unit.Place.ConfigPath)
                 ? "The agent is not running. To start it now and at boot: "
                     + $"systemctl {(installer.Unit.IsUser ? "--user " : "")}enable --now serf"

@@ -30,7 +30,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
 
           With a token from "serf invite", sets this host up as a new node instead, as
           "serf init" does for the first one. "-" reads the token from stdin. The
-          options from -advertise to -timeout apply only then. Whoever may use "serf
+          options from -add-handler to -timeout apply only then. Whoever may use "serf
           run" on the inviting node may then use it here too. On a node of that
           cluster, applies the options, and uses the token only to renew an old key.
           An empty value, as in -advertise=, clears an option.

@@ -16,7 +16,6 @@ internal sealed class ConfigUpdate
 {
     private readonly NodePlace _place;
     private readonly List<string> _otherPaths;
-    private readonly AgentConfig _others = new();
     private readonly string _before;
     private byte[]? _replaced;
 
@@ -26,7 +25,7 @@ internal sealed class ConfigUpdate
         _place = place;
         _otherPaths = ConfigFile.PathsIn(place.ConfigDirectory, warnings);
         _otherPaths.Remove(place.ConfigPath);
-        _otherPaths.ForEach(path => _others.Merge(ConfigFile.Load(path, warnings)[0]));
+        _otherPaths.ForEach(path => Others.Merge(ConfigFile.Load(path, warnings)[0]));
         Config = ConfigFile.Load(place.ConfigPath, warnings)[0];
         _before = Config.ToFile();
     }
@@ -34,10 +33,13 @@ internal sealed class ConfigUpdate
     /// <summary>The settings of the file.</summary>
     public AgentConfig Config { get; }
 
+    /// <summary>The settings of the operator's files.</summary>
+    public AgentConfig Others { get; } = new();
+
     /// <param name="given">The settings whose flags were given. One without a value is removed.</param>
     public void Replace(List<Setting> given, AgentConfig flags)
     {
-        SetupFiles.ThrowIfOverridden(_others, flags);
+        SetupFiles.ThrowIfOverridden(Others, flags);
         given.ForEach(Config.Remove);
         Config.Merge(flags);
     }

@@ -36,11 +36,14 @@ internal sealed class InviteClient(InviteToken token, TimeSpan timeout, TextWrit
     }
 
     /// <param name="isBack">See <see cref="AdmissionRequest.IsBack"/>.</param>
+    /// <param name="clusterId">See <see cref="AdmissionRequest.ClusterId"/>.</param>
     /// <exception cref="SerfException">The node is not admitted.</exception>
-    public AdmissionResponse Ask(BoxKey own, ByteString name, NodeAddress address, bool isBack = false)
+    public AdmissionResponse Ask(
+        BoxKey own, ByteString name, NodeAddress address, bool isBack = false, ByteString clusterId = default)
     {
         BoxKey invite = new(token.Seed);
-        byte[] content = new AdmissionRequest(own.Public, name, address) { IsBack = isBack }.ToBytes();
+        byte[] content =
+            new AdmissionRequest(own.Public, name, address) { IsBack = isBack, ClusterId = clusterId }.ToBytes();
         for (int silenceCount = 0; silenceCount < SilenceCountMax; Thread.Sleep(PauseMilliseconds))
         {
             byte[] box = invite.Seal(content, token.InviterKey) ?? throw new SerfException("the token is invalid");

@@ -3,13 +3,10 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Agent.Addressing;
 using Serf.Agent.Configuration;
-using Serf.Agent.Files;
 using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
-using Serf.Cluster.Members;
-using Serf.Cluster.Snapshot;
 using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Wire.Crypto;
@@ -23,10 +20,10 @@ namespace Serf.Cli.Setup;
 /// <param name="options">The settings that the node will have.</param>
 internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliContext context)
 {
-    private const int SnapshotSizeMax = 16 * 1024 * 1024;
-
     // Provisioning repeats the first token at every boot, also after its inviter has been retired.
     private static readonly TimeSpan _knownInviterTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly StoredData _data = files.DataOf(options);
 
     /// <summary>Whether the keyring was replaced by another.</summary>
     public bool HasRenewed { get; private set; }
@@ -77,6 +74,11 @@ internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliCont
                 $"the key in {files.KeyringPath} does not work at {token.Address}, and {exception.Message}");
         }
 
+        if (!isCurrent)
+        {
+            ThrowIfForeign(admission, keyring, client.Inviter);
+        }
+
         Keyring offered = admission.ToKeyring();
         if (keyring is null || KeyringText.Of(keyring) != KeyringText.Of(offered))
         {
@@ -88,6 +90,7 @@ internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliCont
             Replace(offered, token.Address);
         }
 
+        _data.Adopt(admission.ClusterId);
         return admission;
     }
 
@@ -96,8 +99,9 @@ internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliCont
 
     private AdmissionResponse Ask(InviteClient client, Keyring? keyring)
     {
-        AdmissionResponse admission = client.Ask(
-            files.Begin(), ByteString.FromText(options.Get(Settings.NodeName)), SetupAddress.Of(options), isBack: true);
+        ByteString name = ByteString.FromText(options.Get(Settings.NodeName));
+        AdmissionResponse admission =
+            client.Ask(files.Begin(), name, SetupAddress.Of(options), isBack: true, _data.ClusterId);
 
         // An inviter that does not tell its address also admits the nodes of other clusters.
         if (admission.Advertised.IsNone && !Overlap(admission, keyring))
@@ -110,15 +114,25 @@ internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliCont
         return admission;
     }
 
+    // The inviter has found this node's name or ID. Without IDs, two clusters may merely use the same names.
+    private void ThrowIfForeign(AdmissionResponse admission, Keyring? keyring, NodeAddress inviter)
+    {
+        if (!Overlap(admission, keyring) && !_data.Fits(admission with { KnowsName = true }, inviter))
+        {
+            throw new SerfException("this node knows no member of that cluster, so its data may be from another one. "
+                + "Use a token from a member that it has known. To move it there instead, run 'serf reset' and join "
+                + "with a new token. Nothing was changed");
+        }
+    }
+
     // That two nodes cannot talk does not tell which of them has missed a rotation.
     private void ThrowIfStale(Keyring offered, Keyring? keyring, string inviter)
     {
-        string cure = "so the inviting node " + inviter + " is the one with the stale key. To renew that, run 'serf "
-            + "invite' here and 'serf join' there. ";
         if (RemovedKeys.Has(files.KeyringPath, offered.KeyAt(0)))
         {
-            throw new SerfException("the token brings a key that this node has had and removed, " + cure
-                + "Nothing was changed");
+            throw new SerfException("the token brings a key that this node has had and removed, so the inviting node "
+                + inviter + " is the one with the stale key. To renew that, run 'serf invite' here and 'serf join' "
+                + "there. Nothing was changed");
         }
 
         List<NodeAddress> peers = keyring is null ? [] : Peers();
@@ -130,9 +144,9 @@ internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliCont
         using GossipProbe probe = new(keyring!, options.Get(Settings.Label), SetupAddress.NetworkOf(options).Bind);
         if (probe.IsAcked(peers))
         {
-            throw new SerfException("the key of this node works with other members, " + cure + "If instead all that "
-                + "this node reaches have missed a rotation, stop this agent, delete " + files.KeyringPath
-                + ", and repeat this command. Nothing was changed");
+            throw new SerfException("the key of this node works with other members, and nothing tells whether they or "
+                + inviter + " have missed a rotation. Find that out before you replace a key: see \"Recover a node "
+                + "that has an old key\" in the manual's security page. Nothing was changed");
         }
     }
 
@@ -147,15 +161,7 @@ internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliCont
                 .ConvertAll(static one => one.Address);
         }
 
-        SnapshotReader reader = new(rejoinAfterLeave: true, new WarningLog());
-        reader.Read(RecordFile.Read(options.Get(Settings.SnapshotPath), SnapshotSizeMax));
-        List<NodeAddress> known = [];
-        foreach (KnownPeer peer in reader.Finish().KnownPeers())
-        {
-            known.Add(peer.Address);
-        }
-
-        return known;
+        return _data.Peers();
     }
 
     private void Replace(Keyring offered, string inviter)

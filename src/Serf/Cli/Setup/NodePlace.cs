@@ -31,6 +31,14 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
     /// <summary>Sorts first, so that the operator's files override it.</summary>
     public string ConfigPath => ConfigDirectory + "/00-cluster.json";
 
+    /// <summary>Where the unit starts the agent; empty if the operator starts it.</summary>
+    public string WorkingDirectory => this switch
+    {
+        { IsService: true } => StateDirectory,
+        { IsUserUnit: true } => Path.GetDirectoryName(ConfigDirectory)!,
+        _ => "",
+    };
+
     public string RpcAddress => "unix://" + SocketPath;
 
     /// <summary>Whether <c>serf init</c> or <c>serf join TOKEN</c> has written its file here.</summary>

@@ -116,7 +116,7 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
         context.Output.Write("This node is reset. 'serf init' or 'serf join' sets it up again.\n");
         if (files.KeptStore is { } store)
         {
-            Warn($"the event store {store} is in a place of your choice, and was kept. Delete it before a new setup");
+            Warn($"the event store {store} is in a place of your choice, and was kept");
         }
 
         if (advice is not null)

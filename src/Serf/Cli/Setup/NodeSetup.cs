@@ -10,6 +10,7 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Setup.Service;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Crypto;
 using static Serf.Cli.Setup.LocalAgent;
@@ -38,11 +39,12 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     {
         flags.Service.Begin(_place, _signers.HasOwn, context);
         using SetupFiles files = new(_place, []);
+        _signers.PlanRemoval(_place);
         bool isNew = !files.IsSetUp || files.IsWritten;
         if (files.IsSetUp)
         {
             ConfigUpdate update = BeginUpdate(files);
-            _signers.ThrowIfIn(KeyRenewal.KeyringOf(Check(update)) ?? throw new SerfException(
+            _signers.ThrowIfIn(KeyRenewal.KeyringOf(Check(files, update)) ?? throw new SerfException(
                 $"{files.KeyringPath} is lost. Get the key back with 'serf join TOKEN', or run 'serf reset'"));
             update.Write();
         }
@@ -50,13 +52,15 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         {
             AgentOptions options = Prepare(files);
             _ = SetupAddress.Of(options);
-            using (IsServiceRunning ? null : new PortCheck(SetupAddress.NetworkOf(options).Bind))
+            using PortCheck? port = IsServiceRunning ? null : new(SetupAddress.NetworkOf(options).Bind);
+            WithoutService(() =>
             {
                 Keyring keyring = new();
                 keyring.Add(BoxKey.NewSeed());
                 _ = files.Begin();
+                files.DataOf(options).BeginCluster(context.Output);
                 files.Write(keyring);
-            }
+            });
         }
 
         _signers.Write(files, flags.Service.WillBeRoot(_place));
@@ -74,6 +78,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         AdmissionResponse? admission = null;
         flags.Service.Begin(_place, _signers.HasOwn || inherits, context);
         using SetupFiles files = new(_place, token.InviterKey);
+        _signers.PlanRemoval(_place);
         bool isNew = !files.IsSetUp || files.IsWritten;
         if (files.IsSetUp)
         {
@@ -89,6 +94,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             {
                 admission = Enter(files, client, token.Address);
                 _signers.ThrowIfIn(admission.ToKeyring());
+                files.DataOf(options).Enter(admission, client.Inviter, context.Output);
                 files.Write(admission.ToKeyring());
             });
         }
@@ -136,13 +142,16 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         _before = files.Existing;
         _needsRestart = files.IsInterrupted;
         update.Replace(flags.Given, flags.Read());
+        flags.HandlerEdits.Apply(update.Config, update.Others, context.Error);
         return update;
     }
 
-    private AgentOptions Check(ConfigUpdate update)
+    private AgentOptions Check(SetupFiles files, ConfigUpdate update)
     {
         AgentOptions options = update.Check();
         new ChangeCheck(_before!, options, context).Run();
+        using RpcClient? agent = TryConnect(files.Existing, options);
+        _needsRestart |= NodeUpgrade.Run(_place, options.Config, update.Config, agent, context);
         return options;
     }
 
@@ -156,7 +165,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             update.Config.Add(Settings.Ephemeral, true);
         }
 
-        AgentOptions options = Check(update);
+        AgentOptions options = Check(files, update);
         KeyRenewal renewal = new(files, options, context);
         AdmissionResponse? admission = renewal.Run(token, timeout);
         _signers.ThrowIfIn(admission?.ToKeyring() ?? KeyRenewal.KeyringOf(options)!);
@@ -177,6 +186,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     {
         files.ThrowIfInCluster();
         files.Plan(flags.Read());
+        flags.HandlerEdits.Apply(files.Config, files.Existing, context.Error);
         AgentOptions options = files.Check();
         new ChangeCheck(files.Existing, options, context).CheckHttp();
 
@@ -193,10 +203,15 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         return options;
     }
 
-    // The service has the gossip port.
+    // The service has the gossip port and the event store.
     private void WithoutService(Action work)
     {
         bool wasRunning = IsServiceRunning;
+        if (wasRunning && NodePlace.Manager(context).IsInside)
+        {
+            throw new SerfException("the agent has started this command, and would wait for it. Run it over SSH");
+        }
+
         try
         {
             Control(wasRunning ? "stop" : null);
@@ -269,6 +284,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             context.Output.Write($"Changed: {string.Join(", ", changed.ConvertAll(static one => one.Key))}.\n");
         }
 
+        NameRemovals(_before!, after);
         if (agent is null || _needsRestart || !IsEncrypted(agent))
         {
             return false;
@@ -279,6 +295,22 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         return reply.Result == ReloadReply.Failed && changed.Count == 0
             ? throw new SerfException("the running agent rejects its configuration. 'serf reload' names the cause")
             : reply.Result == ReloadReply.Ok;
+    }
+
+    // -event-handler and -tag replace their whole lists, which is easily taken for adding.
+    private void NameRemovals(AgentConfig before, AgentConfig after)
+    {
+        List<string> handlers = [.. before.Get(Settings.EventHandlers).Except(after.Get(Settings.EventHandlers))];
+        handlers.ForEach(handler => context.Output.Write($"Removed the handler {GoText.Quote(handler)}.\n"));
+        foreach (string tag in before.Get(Settings.Tags).Keys.Except(after.Get(Settings.Tags).Keys))
+        {
+            context.Output.Write($"Removed the tag {GoText.Quote(tag)}.\n");
+        }
+
+        if (handlers.Count > 0 && flags.Given.Contains(Settings.EventHandlers))
+        {
+            Hint.Write(context, "-event-handler replaces all handlers. -add-handler adds one, also a removed one");
+        }
     }
 
     /// <param name="agent">The agent that runs with the earlier files; null for none.</param>

@@ -5,8 +5,6 @@ using Serf.Agent.Files;
 using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Signing;
-using Serf.Agent.State;
-using Serf.Cluster.Persistence;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using static Serf.Cli.Setup.Service.ServiceFiles;
@@ -17,14 +15,6 @@ namespace Serf.Cli.Setup;
 /// <param name="config">The node's settings; empty if they cannot be read.</param>
 internal sealed class ResetFiles(NodePlace place, AgentConfig config)
 {
-    // The snapshot, and what the agent keeps beside it.
-    private static readonly string[] _snapshotSuffixes =
-    [
-        "", SnapshotDisk.FreshSuffix, MemberFile.Suffix, ProtectedNamesFile.Suffix, RetirementFile.Suffix,
-        SignatureFile.Suffix, ChangedTagsFile.Suffix, MemberFile.Suffix + StateFile.DamagedSuffix,
-        SignatureFile.Suffix + StateFile.DamagedSuffix,
-    ];
-
     private string DefaultStore => place.StateDirectory + "/events";
 
     /// <summary>The event store, which the operator may have moved.</summary>
@@ -34,16 +24,7 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
     public string? KeptStore => Store != DefaultStore && Exists(Store) ? Store : null;
 
     /// <summary>Whether an agent holds the event store.</summary>
-    public bool IsInUse
-    {
-        get
-        {
-            int file = Libc.OpenFile(Store + "/lock", Libc.OpenReadOnly);
-            bool isLocked = file >= 0 && Libc.Lock(file) == Libc.ErrorTryAgain;
-            Descriptors.Close(ref file);
-            return isLocked;
-        }
-    }
+    public bool IsInUse => StoredData.IsInUse(Store);
 
     /// <summary>
     /// The paths that exist, in the order of their removal. The keyring is first and the configuration last, so no
@@ -63,7 +44,7 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
             string snapshot = config.Get(Settings.SnapshotPath) is ['/', ..] path
                 ? path
                 : place.StateDirectory + "/snapshot";
-            files.AddRange(Array.ConvertAll(_snapshotSuffixes, suffix => snapshot + suffix));
+            files.AddRange(Array.ConvertAll(StoredData.SnapshotSuffixes, suffix => snapshot + suffix));
             files.AddRange([DefaultStore, place.SocketPath, .. place.SignerFiles().FindAll(HasOnlySigners)]);
             files.AddRange(place.IsService ? [$"{place.ConfigDirectory}/{RootReview.FileName}"] : []);
         }

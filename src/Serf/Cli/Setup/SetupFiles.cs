@@ -5,7 +5,6 @@ using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Invites;
-using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
 using Serf.Agent.State;
 using Serf.Cli.Setup.Service;
@@ -156,6 +155,12 @@ internal sealed class SetupFiles : IDisposable
     /// <summary>The existing files alone.</summary>
     public AgentOptions Load() => AgentOptions.Load(new AgentArguments(new(), [_place.ConfigDirectory]), Machine);
 
+    /// <param name="options">The settings that the node will have.</param>
+    public StoredData DataOf(AgentOptions options) => new(options.Config, KeyringPath, _place.WorkingDirectory)
+    {
+        EarlierMembers = _existing.Get(Settings.RetryJoin),
+    };
+
     /// <exception cref="SerfException">The node belongs to a cluster.</exception>
     public void ThrowIfInCluster()
     {
@@ -236,7 +241,6 @@ internal sealed class SetupFiles : IDisposable
 
         // The tokens of an earlier cluster would get the keys of this one.
         Libc.RemoveFile(_place.KeyringPath + InviteFile.Suffix);
-        Libc.RemoveFile(_place.KeyringPath + RemovedKeys.Suffix);
         WriteKeys(keyring);
         planned.Merge(_existing);
         new RetirementFile(planned).RemoveWithPeers();
@@ -256,15 +260,15 @@ internal sealed class SetupFiles : IDisposable
     public string SignerPath(string name) => $"{_place.ConfigDirectory}/run-signer-{name}.json";
 
     /// <summary>Whether the key was in <c>run_signers</c> before this run.</summary>
-    public bool Had(ByteString key) =>
-        _existing.Get(Settings.RunSigners).Any(entry => Signer.Of(entry).Key == key);
+    public bool Had(ByteString key) => Lists(_existing, key);
 
     /// <summary>Writes a file for each person, so that deleting it takes the right away.</summary>
     /// <param name="entries">For <c>run_signers</c>. A key that is listed already is skipped.</param>
     public void WriteSigners(List<string> entries)
     {
         HashSet<ByteString> keys = new(ByteString.Comparer);
-        entries = entries.FindAll(entry => Signer.Of(entry).Key is { } key && !Had(key) && keys.Add(key));
+        AgentConfig listed = ReadDirectory();
+        entries = entries.FindAll(entry => Signer.Of(entry).Key is { } key && !Lists(listed, key) && keys.Add(key));
         while (entries is [string first, ..])
         {
             string person = Signer.Of(first).Name;
@@ -297,6 +301,9 @@ internal sealed class SetupFiles : IDisposable
 
     public void Dispose() => Descriptors.Close(ref _lock);
 
+    private static bool Lists(AgentConfig config, ByteString key) =>
+        config.Get(Settings.RunSigners).Any(entry => Signer.Of(entry).Key == key);
+
     // Another user could add a handler there, or has made the directory in advance and would get the keyring.
     private static void ThrowIfShared(string path)
     {
@@ -314,7 +321,7 @@ internal sealed class SetupFiles : IDisposable
         }
     }
 
-    private static void ThrowIfFailed(string path, int error)
+    public static void ThrowIfFailed(string path, int error)
     {
         if (error != 0)
         {
@@ -329,7 +336,13 @@ internal sealed class SetupFiles : IDisposable
             MakeDirectory(parent, ReadableDirectory);
         }
 
-        int error = ConfigFile.IsDirectory(path) ? 0 : Libc.MakeDirectory(path, mode);
+        int error = 0;
+        if (!ConfigFile.IsDirectory(path))
+        {
+            error = Libc.MakeDirectory(path, mode);
+            Libc.SyncDirectoryOf(path);
+        }
+
         if ((error == 0 ? Libc.CheckAccess(path, Libc.AccessDirectory) : error) is not 0 and int failure)
         {
             string advice = _place.IsService ? "Run this command with sudo, or choose" : "Choose";

@@ -10,18 +10,25 @@ namespace Serf.Cli.Setup;
 internal sealed class SetupFlags(FlagSet flags)
 {
     public const string Help = $"""
+          -add-handler=SPEC         Add this handler, and keep the others. May be
+                                    repeated. Default: none.
           -advertise=ADDRESS        Address at which other nodes reach this one.
                                     Default: an address of this host.
           -bind=ADDRESS             Address for gossip. Default: 0.0.0.0:7946.
           -dir=DIR                  Put all files into this directory. Default: the
                                     installed service's directories, or else ~/.serf.
           -event-handler=SPEC       Handler, as for "serf agent". May be repeated.
-                                    Default: none.
+                                    Replaces all earlier ones. Default: none.
           -http-addr=ADDRESS        Serve the dashboard and the HTTP API there, such
                                     as 127.0.0.1:7374. Default: none.
           -iface=NAME               Gossip on this network interface, whatever its
                                     address is. Default: none.
           -node=NAME                Name of this node. Default: the host name.
+          -remove-handler=SPEC      Remove this handler, or those with this filter,
+                                    such as user:deploy. May be repeated.
+                                    Default: none.
+          -remove-signer=NAME       Take all rights from this person. May be repeated.
+                                    Default: none.
         {ServiceFlags.Help}
           -signer=[NAME:]KEY        Let this person run any command here with "serf
                                     run". KEY is an ssh-ed25519 public key or one from
@@ -30,6 +37,7 @@ internal sealed class SetupFlags(FlagSet flags)
           -tag=KEY=VALUE            Tag for this node. May be repeated. Default: none.
         """;
 
+    private readonly Flag<List<string>> _addedHandlers = flags.AddList("add-handler");
     private readonly Flag<string> _advertise = flags.AddText("advertise");
     private readonly Flag<string> _bind = flags.AddText("bind");
     private readonly Flag<string> _directory = flags.AddText("dir");
@@ -37,6 +45,8 @@ internal sealed class SetupFlags(FlagSet flags)
     private readonly Flag<string> _http = flags.AddText("http-addr");
     private readonly Flag<string> _interface = flags.AddText("iface");
     private readonly Flag<string> _node = flags.AddText("node");
+    private readonly Flag<List<string>> _removedHandlers = flags.AddList("remove-handler");
+    private readonly Flag<List<string>> _removedSigners = flags.AddList("remove-signer");
     private readonly Flag<List<string>> _signers = flags.AddList("signer");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
 
@@ -56,10 +66,13 @@ internal sealed class SetupFlags(FlagSet flags)
         _tags.IsSet ? Settings.Tags : null,
     }.FindAll(static setting => setting is not null)!;
 
-    public bool IsAnySet => Given.Count > 0 || _directory.IsSet || _signers.IsSet || Service.IsAnySet;
+    public bool IsAnySet => Given.Count > 0 || _directory.IsSet || _signers.IsSet || Service.IsAnySet
+        || _addedHandlers.IsSet || _removedHandlers.IsSet || _removedSigners.IsSet;
+
+    public HandlerEdits HandlerEdits => new(_addedHandlers.Value, _removedHandlers.Value);
 
     public SetupSigners ReadSigners(CliContext context) =>
-        new(_signers.Value.ConvertAll(value => SignerArgument.Resolve(value, context)), context);
+        new(_signers.Value.ConvertAll(value => SignerArgument.Resolve(value, context)), _removedSigners.Value, context);
 
     public AgentConfig Read()
     {

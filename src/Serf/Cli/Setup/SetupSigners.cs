@@ -1,19 +1,24 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Configuration;
 using Serf.Agent.Invites;
 using Serf.Agent.Signing;
+using Serf.Cli.Setup.Service;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 using Serf.Wire.Crypto;
 
 namespace Serf.Cli.Setup;
 
 /// <summary>Decides who may use <c>serf run</c> on a new node, and tells the operator.</summary>
 /// <param name="own">The entries from <c>-signer</c>.</param>
-internal sealed class SetupSigners(List<string> own, CliContext context)
+/// <param name="removed">The names from <c>-remove-signer</c>.</param>
+internal sealed class SetupSigners(List<string> own, List<string> removed, CliContext context)
 {
     private const string Advice = " To add signers, see \"Commands\" in the manual's security page.";
 
+    private readonly List<(string Name, string Path)> _removals = [];
     private List<string> _inherited = [];
     private string _note = "";
 
@@ -26,6 +31,39 @@ internal sealed class SetupSigners(List<string> own, CliContext context)
         {
             throw new SerfException($"-signer: the key of {wrong.Name} is a gossip key. "
                 + "Make a signing key with 'serf keygen -sign=PATH'");
+        }
+    }
+
+    /// <summary>Finds the files of the people to remove, and changes nothing.</summary>
+    /// <exception cref="SerfException">One of them would keep a right through a file of the operator.</exception>
+    public void PlanRemoval(NodePlace place)
+    {
+        ConfigWarnings warnings = new(isCheck: false);
+        foreach (string name in removed)
+        {
+            bool isListed = false;
+            foreach (string path in ConfigFile.PathsIn(place.ConfigDirectory, warnings))
+            {
+                List<SignerListing> listings = SignerListing.In(ConfigFile.Load(path, warnings)[0]);
+                if (listings.Find(listing => listing.Signer.Name == name) is not { } found)
+                {
+                    continue;
+                }
+
+                if (!listings.TrueForAll(listing => listing.Signer.Name == name) || !RootMode.IsFileOfPerson(path))
+                {
+                    throw new SerfException($"-remove-signer: {name} is in a file of yours{found.Place}. Remove the "
+                        + "key there, and repeat this command. Nothing was changed");
+                }
+
+                isListed = true;
+                _removals.Add((name, path));
+            }
+
+            if (!isListed)
+            {
+                context.Error.Write($"Warning: this node has no signer {GoText.Quote(name)}\n");
+            }
         }
     }
 
@@ -52,7 +90,13 @@ internal sealed class SetupSigners(List<string> own, CliContext context)
     /// <param name="isRoot">Whether the agent will run as root.</param>
     public void Write(SetupFiles files, bool isRoot)
     {
-        files.WriteSigners([.. own, .. _inherited]);
+        foreach ((string name, string path) in _removals)
+        {
+            ServiceFiles.Remove(path);
+            context.Output.Write($"Removed the signer {name}: {path}\n");
+        }
+
+        files.WriteSigners([.. own, .. _inherited.FindAll(entry => !removed.Contains(Signer.Of(entry).Name))]);
         context.Output.Write(_note.Length > 0 ? _note + "\n" : "");
         List<SignerListing> listings = files.Load().SignerListings.FindAll(static listing => listing.IsForCommands);
         if (listings.Count == 0)
@@ -73,7 +117,7 @@ internal sealed class SetupSigners(List<string> own, CliContext context)
             context.Output.Write($"  {listing.Text}{source}\n");
         }
 
-        context.Output.Write("To take that right away, delete the person's " + files.SignerPath("NAME")
-            + (hasOthers ? " and their keys in the files above," : "") + " and run 'serf reload'.\n");
+        context.Output.Write("To take that right away, run 'serf init' with -remove-signer=NAME"
+            + (hasOthers ? ", after you have removed the person's keys from your own files.\n" : ".\n"));
     }
 }

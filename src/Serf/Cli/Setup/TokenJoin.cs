@@ -13,7 +13,7 @@ internal static class TokenJoin
     // Containers start in any order, and nobody is there to repeat a command.
     private static readonly TimeSpan _timeout = TimeSpan.FromDays(365);
 
-    /// <param name="notes">Receives a line if the inviter is not there yet.</param>
+    /// <param name="notes">Receives a line if the inviter is not there yet, and for data that is set aside.</param>
     /// <exception cref="SerfException">The node is not admitted.</exception>
     public static void Run(TokenAdmission admission, AgentOptions options, AgentNetwork network, TextWriter notes)
     {
@@ -23,7 +23,10 @@ internal static class TokenJoin
             ByteString name = ByteString.FromText(options.Get(Settings.NodeName));
             using PortCheck port = new(network.Bind);
             NodeAddress own = network.Advertised(port.Bound).Canonical();
-            admission.Save(port.Admit(client, admission.Begin(), name, own), options.Config);
+            AdmissionResponse response = port.Admit(client, admission.Begin(), name, own);
+            StoredData data = new(options.Config, admission.KeyringPath) { EarlierMembers = admission.EarlierMembers };
+            data.Enter(response, client.Inviter, notes);
+            admission.Save(response, options.Config);
         }
         catch (SerfException exception)
         {

@@ -39,21 +39,25 @@ internal static unsafe class Spawn
     /// <param name="directory">
     /// That of a command, which also leads a session and has the umask 022; null for a handler.
     /// </param>
+    /// <param name="umask">That of a handler; null for the one of this process.</param>
     public static int Shell(
         byte* command, byte** environment, int input, int output, bool ownGroup, out int process,
-        string? directory = null)
+        string? directory = null, string? umask = null)
     {
         ReadOnlySpan<byte> path = directory is null ? default : ByteText.ToBytes(directory + "\0");
+        string? wanted = directory is null ? umask : "022";
+        ReadOnlySpan<byte> mask = wanted is null ? default : ByteText.ToBytes(wanted + "\0");
 
         // posix_spawn cannot set a umask, and this process's own applies to all of its threads.
-        ReadOnlySpan<byte> setsMask = "umask 022; exec /bin/sh -c \"$0\"\0"u8;
-        fixed (byte* shell = "/bin/sh\0"u8, option = "-c\0"u8, place = path, first = setsMask)
+        ReadOnlySpan<byte> setsMask = "umask \"$1\" && exec /bin/sh -c \"$0\"\0"u8;
+        fixed (byte* shell = "/bin/sh\0"u8, option = "-c\0"u8, place = path, first = setsMask, last = mask)
         {
-            byte** arguments = stackalloc byte*[] { shell, option, command, null, null };
-            if (directory is not null)
+            byte** arguments = stackalloc byte*[] { shell, option, command, null, null, null };
+            if (wanted is not null)
             {
                 arguments[2] = first;
                 arguments[3] = command;
+                arguments[4] = last;
             }
 
             return Start(shell, arguments, environment, input, output, output, ownGroup, out process, directory: place);
@@ -65,13 +69,20 @@ internal static unsafe class Spawn
     /// program inherits this process's stderr.
     /// </summary>
     /// <param name="environment">As for <see cref="Shell"/>.</param>
-    public static int Program(string command, byte** environment, int input, int output, out int process)
+    /// <param name="umask">As for <see cref="Shell"/>.</param>
+    public static int Program(
+        string command, byte** environment, int input, int output, out int process, string? umask = null)
     {
         // The shell can exec a single program, but must stay for a loop, a list or an assignment.
         bool isSingle = !command.AsSpan().ContainsAny(";&|(\n") && !command.Split(' ')[0].Contains('=');
         string[] words = command.AsSpan().ContainsAny(_shellCharacters)
             ? ["/bin/sh", "-c", isSingle ? "exec " + command : command]
             : command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        if (umask is not null)
+        {
+            words = ["/bin/sh", "-c", "umask \"$0\" && exec \"$@\"", umask, .. words];
+        }
+
         return Program(words, environment, input, output, ownGroup: true, out process);
     }
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Signing;
 using Serf.Linux.Interop;
@@ -19,12 +20,13 @@ internal static class RootMode
     // Sorts before the override.conf of `systemctl edit`.
     public const string DropInPath = ServiceUnit.DropIns + "/10-root.conf";
 
-    /// <summary>Undoes each restriction of dist/serf.service.</summary>
+    /// <summary>Undoes each restriction of dist/serf.service. The umask stays for the agent's own files.</summary>
     public const string DropIn = """
         # Written by 'serf install -root'. To return to the sandbox, run 'serf install -root=false'.
         [Service]
         User=root
         Group=root
+        Environment=SERF_HANDLER_UMASK=022
         CapabilityBoundingSet=~
         NoNewPrivileges=no
         ProtectSystem=no
@@ -50,6 +52,9 @@ internal static class RootMode
         """;
 
     public static bool IsOn => ServiceFiles.Exists(DropInPath);
+
+    /// <summary>Whether <see cref="TurnOn"/> would replace the drop-in of an earlier release.</summary>
+    public static bool IsOutdated => IsOn && ServiceFiles.Read(DropInPath) != DropIn;
 
     private static string Directory => NodePlace.Service.ConfigDirectory;
 
@@ -114,6 +119,15 @@ internal static class RootMode
         TryRewrite(path, false, entries => entries.TrueForAll(isOwn) ? TextOf([.. entries, .. added], false) : null)
         || TryRewrite(path, true, entries => entries.TrueForAll(isOwn) ? TextOf([.. entries, .. added], true) : null);
 
+    /// <summary>Whether the setup has written the file, and deleting it opens no event to unsigned senders.</summary>
+    public static bool IsFileOfPerson(string path)
+    {
+        bool hasRule = ServiceFiles.Exists($"{Path.GetDirectoryName(path)}/{RootReview.FileName}");
+        return Path.GetFileName(path).StartsWith("run-signer-", StringComparison.Ordinal)
+            && (EntriesOf(path, signsEvents: false) is not null
+                || (hasRule && EntriesOf(path, signsEvents: true) is not null));
+    }
+
     // Each person stays in one file, so that deleting it takes all rights away. A file with more in it than the setup
     // writes is the operator's.
     private static void RewriteSigners(bool signsEvents)
@@ -129,9 +143,7 @@ internal static class RootMode
     private static bool TryRewrite(string path, bool signsEvents, Func<List<string>, string?> change)
     {
         if (Libc.TryStat(path, followsLinks: false, out FileStat stat) && stat.IsRegular
-            && ConfigFile.Load(path, new ConfigWarnings(isCheck: false)) is [AgentConfig file]
-            && file.Get(Settings.RunSigners) is { Count: > 0 } entries
-            && file.ToJson() == ConfigOf([.. entries], signsEvents).ToJson() && change([.. entries]) is { } text)
+            && EntriesOf(path, signsEvents) is { } entries && change(entries) is { } text)
         {
             ServiceFiles.Write(path, ByteText.ToBytes(text), stat.Permissions, stat);
             return true;
@@ -139,6 +151,14 @@ internal static class RootMode
 
         return false;
     }
+
+    /// <returns>Null unless the file has just what the setup writes in this form.</returns>
+    private static List<string>? EntriesOf(string path, bool signsEvents) =>
+        ConfigFile.Load(path, new ConfigWarnings(isCheck: false)) is [AgentConfig file]
+        && file.Get(Settings.RunSigners) is { Count: > 0 } entries
+        && file.ToJson() == ConfigOf([.. entries], signsEvents).ToJson()
+            ? [.. entries]
+            : null;
 
     private static AgentConfig ConfigOf(List<string> entries, bool signsEvents)
     {

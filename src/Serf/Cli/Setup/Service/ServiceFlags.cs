@@ -47,7 +47,8 @@ internal sealed class ServiceFlags(FlagSet flags)
     public bool WillBeRoot(NodePlace place) => place.IsService && (Root ?? RootMode.IsOn);
 
     /// <summary>Whether <see cref="Begin"/> has written the unit, or <see cref="End"/> will change the mode.</summary>
-    public bool NeedsRestart(NodePlace place) => _hasInstalled || (place.IsService && Root == !RootMode.IsOn);
+    public bool NeedsRestart(NodePlace place) =>
+        _hasInstalled || (place.IsService && (Root == !RootMode.IsOn || RootMode.IsOutdated));
 
     /// <summary>Installs the service, before the node has files.</summary>
     /// <param name="mayGetSigner">Whether the setup may still add a signer.</param>

@@ -1,10 +1,13 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
+using Serf.Agent.Api;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
+using Serf.Net.Sockets;
 using Serf.Primitives;
 
 namespace Serf.Cli.Setup.Service;
@@ -64,11 +67,16 @@ internal sealed class ServiceInstaller : IDisposable
         : $"{Unit.Path} was not written by 'serf install', which therefore leaves it and its program alone";
 
     /// <summary>Whether the service starts a copy of this program.</summary>
-    public bool StartsThisProgram =>
-        Array.Find(Manager.Property("ExecStart").Split(' '), static word => word is ['p', 'a', 't', 'h', '=', ..])
-            is { } path && ServiceFiles.Has(path["path=".Length..], OwnProgram);
+    public bool StartsThisProgram => IsStartedBy(Manager);
 
     private static byte[] OwnProgram => TextFile.ReadBytes("/proc/self/exe", "", ProgramSizeMax);
+
+    /// <inheritdoc cref="StartsThisProgram"/>
+    public static bool IsStartedBy(ServiceManager manager) =>
+        Array.Find(manager.Property("ExecStart").Split(' '), static word => word is ['p', 'a', 't', 'h', '=', ..])
+            is { } path && IsThisProgram(path["path=".Length..]);
+
+    public static bool IsThisProgram(string path) => ServiceFiles.Has(path, OwnProgram);
 
     /// <summary>Keeps systemd from starting the agent without the file that names its key.</summary>
     public static void RequireCluster() => ServiceFiles.Write(
@@ -97,6 +105,31 @@ internal sealed class ServiceInstaller : IDisposable
         catch (SerfException exception)
         {
             throw new SerfException($"this release rejects the configuration: {exception.Message}");
+        }
+    }
+
+    /// <param name="root">The wanted mode; null for the present one.</param>
+    /// <exception cref="SerfException">The sandbox's user could not give the socket to <c>rpc_group</c>.</exception>
+    public void CheckGroup(AgentOptions options, bool? root)
+    {
+        uint group = SocketAccess.RpcGroup(options);
+        if (Unit.IsUser || Unit.Origin == UnitOrigin.Operator || (root ?? RootMode.IsOn) || group == Libc.KeepOwner
+            || !UnixEndPoint.HasScheme(options.Get(Settings.RpcAddress)))
+        {
+            return;
+        }
+
+        // A drop-in may name another user, or more groups.
+        string user = Manager.Property("User") is { Length: > 0 } other && !RootMode.IsOn ? other : "serf";
+        bool hasUser = SystemTool.Run(["id", "-G", user], out string own) is null;
+        string[] groups =
+            $"{(hasUser ? own : "")} {Manager.Property("Group")} {Manager.Property("SupplementaryGroups")}".Split(' ');
+        string name = options.Get(Settings.RpcGroup);
+        if (user != "root" && !groups.Contains($"{group}") && !groups.Contains(name))
+        {
+            string cure = hasUser ? $"usermod -aG {name} {user}" : $"useradd --system --user-group -G {name} {user}";
+            throw new SerfException(
+                $"the agent would not start, because the user {user} is not in the rpc_group {name}. Run '{cure}'");
         }
     }
 
@@ -133,6 +166,11 @@ internal sealed class ServiceInstaller : IDisposable
             Manager.Require("daemon-reload");
             _context.Output.Write(
                 $"Installed {Unit.ProgramPath} and {(Unit.IsUser ? "the user unit " : "")}serf.service.\n{note}");
+        }
+
+        if (!Unit.IsUser && OwnsFiles)
+        {
+            SudoLink.Add(_context);
         }
     }
 
@@ -190,6 +228,7 @@ internal sealed class ServiceInstaller : IDisposable
         {
             SetMode(root: false);
             ServiceFiles.Remove(GuardPath);
+            SudoLink.Remove();
             _ = Libc.RemoveDirectory(ServiceUnit.DropIns);
         }
 

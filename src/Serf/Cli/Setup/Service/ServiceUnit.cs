@@ -40,6 +40,9 @@ internal sealed class ServiceUnit(string? home)
         NotifyAccess=main
         WatchdogSec=30
         Environment=SERF_RELOAD_SOCKET=%t/serf/reload.sock
+        # A user unit cannot be ordered after the machine's time-sync.target, so this waits while that is pending.
+        ExecStartPre=-/bin/sh -c 'for second in $$(seq 60); do \
+            systemctl list-jobs time-sync.target | grep -q time-sync || break; sleep 1; done'
         ExecStart="%h/.local/bin/serf" agent "-config-dir=%h/.serf"
         ExecReload="%h/.local/bin/serf" reload -rpc-addr=unix://${SERF_RELOAD_SOCKET} -rpc-auth=
         ExecStop=-/bin/sh -c 'systemctl --user is-system-running >"$$RUNTIME_DIRECTORY/manager-state"'

@@ -1,0 +1,47 @@
+using System.IO;
+using Serf.Agent.Configuration;
+using Serf.Agent.Files;
+using Serf.Cluster.Persistence;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Agent.State;
+
+/// <summary>
+/// The ID of the cluster to which a node's stored data belongs (<c>docs/protocol/invites.md#stored-data</c>). The file
+/// is in the event store, so that it moves and goes with that data, or else next to the snapshot.
+/// </summary>
+internal static class ClusterFile
+{
+    public const string Suffix = ".cluster-id";
+    public const int IdSize = 16;
+
+    private static readonly ChecksumFormat _format =
+        new(version: 1, sizeMax: 1024, afterDamage: "The node goes on without the ID of its cluster");
+
+    /// <returns>Empty if the agent stores nothing.</returns>
+    public static string PathOf(AgentConfig config)
+    {
+        if (config.Has(Settings.EventStore))
+        {
+            return Path.Join(config.Get(Settings.EventStore), "cluster-id");
+        }
+
+        return config.Has(Settings.SnapshotPath) ? config.Get(Settings.SnapshotPath) + Suffix : "";
+    }
+
+    /// <summary>For the start of an agent, which logs damage.</summary>
+    /// <inheritdoc cref="Read" path="/returns|/exception"/>
+    public static ByteString Open(AgentConfig config, ILog log) =>
+        PathOf(config) is { Length: > 0 } path ? IdIn(FileAt(path).Open(log)) : default;
+
+    /// <returns>Empty if the file is missing or damaged.</returns>
+    /// <exception cref="SerfException">The file is of a later version, or cannot be read.</exception>
+    public static ByteString Read(string path) => IdIn(FileAt(path).Read());
+
+    public static byte[] ContentOf(ByteString id) => _format.Wrap(id.Span);
+
+    private static StateFile FileAt(string path) => new(StateDirectory.Working, path, _format);
+
+    private static ByteString IdIn(FileContent content) => content.Body.Length == IdSize ? new(content.Body) : default;
+}

@@ -1,0 +1,51 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using Serf.Agent.Configuration;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Setup;
+
+/// <summary><c>-add-handler</c> and <c>-remove-handler</c>, which leave the other handlers alone.</summary>
+/// <param name="removed">Whole handlers, or the part before their <c>=</c>.</param>
+internal sealed class HandlerEdits(List<string> added, List<string> removed)
+{
+    /// <summary>Removes first, so that one command can replace a handler.</summary>
+    /// <param name="own">The settings of the setup's file.</param>
+    /// <param name="others">Those of the operator's files.</param>
+    /// <exception cref="SerfException">A handler to remove is in one of the operator's files.</exception>
+    public void Apply(AgentConfig own, AgentConfig others, TextWriter warnings)
+    {
+        if (added.Count == 0 && removed.Count == 0)
+        {
+            return;
+        }
+
+        List<string> handlers = [.. own.Get(Settings.EventHandlers)];
+        IReadOnlyList<string> foreign = others.Get(Settings.EventHandlers);
+        foreach (string name in removed)
+        {
+            if (foreign.FirstOrDefault(handler => IsNamed(handler, name)) is { } found)
+            {
+                throw new SerfException($"-remove-handler: {GoText.Quote(found)} is in a file of yours"
+                    + $"{others.PlaceOf(Settings.EventHandlers, found)}. Remove it there, and run 'serf reload'. "
+                    + "Nothing was changed");
+            }
+
+            if (!handlers.Exists(handler => IsNamed(handler, name)))
+            {
+                warnings.Write($"Warning: this node has no handler {GoText.Quote(name)}\n");
+            }
+        }
+
+        handlers.RemoveAll(handler => !added.Contains(handler) && removed.Exists(name => IsNamed(handler, name)));
+        handlers.AddRange([.. added.Where(static handler => handler.Length > 0).Except(handlers).Except(foreign)]);
+        own.Remove(Settings.EventHandlers);
+        own.Add(Settings.EventHandlers, handlers);
+    }
+
+    private static bool IsNamed(string handler, string name) =>
+        handler == name || handler.StartsWith(name + "=", StringComparison.Ordinal);
+}

@@ -1,0 +1,63 @@
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Primitives;
+
+namespace Serf.Cli.Setup.Service;
+
+/// <summary>A node whose agent is started by hand, and which <c>serf install</c> therefore cannot restart.</summary>
+internal static class ManualNode
+{
+    /// <summary>For an installation whose service is not running.</summary>
+    /// <returns>The state of such a node; null if the machine has none, or the service can start it.</returns>
+    /// <exception cref="SerfException">Its agent runs another program, so the upgrade is not complete.</exception>
+    public static string? Describe(ServiceInstaller installer, CliContext context)
+    {
+        NodePlace own = installer.Unit.Place;
+        NodePlace?[] places = installer.Unit.IsUser || own.IsSetUp
+            ? [own]
+            : [UserAccounts.PlaceOfCaller(context), NodePlace.Home(context)];
+        foreach (NodePlace? place in places)
+        {
+            if (place is not { IsSetUp: true })
+            {
+                continue;
+            }
+
+            string program = installer.OwnsFiles ? ShellWord.Of(installer.Unit.ProgramPath) : "serf";
+            string start = place == own
+                ? $"run 'systemctl {(own.IsUserUnit ? "--user " : "")}enable --now serf'"
+                : $"run '{program} init -service' as its user, without sudo";
+            if (ProcessAt(place) is not { } process)
+            {
+                return place == own ? null : $"The service does not use the node in {place.ConfigDirectory}, whose "
+                    + $"agent is not running. To start it now and at boot, {start}.";
+            }
+
+            string agent = $"agent of {place.ConfigDirectory}, which this service has not started,";
+            if (process > 0 && ServiceInstaller.IsThisProgram($"/proc/{process}/exe"))
+            {
+                return $"The {agent} runs this program already.";
+            }
+
+            string stop = process > 0 ? $"'kill {process}'" : "SIGTERM";
+            throw new SerfException($"the {agent} still runs the program from before. Stop it with {stop}, remove "
+                + $"whatever starts it, and then {start}");
+        }
+
+        return null;
+    }
+
+    /// <returns>Null if no agent runs, and 0 if its process is unknown.</returns>
+    private static int? ProcessAt(NodePlace place)
+    {
+        try
+        {
+            using RpcClient? agent = LocalAgent.TryConnect(place.RpcAddress, "");
+            return agent is null ? null : LocalAgent.ProcessOf(agent);
+        }
+        catch (RpcClientException)
+        {
+            return 0;
+        }
+    }
+}

@@ -1,0 +1,58 @@
+using System;
+using System.IO;
+using Serf.Blackbox.Harness;
+using Xunit;
+using static Serf.Blackbox.Invites.Machine;
+
+namespace Serf.Blackbox.Invites;
+
+/// <summary>What `join` does with the data that a node has (<c>docs/protocol/invites.md#stored-data</c>).</summary>
+public sealed class StoredDataTests : InviteTest
+{
+    [Fact]
+    public void A_machine_brings_no_kept_version_from_another_cluster()
+    {
+        Machine web1 = First();
+        Machine test = Blank("test");
+        Succeed(test.Init("-event-handler=user:deploy=true"));
+        test.Start().Run("event", "-keep", "deploy", "experiment");
+        test.Kill();
+        string token = web1.Invite();
+        Fail(test.Join(token), "is from another cluster", "The token stays valid");
+        File.Delete(test.Configuration);
+        File.Delete(test.Keyring);
+
+        Assert.Contains("events.other-cluster", Succeed(test.Join(token)), StringComparison.Ordinal);
+
+        test.Start().AwaitAlive(2);
+        Assert.DoesNotContain("deploy", test.Cli("kept").Output, StringComparison.Ordinal);
+        Assert.True(File.Exists(Path.Combine(test.Folder, "events.other-cluster/kept")));
+        Assert.Equal(File.ReadAllBytes(IdOf(web1)), File.ReadAllBytes(IdOf(test)));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_node_that_is_set_up_anew_for_its_own_cluster_keeps_its_data(bool hasId)
+    {
+        Machine web1 = Blank("web1");
+        Succeed(web1.Init());
+        if (!hasId)
+        {
+            File.Delete(IdOf(web1));
+        }
+
+        Machine web2 = Add("web2", web1.Start());
+        web2.Process.Send(Signal.Terminate);
+        web2.Process.WaitForExit(Patience);
+        File.Delete(web2.Configuration);
+        File.Delete(web2.Keyring);
+
+        Succeed(web2.Join(web1.Invite()));
+
+        Assert.True(File.Exists(Path.Combine(web2.Folder, "events/head")));
+        Assert.Equal(hasId, File.Exists(IdOf(web2)));
+    }
+
+    private static string IdOf(Machine machine) => Path.Combine(machine.Folder, "events/cluster-id");
+}
