@@ -15,6 +15,8 @@ public sealed class FullWorldTests
         "agent left", "agent stopped", "machine replaced", "disk filled", "crash in a disk step",
         "machine rebooted", "all machines shut down", "machine retired", "machine renamed",
         "wait on a node that is alone",
+        "clock ahead", "clock behind", "boot with a wrong clock", "clock set back", "clock set forward",
+        "held event ran", "event from a fast clock refused", "signed job beside a wrong clock",
         "event for some nodes", "forged event refused", "report of a replaced event", "retry succeeded",
         "success of an earlier agent reported", "equal jobs", "once: Won", "once: Taken", "once: NoMajority",
         "deploy succeeded", "encode succeeded", "prefetch", "command with files: None", "stopped by anna",

@@ -80,6 +80,9 @@ internal sealed class Machine
     /// <summary>Milliseconds that its clock is ahead.</summary>
     public long Skew { get; set; }
 
+    /// <summary>Further milliseconds that its clock is ahead until it is corrected.</summary>
+    public long ClockError { get; set; }
+
     /// <summary>After a power failure it refuses packets and connections instead of being silent.</summary>
     public bool RefusesWhenDown { get; set; }
 

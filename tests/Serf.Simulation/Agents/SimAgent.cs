@@ -35,7 +35,9 @@ internal sealed class SimAgent : IHandlerLinkHost
     {
         (Machine, _expectsPeers, StartedAt) = (machine, expectsPeers, machine.Cluster.World.Now);
         SignatureDisk signatures = new(this);
-        Gate = new(SimSigner.Verify, new(signatures.Open(), signatures, WallTime), signatures);
+        UsedSignatures used = new(
+            signatures.Open(), signatures, WallTime, runTime: () => SimStore.TimeOf(Now) - SimStore.TimeOf(StartedAt));
+        Gate = new(SimSigner.Verify, used, signatures);
         Results = new AgentResults(this);
         FileHost = machine.Store is null ? null : new SimFileHost(this);
         Host = new SimHost(
@@ -69,7 +71,10 @@ internal sealed class SimAgent : IHandlerLinkHost
 
     public Instant Now => World.Now;
 
-    public long WallTime => SimStore.TimeOf(World.Now) + Machine.Skew;
+    public long WallTime => RightTime + Machine.ClockError;
+
+    /// <summary>What a good clock says, such as that of a signer on another machine.</summary>
+    public long RightTime => SimStore.TimeOf(World.Now) + Machine.Skew;
 
     public Instant StartedAt { get; }
 

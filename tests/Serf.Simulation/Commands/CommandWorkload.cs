@@ -132,6 +132,13 @@ internal sealed class CommandWorkload : Workload
         }
     }
 
+    // Some people sign on the machine itself.
+    private long SignerErrorOn(Machine machine)
+    {
+        bool usesWrongClock = machine.ClockError != 0 && Random.Below(2) == 0;
+        return usesWrongClock ? machine.ClockError : (long)Random.Between(-SkewMax, SkewMax);
+    }
+
     private double AnySpeed() => Random.Below(3) == 0 ? 20_000 : 1e9;
 
     private void WithAnySent(Action<SentCommand> act)
@@ -150,7 +157,7 @@ internal sealed class CommandWorkload : Workload
         send = files is null && Random.Below(4) == 0 ? send with { IsBuild = true } : send with
         {
             Seconds = IsChaotic && Random.Below(10) == 0 ? 60 : send.Seconds,
-            SignedAt = send.SignedAt + (IsChaotic ? (long)Random.Between(-SkewMax, SkewMax) : 0),
+            SignedAt = send.SignedAt + (IsChaotic ? SignerErrorOn(agent.Machine) : 0),
             LifetimeSeconds = Random.Below(4) == 0 ? 2 : 20,
             Nodes = Random.Below(4) == 0 ? Cluster.AnySlots() : [],
             Excluded = Random.Below(4) == 0 ? Cluster.AnySlots() : [],

@@ -1,3 +1,4 @@
+using Serf.Simulation.Checkers;
 using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Events;
@@ -30,6 +31,11 @@ internal static class EventExcuses
     public static readonly Excuse EventBeforeFirstProgress = new(
         nameof(EventBeforeFirstProgress), "docs/event-handlers.md",
         "A new handler receives only the events that arrive from then on.", NewMachines, 0.02);
+
+    /// <summary>The node's clock is wrong, and that of a later event's signer agrees. It counts for each run.</summary>
+    public static readonly Excuse EventBetweenWrongClocks = new(
+        nameof(EventBetweenWrongClocks), "docs/protocol/signatures.md",
+        "a later event waits behind it that is valid by the node's clock", NodeExcuses.Runs, 0.002);
 
     /// <summary>No remaining machine must have it on its disk.</summary>
     public static readonly Excuse EventLostWithSender =

@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Checkers;
@@ -47,7 +48,8 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
     /// <summary>The client is told that the event is sent.</summary>
     public void Accept(SentEvent send, SimAgent agent, EventId id)
     {
-        if (!send.IsForged)
+        // A signature from a clock that is hours ahead is not valid before the world ends.
+        if (!send.IsForged && send.SignerError <= 0)
         {
             List<Machine> debtors = [.. cluster.Present.Where(machine => send.IsFor(machine)
                 && (arrivals.HasJoined(machine) || StatusOf(machine, agent) != MemberStatus.None))];
@@ -134,6 +136,10 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
         host.Require(successes.Exists(other => other.SeenAt > lostAt || IsSynced(other))
             ? $"{run.Handler} runs for {send} again, although it has succeeded"
             : null);
+        host.Require(run.Event.Signature?.SignedAt > run.Agent.WallTime + SignatureGate.LeadMillisecondsMax
+            ? $"{run.Handler} runs for {send}, which is not valid yet"
+            : null);
+        cluster.See("held event ran", run.Event.Admission is { Rejection: not null });
         Excuses.Count(NodeExcuses.Runs);
         if (successes.Count > 0)
         {
@@ -150,10 +156,31 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
             // A handler that is behind may read an event from the store before the node delivers it.
             _received.TryAdd((agent.Machine, send.Number), userEvent.LamportTime);
             _over.Add((agent.Machine, send.Number, handler));
-            cluster.See("forged event refused", outcome.Kind.IsRefusal);
-            agent.Host.Require(
-                outcome.Kind.IsRefusal && !send.IsForged ? $"{send} ends with '{outcome.Failure}'" : null);
+            if (outcome.Kind.IsRefusal)
+            {
+                agent.Host.Require(MayRefuse(agent, send) ? null : $"{send} ends with '{outcome.Failure}'");
+            }
         }
+    }
+
+    private bool MayRefuse(SimAgent agent, SentEvent send)
+    {
+        if (send.IsForged || send.SignerError > 0)
+        {
+            cluster.See(send.IsForged ? "forged event refused" : "event from a fast clock refused");
+            return true;
+        }
+
+        // The node's clock is wrong, and it has got an event whose signer's clock was wrong in the same direction.
+        int direction = Math.Sign(agent.Machine.ClockError);
+        bool isMisled = direction != 0 && Sends.Exists(other => other != send
+            && Math.Sign(other.SignerError) == direction && _received.ContainsKey((agent.Machine, other.Number)));
+        if (isMisled)
+        {
+            Excuses.Use(EventExcuses.EventBetweenWrongClocks);
+        }
+
+        return isMisled;
     }
 
     private static MemberStatus StatusOf(Machine machine, SimAgent agent) =>

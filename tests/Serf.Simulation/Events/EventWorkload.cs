@@ -39,11 +39,13 @@ internal sealed class EventWorkload : Workload
     public override void SendAny(SimAgent agent)
     {
         string name = _names[Random.Below(_names.Length)];
+        bool signsWithWrongClock = name == SentEvent.Signed && agent.Machine.ClockError != 0 && Random.Below(2) == 0;
         SentEvent send = new(_checker.Sends.Count, name)
         {
             Nodes = Random.Below(5) == 0 ? Cluster.AnySlots() : [],
             Role = Random.Below(5) == 0 ? _roles[Random.Below(_roles.Length)] : null,
             IsForged = name == SentEvent.Signed && Random.Below(5) == 0,
+            SignerError = signsWithWrongClock ? agent.Machine.ClockError : 0,
             FailingRuns = Random.Below(3) * 0.2,
         };
         if (!agent.Accepts(send.Target))
@@ -52,7 +54,8 @@ internal sealed class EventWorkload : Workload
         }
 
         _checker.Sends.Add(send);
-        agent.Send(WireNameOf(send, agent.WallTime), send.Payload, name == SentEvent.Coalesced, (id, error) =>
+        ByteString wireName = WireNameOf(send, agent.RightTime + send.SignerError);
+        agent.Send(wireName, send.Payload, name == SentEvent.Coalesced, (id, error) =>
         {
             agent.Note($"has sent {send} as {id}: {error ?? "ok"}");
             if (error is null)

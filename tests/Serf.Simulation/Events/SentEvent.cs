@@ -30,6 +30,9 @@ internal sealed record SentEvent(int Number, string Name) : ISentEvent
     /// <summary>It has no signature, or that of another key, although its name needs one.</summary>
     public bool IsForged { get; init; }
 
+    /// <summary>Milliseconds that the clock of its signer was ahead.</summary>
+    public long SignerError { get; init; }
+
     /// <summary>Probability that a run fails.</summary>
     public double FailingRuns { get; init; }
 

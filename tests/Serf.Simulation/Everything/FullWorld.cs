@@ -18,7 +18,8 @@ namespace Serf.Simulation.Everything;
 
 /// <summary>
 /// The world with everything on: all workloads at once, under all faults, and then in calm. A new workload or fault
-/// needs one line here. Odd seeds have thin and long links. Times are in seconds.
+/// needs one line here. Odd seeds have thin and long links, and every second pair of seeds has wrong clocks. Times are
+/// in seconds.
 /// </summary>
 internal sealed class FullWorld(
     ulong seed, SortedDictionary<string, int> sights, ExcuseTally excuses, bool logs = false)
@@ -47,6 +48,7 @@ internal sealed class FullWorld(
         SimRandom random = new(seed);
         int count = 3 + random.Below(3);
         bool keepsNames = random.Below(3) == 0;
+        bool hasWrongClocks = seed % 4 >= 2;
         SimCluster cluster = new(SimCluster.NewWorld(random.Seed(), count + SpareCount, drawsFaults: true, logs))
         {
             Sights = sights,
@@ -61,6 +63,7 @@ internal sealed class FullWorld(
             new CommandWorkload(cluster) { SkewMax = random.Swarm(1000, 10_000), OutputSizeMax = 20_000 },
             new KeptWorkload(cluster) { IsSigned = random.Below(2) == 0 },
         ];
+        workloads.RemoveAll(workload => hasWrongClocks && workload is KeptWorkload); // Their serials are wall times.
         WaitingClients clients = new(cluster);
         RecoveryChecker recovery = new(cluster);
         cluster.Observers.Add(recovery);
@@ -70,6 +73,11 @@ internal sealed class FullWorld(
             Machine machine = cluster.Add();
             Configure(machine, keepsNames);
             workloads.ForEach(workload => workload.Equip(machine));
+        }
+
+        if (hasWrongClocks)
+        {
+            ClockFaults.Equip(cluster);
         }
 
         cluster.Form(count);
@@ -87,11 +95,17 @@ internal sealed class FullWorld(
         DiskFaults.Begin(cluster);
         MachineFaults.Begin(cluster);
         PlannedShutdowns.Begin(cluster);
+        if (hasWrongClocks)
+        {
+            ClockFaults.Begin(cluster);
+        }
+
         cluster.Run(ChaosSeconds);
 
         cluster.World.Chaos.Skip();
         DiskFaults.End(cluster);
         cluster.RunUntil(() => cluster.CutUntil > cluster.World.Now ? "a link is cut" : null, step: 1);
+        ClockFaults.End(cluster);
         AwaitRest();
         MachineFaults.End(cluster);
         AwaitRest();
@@ -99,6 +113,7 @@ internal sealed class FullWorld(
 
         clients.IsCalm = true;
         clients.AskAgain(count: 5);
+        cluster.Agents.ToList().ForEach(static agent => Scenarios.Require(ClockFaults.ExamineQuery(agent)));
         for (int round = 0; round < 2; round++)
         {
             workloads.ForEach(workload => workload.SendAny(cluster.AnyAgent()!));

@@ -142,6 +142,8 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
             _ => ("disk full", begunAt <= machine.DiskFullUntil),
         };
         cluster.See(sight);
+        cluster.See("signed job beside a wrong clock", invocation is { Lease: not null, Event.Admission: not null }
+            && outcome.IsSuccess && cluster.Agents.Any(static other => other.Machine.ClockError != 0));
         cluster.See("silent source named",
             outcome.Failure?.EndsWith("does not answer over TCP", StringComparison.Ordinal) == true);
         agent.Host.Require(isRight ? null : $"{send} ends with '{outcome.Failure}'");

@@ -22,7 +22,7 @@ internal sealed class FileWorkload : Workload
 
     public FileChecker Checker { get; }
 
-    /// <summary>Deploys need a signature.</summary>
+    /// <summary>Deploys and jobs need a signature.</summary>
     public bool IsSigned { get; init; }
 
     public bool HasJobs { get; init; }
@@ -42,7 +42,7 @@ internal sealed class FileWorkload : Workload
         machine.Handlers.AddRange(
             Enumerable.Range(0, handlerCount).Select(static index => $"user:{FileSend.Deploy}=deploy{index}"));
         machine.Handlers.AddRange(HasJobs ? [$"one:{FileSend.Job}=encode"] : []);
-        machine.SignedNames.AddRange(IsSigned ? [FileSend.Deploy] : []);
+        machine.SignedNames.AddRange(IsSigned ? [FileSend.Deploy, FileSend.Job] : []);
     }
 
     public override void Begin(double pace = 1) => Cluster.Repeat(pace * 0.4, SendAny);
@@ -97,7 +97,7 @@ internal sealed class FileWorkload : Workload
 
             bool isWhole = disk.HasWhole(send.Files, mustBeSynced: true) || disk.IsAlteredByHandler;
             agent.Host.Require(isWhole ? null : $"it confirms the upload of {send} too early");
-            agent.Send(WireNameOf(send, agent.WallTime), send.Payload, send.Coalesces, ended);
+            agent.Send(WireNameOf(send, agent.RightTime), send.Payload, send.Coalesces, ended);
         });
     }
 

@@ -58,8 +58,10 @@ internal static class CommandAdmission
         string? error = TimeError(signature, gate.Used, wallTime);
 
         // The agent before this one may have refused it, and have had no room on the disk to record that.
-        bool isNewAgent = wallTime - gate.Used.OpenedAt < signature.ExpiresAt - signature.SignedAt;
-        bool isOlder = command.Origin.SentAt != 0 && command.Origin.SentAt < gate.Used.OpenedAt;
+        long runTime = gate.Used.RunTimeAt(wallTime);
+        long limit = signature.ExpiresAt - signature.SignedAt;
+        bool isNewAgent = runTime < limit;
+        bool isOlder = command.Origin.SentAt != 0 && command.Origin.SentAt < gate.Used.StartAt(wallTime);
         bool isEarlier = command.LamportTime < contactedAt;
 
         // For an older agent one sign is too weak, because the sender's clock may be behind for good.
@@ -68,7 +70,13 @@ internal static class CommandAdmission
             error = FailureText.PerhapsSignedBeforeStart + ", because it was sent before the agent joined";
         }
 
-        return found with { Rejection = error, Number = gate.Used.AddedCount };
+        return found with
+        {
+            Rejection = error,
+            Number = gate.Used.AddedCount,
+            Validity = found.Validity with { From = Math.Min(found.Validity.From, signature.SignedAt - limit) },
+            RunTimeMax = runTime + signature.ExpiresAt - wallTime,
+        };
     }
 
     /// <summary>The check before the files are fetched.</summary>
@@ -113,7 +121,7 @@ internal static class CommandAdmission
                 : $"not valid yet; by this node's clock it was signed {time} from now";
         }
 
-        if (signature.SignedAt < used.OpenedAt)
+        if (signature.SignedAt < used.StartAt(wallTime))
         {
             return FailureText.SignedBeforeStart;
         }
@@ -123,7 +131,7 @@ internal static class CommandAdmission
             return SignatureGate.FloorErrorOf(used);
         }
 
-        return age < -1000 && wallTime - used.OpenedAt < limit
+        return age < -1000 && used.RunTimeAt(wallTime) < limit
             ? FailureText.PerhapsSignedBeforeStart + ", because the signer's clock is ahead"
             : null;
     }

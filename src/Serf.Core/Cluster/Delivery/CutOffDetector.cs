@@ -15,16 +15,16 @@ internal sealed class CutOffDetector(NodeContext node, IMemberView members)
     // A sender that has just restarted may be faster than the news of its return, and clocks differ a little.
     private static readonly TimeSpan _returnTolerance = TimeSpan.FromSeconds(2);
 
-    // Milliseconds since 1970, because the monotonic clock stands still while the machine is suspended.
+    // By both clocks: the monotonic one stands still while the machine is suspended, and the other may be set back.
     // Null while no answer is expected.
-    private long? _answeredAt = 0;
+    private (long WallTime, Instant At)? _answered = (0, Instant.LongAgo);
     private Instant _silentUntil = Instant.LongAgo;
     private Instant _firstAnswerAt = Instant.Never;
 
     /// <summary>A member has answered a probe of this node.</summary>
     public void OnProbeAnswered(Instant now)
     {
-        (_silentUntil, _answeredAt) = (SilentUntil(now), node.WallTime);
+        (_silentUntil, _answered) = (SilentUntil(now), (node.WallTime, now));
         _firstAnswerAt = Instant.Min(_firstAnswerAt, now);
     }
 
@@ -33,8 +33,13 @@ internal sealed class CutOffDetector(NodeContext node, IMemberView members)
         members.HasOtherAlive && SilentUntil(now) > Instant.Max(since, _firstAnswerAt);
 
     /// <summary>A node whose peers have all left is alone, but not cut off.</summary>
-    public void OnMemberLeft() =>
-        _answeredAt = members.HasOtherAlive || members.Failed.Count > 0 ? _answeredAt : null;
+    public void OnMemberLeft()
+    {
+        if (!members.HasOtherAlive && members.Failed.Count == 0)
+        {
+            _answered = null;
+        }
+    }
 
     public bool WasCutOff(UserEvent command, Instant now)
     {
@@ -43,7 +48,7 @@ internal sealed class CutOffDetector(NodeContext node, IMemberView members)
 
         // Nodes that were cut off together answer each other's probes, and never saw a new sender fail.
         bool WasAway(ClusterMember? sender) =>
-            sender is null || sender.FailedUntil > lateAt || sender.Since > lateAtWallTime;
+            sender is null || sender.FailedUntil > lateAt || sender.ChangedAt > lateAt;
 
         // An exchange of state does not name the sender, so it may be any member.
         return command.Sender != node.Name && now > lateAt && (SilentUntil(now) > lateAt
@@ -58,6 +63,8 @@ internal sealed class CutOffDetector(NodeContext node, IMemberView members)
         SwimOptions options = node.Swim.Options;
         TimeSpan limit = options.ProbeInterval
             + Suspicion.MinTimeout(options.SuspicionMultiplier, node.Swim.AliveCount, options.ProbeInterval);
-        return node.WallTime - _answeredAt > limit.TotalMilliseconds ? now : _silentUntil;
+        bool isSilent = _answered is { } last
+            && (node.WallTime - last.WallTime > limit.TotalMilliseconds || now > last.At + limit);
+        return isSilent ? now : _silentUntil;
     }
 }

@@ -92,7 +92,8 @@ internal sealed class EventDispatcher : NodePart
         else
         {
             // An older event must not run after this one, and undo it.
-            if (userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, Command: null })
+            if (userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, Command: null }
+                or { Delivery: DeliveryKind.Refused, Admission.IsInDoubt: true })
             {
                 _users?.ReleaseBefore(userEvent);
             }

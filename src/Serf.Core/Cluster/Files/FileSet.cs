@@ -51,6 +51,9 @@ internal sealed class FileSet(ByteString id)
     /// <summary>Milliseconds since 1970.</summary>
     public long UsedAt { get; set; }
 
+    /// <summary>The same moment on the monotonic clock, if this agent has used the files.</summary>
+    public Instant TouchedAt { get; set; } = Instant.LongAgo;
+
     /// <summary>The position after the last stored event with these files, until a run has claimed them.</summary>
     public ulong EventEnd { get; set; }
 

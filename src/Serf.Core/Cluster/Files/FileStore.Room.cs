@@ -154,7 +154,10 @@ internal sealed partial class FileStore
     private void Expire(Instant now)
     {
         long oldest = Node.WallTime - (long)host.AgeMax.TotalMilliseconds;
-        Spare(isForRun: false, now).FindAll(set => set.UsedAt < oldest).ForEach(Drop);
+
+        // The monotonic clock must agree, because the wall clock may have been set ahead.
+        Spare(isForRun: false, now).FindAll(set => set.UsedAt < oldest && set.TouchedAt + host.AgeMax <= now)
+            .ForEach(Drop);
         _expiryAt = _sets.Count == 0 ? Instant.Never : now + _expiryInterval;
 
         // Other programs fill the disk too. The newest files stay for members that are down, and for the next batch.

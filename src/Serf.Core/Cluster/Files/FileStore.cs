@@ -51,7 +51,7 @@ internal sealed partial class FileStore(NodeContext node, IFileHost host, Func<H
     public FileSet Use(ByteString id, Instant now)
     {
         FileSet set = _sets[id] = Find(id) ?? new FileSet(id) { IsChecked = true };
-        set.UsedAt = Node.WallTime;
+        (set.UsedAt, set.TouchedAt) = (Node.WallTime, now);
         ScheduleExpiry(now);
         return set;
     }

@@ -352,6 +352,44 @@ internal sealed class HandlerScheduler(
         return RunOutcome.Refused(reason) with { IsFinal = true };
     }
 
+    protected override bool TryHold(HandlerQueue script, HandlerInvocation invocation)
+    {
+        if (invocation is not { Event: UserEvent userEvent, Source: { } source, IsInterrupted: false })
+        {
+            return false;
+        }
+
+        ClockHold hold = new(AgeMax, Host.WallTime);
+        if (source is StoredEventQueue stored)
+        {
+            bool wasHolding = stored.IsInDoubt;
+            if (!stored.TryHold(invocation, hold))
+            {
+                return false;
+            }
+
+            if (!wasHolding)
+            {
+                ReportHold($"Script '{script.Command}' waits with {Describe(invocation)}");
+            }
+
+            Table.Save(stored.Checkpoint);
+            Free(script);
+        }
+        else if (hold.HoldsJob(userEvent, invocation.Lease!))
+        {
+            ReportHold($"Script '{script.Command}' gives back the job {Describe(invocation)}");
+            GiveBack(script, invocation);
+        }
+        else
+        {
+            return false;
+        }
+
+        ActivateNext(script, invocation);
+        return true;
+    }
+
     protected override void Launch(HandlerQueue script, HandlerInvocation invocation)
     {
         if (Kept.Concerns(script, invocation))
@@ -399,6 +437,9 @@ internal sealed class HandlerScheduler(
             StartSynced(script, invocation, SyncOf(script.Stored.Checkpoint));
         }
     }
+
+    private void ReportHold(string action) => Observer.Report(
+        LogLevel.Warn, $"agent: {action}: it is not valid by this node's clock, which may be wrong");
 
     // A method of its own, so that other runs allocate no closure.
     private Action SyncOf(HandlerCheckpoint checkpoint) => () => Table.Sync(checkpoint);

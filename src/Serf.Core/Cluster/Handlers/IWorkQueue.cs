@@ -61,4 +61,7 @@ internal abstract class JobLease(int failureCount)
 {
     /// <summary>Runs that have failed since the job was sent, or since the last requested retry.</summary>
     public int FailureCount { get; } = failureCount;
+
+    /// <summary>The job's age by the monotonic clock; the highest value if only the wall clock can tell.</summary>
+    public TimeSpan Age { get; init; } = TimeSpan.MaxValue;
 }

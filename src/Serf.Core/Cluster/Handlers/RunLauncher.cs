@@ -77,6 +77,9 @@ internal abstract partial class RunLauncher<TScript>(IHandlerObserver observer, 
     /// <summary>The run will not start before the agent exits.</summary>
     protected abstract void GiveBack(TScript script, HandlerInvocation invocation);
 
+    /// <summary>Ends a run without a result if it must wait for the clock. It begins again later.</summary>
+    protected virtual bool TryHold(TScript script, HandlerInvocation invocation) => false;
+
     /// <summary>The failure of a run whose signature cannot be saved.</summary>
     protected virtual string FailureOfSave(string error) => error;
 
@@ -86,6 +89,11 @@ internal abstract partial class RunLauncher<TScript>(IHandlerObserver observer, 
         ChangeCount++;
         ProcessCount += script.ProcessCount;
         (script.Owner, script.RunningInvocation) = (this, invocation);
+        if (TryHold(script, invocation))
+        {
+            return;
+        }
+
         if (invocation.Event is UserEvent { Files: not null } withFiles)
         {
             AwaitFiles(script, invocation, withFiles);
@@ -144,6 +152,12 @@ internal abstract partial class RunLauncher<TScript>(IHandlerObserver observer, 
     /// <returns>False if the program is to run for the event.</returns>
     protected bool TryCompleteWithoutRun(TScript script, HandlerInvocation invocation)
     {
+        // The clock may have been set during a wait for the files or the disk.
+        if (TryHold(script, invocation))
+        {
+            return true;
+        }
+
         RunOutcome? known = invocation switch
         {
             { IsInterrupted: true } => invocation.Source!.InterruptedOutcome,

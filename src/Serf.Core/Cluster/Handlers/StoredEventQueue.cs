@@ -17,6 +17,9 @@ internal sealed class StoredEventQueue : HandlerSource
     // wait.
     private const int RetriesMax = 16;
 
+    // Nothing announces that the wall clock has been set.
+    private const int ClockPollMilliseconds = 2000;
+
     private static readonly TimeSpan _interruptedDelayMax = TimeSpan.FromMinutes(10);
 
     // If the machine has been up for longer than this, an unfinished run did not reboot it.
@@ -31,6 +34,9 @@ internal sealed class StoredEventQueue : HandlerSource
     private readonly List<(HandlerInvocation Invocation, long At)> _retries = [];
     private long _size;
     private long _retryAt;
+
+    // Since when the handler has met only events that are in doubt; null if it has not.
+    private long? _doubtedAt;
 
     // The number of consecutive failures to start a program.
     private int _startErrorCount;
@@ -74,6 +80,12 @@ internal sealed class StoredEventQueue : HandlerSource
 
     /// <summary>An event of a kept rollout waits, with all events after it.</summary>
     public bool HoldsKept { get; set; }
+
+    /// <summary>The handler waits for the clock, or skips the events for which it has waited in vain.</summary>
+    public bool IsInDoubt => _doubtedAt is not null;
+
+    /// <summary>The next events, as far as they are in memory.</summary>
+    public IEnumerable<HandlerInvocation> Waiting => _waiting;
 
     /// <summary>The store has further events that are not in memory.</summary>
     public bool IsBehind { get; private set; }
@@ -262,6 +274,7 @@ internal sealed class StoredEventQueue : HandlerSource
 
         Cursor = _resumed.Count > 0 ? _resumed.Min : Progress.Next;
         IsBehind = Cursor < end;
+        EndDoubtIfIdle();
     }
 
     public override HandlerInvocation Begin()
@@ -287,6 +300,31 @@ internal sealed class StoredEventQueue : HandlerSource
         return found.IsRunning
             ? invocation with { Source = this, Attempt = found.RunCount, IsInterrupted = true }
             : invocation with { Source = this, Attempt = Progress.Begin(position), IsInterrupted = false };
+    }
+
+    /// <summary>Puts back the event of the run that has begun, if it must wait for the clock.</summary>
+    public bool TryHold(HandlerInvocation invocation, ClockHold hold)
+    {
+        UserEvent userEvent = (UserEvent)invocation.Event;
+        if (!hold.Doubts(userEvent) || userEvent.Position < _skippedEnd)
+        {
+            _doubtedAt = null;
+            return false;
+        }
+
+        long now = Host.Now;
+        _doubtedAt ??= now;
+        if (!hold.HoldsStored(userEvent, this, TimeSpan.FromMilliseconds(now - _doubtedAt.Value)))
+        {
+            return false;
+        }
+
+        // The first run that does begin must still be synced.
+        _hasBegun &= !MustSync;
+        _running = null;
+        Progress.Unbegin(userEvent.Position, _interruptedAge);
+        ScheduleRetry(invocation, now + ClockPollMilliseconds, waits: true);
+        return true;
     }
 
     /// <returns>The newest waiting event whose files replace those of this one; null for none.</returns>
@@ -320,6 +358,7 @@ internal sealed class StoredEventQueue : HandlerSource
     {
         long now = Host.Now;
         _running = null;
+        EndDoubtIfIdle();
         ulong position = PositionOf(invocation);
         if (position < _skippedEnd)
         {
@@ -384,6 +423,7 @@ internal sealed class StoredEventQueue : HandlerSource
         _resumed.Clear();
         _size = 0;
         _retryAt = 0;
+        _doubtedAt = null;
         Progress.Reset(next, _running);
         _skippedEnd = next;
         IsOpening = false;
@@ -392,6 +432,14 @@ internal sealed class StoredEventQueue : HandlerSource
         Orphan = null;
         Cursor = next;
         IsBehind = false;
+    }
+
+    private void EndDoubtIfIdle()
+    {
+        if (_waiting.Count == 0 && _running is null && !IsBehind)
+        {
+            _doubtedAt = null;
+        }
     }
 
     private void FallBehind(ulong position)

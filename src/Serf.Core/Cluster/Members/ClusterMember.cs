@@ -117,6 +117,12 @@ internal sealed class ClusterMember(ByteString name)
     /// <summary>When it came back from its last failure; <see cref="Instant.Never"/> until then.</summary>
     public Instant FailedUntil { get; set; } = Instant.LongAgo;
 
+    /// <summary>When it last joined or came back.</summary>
+    public Instant JoinedAt { get; set; } = Instant.LongAgo;
+
+    /// <summary>When it last came or went. Unlike <see cref="Since"/>, it holds after the wall clock is set.</summary>
+    public Instant ChangedAt => Status is MemberStatus.Alive or MemberStatus.Leaving ? JoinedAt : LeaveTime;
+
     /// <inheritdoc cref="MemberInfo.Since"/>
     public long Since { get; private set; }
 

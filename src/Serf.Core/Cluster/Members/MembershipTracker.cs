@@ -58,6 +58,7 @@ internal sealed class MembershipTracker(
         Node.Observer.OnMemberJoined(member.Name);
         Describe(record, member, isKnown ? presentUntil : null);
         record.HasStopped = record.Status == MemberStatus.Leaving && MayReturn(record);
+        record.JoinedAt = now;
         record.Explain(Node.Effects.WallTime, "");
         Announce("EventMemberJoin", SerfEventKind.MemberJoin, record, now);
     }

@@ -248,7 +248,7 @@ internal sealed class PaxosProposer(
         }
 
         return peers.Live.Exists(member => member.Since > (long)set.FoundedAt && peers.StatusOf(member.Name) is null
-            && Node.WallTime < member.Since + peers.PatienceWith(member.Name).TotalMilliseconds);
+            && Node.Swim.Now < member.JoinedAt + peers.PatienceWith(member.Name));
     }
 
     // A voter may have accepted a call that has lost. That call's release says nothing about the winner.

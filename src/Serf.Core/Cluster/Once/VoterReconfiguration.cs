@@ -120,7 +120,7 @@ internal sealed class VoterReconfiguration(
     {
         ClusterMember? fit = candidates.Find(member => peers.RecentStatusOf(member.Name, now) is { } status
             && status.Has(VoterTraits.Fit) && status.Set?.Lineage == set.Lineage
-            && !IsRenamed(member, status.Id, set, now));
+            && !IsRenamed(member, status.Id, set));
         if (fit is not null && !roster.IsFull)
         {
             return new Voter(fit.Name, peers.StatusOf(fit.Name)!.Id);
@@ -156,12 +156,9 @@ internal sealed class VoterReconfiguration(
 
     // Its former name must go first. With both in the set, a majority would be harder to reach. The original of a
     // clone still answers after the clone has joined.
-    private bool IsRenamed(ClusterMember member, ulong id, VoterSet set, Instant now)
-    {
-        Instant joinedAt = now + -TimeSpan.FromMilliseconds(Math.Max(Node.WallTime - member.Since, 0));
-        return Array.Exists(set.Voters, voter => voter.Id == id && voter.Name != Node.Name
-            && peers.StatusOf(voter.Name, joinedAt + peers.StatusLifetimeOf(voter.Name)) is null);
-    }
+    private bool IsRenamed(ClusterMember member, ulong id, VoterSet set) =>
+        Array.Exists(set.Voters, voter => voter.Id == id && voter.Name != Node.Name
+            && peers.StatusOf(voter.Name, member.JoinedAt + peers.StatusLifetimeOf(voter.Name)) is null);
 
     // A leaving voter still votes, and may be needed for the other changes.
     private Voter? ChooseWithoutAdding(VoterSet set, List<Voter> improvements, Instant now)

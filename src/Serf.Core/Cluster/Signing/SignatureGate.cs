@@ -14,9 +14,19 @@ internal delegate bool ProofCheck(
 /// <summary>This node's decision about an event, a query or a retry whose name needs a signature.</summary>
 /// <param name="Signer">Null if there is no valid signature. A replay has one.</param>
 /// <param name="Rejection">Null, or the reason why no handler may run.</param>
-/// <param name="ExpiresAt">No run begins after this time, in milliseconds since 1970.</param>
+/// <param name="Validity">No run begins outside it.</param>
 /// <param name="Number">Handlers wait until <see cref="ISignatureFile.SavedCount"/> has reached it.</param>
-internal sealed record Admission(Signer? Signer, string? Rejection, long ExpiresAt = 0, long Number = 0);
+internal sealed record Admission(Signer? Signer, string? Rejection, Validity Validity = default, long Number = 0)
+{
+    /// <summary>
+    /// Only this node's clock speaks for the rejection. The signature is recorded, and a handler may run once the
+    /// clock is within <see cref="Validity"/>. Until then the event replaces no other, and no client gets it.
+    /// </summary>
+    public bool IsInDoubt { get; init; }
+
+    /// <summary>No command starts after this <see cref="UsedSignatures.RunTimeAt"/>, whatever the clock says.</summary>
+    public long RunTimeMax { get; init; } = long.MaxValue;
+}
 
 /// <summary>
 /// Decides whether handlers may run for a name in <see cref="Signers"/> (<c>docs/security.md#signed-events</c>).
@@ -38,6 +48,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     public const long LeadMillisecondsMax = 10 * 60 * 1000;
 
     private const string Expired = "the signature has expired";
+    private const string Early = "the signer's clock is more than 10 minutes ahead of this node's";
 
     private volatile Signers _signers = Signers.None;
 
@@ -81,7 +92,8 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         }
 
         // The key may have been added since the refusal, or the clock may have caught up.
-        if (job.Admission is null || (retry.Number != 0 && job.Admission.Rejection is not null))
+        if (job.Admission is null or { Rejection: Early or Expired }
+            || (retry.Number != 0 && job.Admission.Rejection is not null))
         {
             ulong place = job.Position == EventStore.NoPosition ? JobPlaceOf(job) : PlaceOf(job);
             job.Admission = Admit(signers, job.Signature, job.Content, place, wallTime);
@@ -129,7 +141,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     private Admission Recall(List<Signer> signers, UserEvent userEvent, long wallTime)
     {
         Admission found = Verify(signers, userEvent.Signature, userEvent.Content);
-        return found.Rejection is not null || found.ExpiresAt == long.MaxValue ? found
+        return found.Rejection is not null || found.Validity == Validity.Always ? found
             : used.Find(userEvent.Signature!) is not { } first
                 ? found with { Rejection = TimeError(userEvent.Signature!, wallTime) }
             : first == PlaceOf(userEvent) ? found
@@ -158,7 +170,9 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     /// <inheritdoc cref="RejectionOf(HandlerInvocation, long)"/>
     public string? RejectionOfCommand(UserEvent command, long wallTime) =>
-        RejectionOf(command.Admission, _signers.OfCommands, wallTime);
+        command.Admission is { Rejection: null } admission && used.RunTimeAt(wallTime) > admission.RunTimeMax
+            ? Expired
+            : RejectionOf(command.Admission, _signers.OfCommands, wallTime);
 
     /// <summary>
     /// A signature of the run is not on the disk yet. After a crash, a replay would run again. May be called
@@ -180,12 +194,37 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             ? JobPlaceOf(userEvent)
             : userEvent.Position;
 
-    private static string? RejectionOf(Admission? admission, List<Signer>? signers, long wallTime) =>
-        admission is null ? (signers is null ? null : "it arrived before this name needed a signature")
-        : admission.Rejection ?? (wallTime > admission.ExpiresAt ? Expired
-            : signers?.Exists(signer => signer.Key == admission.Signer!.Key) == false
+    private static string? RejectionOf(Admission? admission, List<Signer>? signers, long wallTime)
+    {
+        if (admission is null)
+        {
+            return signers is null ? null : "it arrived before this name needed a signature";
+        }
+
+        if (admission is { Rejection: not null, IsInDoubt: false })
+        {
+            return admission.Rejection;
+        }
+
+        if (ClockError(admission.Validity, wallTime) is { } error)
+        {
+            return error;
+        }
+
+        return signers?.Exists(signer => signer.Key == admission.Signer!.Key) == false
             ? $"the key of {admission.Signer!.Name} was removed"
-            : null);
+            : null;
+    }
+
+    private static string? ClockError(Validity validity, long wallTime)
+    {
+        if (wallTime > validity.Until)
+        {
+            return Expired;
+        }
+
+        return validity.IsEarlyAt(wallTime) ? Early : null;
+    }
 
     private Admission Admit(
         List<Signer> signers, Signature? signature, in SignedContent content, ulong position, long wallTime)
@@ -196,17 +235,35 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             return found;
         }
 
-        // Only the store delivers the same event twice: each handler reads it from the store after a restart.
-        ulong? first = used.Find(signature!);
-        string? rejection = first is null ? TimeError(signature!, wallTime)
-            : first == position && position != EventStore.NoPosition ? null
-            : Replayed;
-        if (first is null && rejection is null)
+        if (used.Find(signature!) is not { } first)
         {
-            used.Add(signature!, position, wallTime);
+            return AdmitNew(found, signature!, position, wallTime);
         }
 
-        return found with { Rejection = rejection, Number = rejection is null ? used.AddedCount : 0 };
+        // Only the store delivers the same event twice: each handler reads it from the store after a restart.
+        if (first != position || position == EventStore.NoPosition)
+        {
+            return found with { Rejection = Replayed };
+        }
+
+        string? doubt = used.WasInDoubt(signature!) ? ClockError(found.Validity, wallTime) : null;
+        return found with { Rejection = doubt, IsInDoubt = doubt is not null, Number = used.AddedCount };
+    }
+
+    private Admission AdmitNew(Admission found, Signature signature, ulong position, long wallTime)
+    {
+        string? rejection = TimeError(signature, wallTime);
+
+        // Only a stored event or a job can wait, and only if the node knows that it has never run.
+        bool isInDoubt = position != EventStore.NoPosition && found.Validity.IsInDoubtAt(wallTime)
+            && used.WouldRemember(signature);
+        if (rejection is not null && !isInDoubt)
+        {
+            return found with { Rejection = rejection };
+        }
+
+        used.Add(signature, position, wallTime, isInDoubt);
+        return found with { Rejection = rejection, IsInDoubt = isInDoubt, Number = used.AddedCount };
     }
 
     private Admission VerifyCommand(Signature? signature, in SignedContent content) =>
@@ -214,13 +271,22 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             ? Verify(signers, signature, content, "the key is not in run_signers")
             : new(null, NoCommands);
 
-    private string? TimeError(Signature signature, long wallTime) =>
-        wallTime > signature.ExpiresAt ? Expired
-        : signature.SignedAt > wallTime + LeadMillisecondsMax
-            ? "the signer's clock is more than 10 minutes ahead of this node's"
-        : signature.SignedAt >= used.FloorAt(wallTime) ? null
-        : file is null ? "it was signed before the start of this agent, which has no event store or snapshot"
-        : FloorErrorOf(used);
+    private string? TimeError(Signature signature, long wallTime)
+    {
+        if (ClockError(Validity.Of(signature), wallTime) is { } error)
+        {
+            return error;
+        }
+
+        if (signature.SignedAt >= used.FloorAt(wallTime))
+        {
+            return null;
+        }
+
+        return file is null
+            ? "it was signed before the start of this agent, which has no event store or snapshot"
+            : FloorErrorOf(used);
+    }
 
     private Admission Verify(
         List<Signer> signers, Signature? signature, in SignedContent content,
@@ -237,7 +303,8 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             {
                 if (check(signer.Key.Span, signature.Message(content), signature.Proof))
                 {
-                    return new(signer, null, content.Kind == SignedKind.Record ? long.MaxValue : signature.ExpiresAt);
+                    bool isRecord = content.Kind == SignedKind.Record;
+                    return new(signer, null, isRecord ? Validity.Always : Validity.Of(signature));
                 }
 
                 rejection = "the signature is not valid";

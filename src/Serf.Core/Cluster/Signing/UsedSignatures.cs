@@ -37,7 +37,11 @@ internal sealed class UsedSignatures
     // The fingerprint of a record that stands for those that were lost. It is the text "damaged\n".
     private const ulong LossMark = 0x0A64_6567_616D_6164;
 
+    // In a position: the event was in doubt when it came. Releases before 1.20 therefore take it for a replay.
+    private const ulong DoubtBit = 1UL << 62;
+
     private readonly Dictionary<ulong, Use> _uses = [];
+    private readonly long _openedAt;
     private readonly Func<long>? _runTime;
     private readonly ISignatureFile? _file;
     private readonly int _countMax;
@@ -46,14 +50,19 @@ internal sealed class UsedSignatures
     private int _tidyCount;
     private long _floor;
 
+    // The floor with which this agent has ended its recovery; 0 for none.
+    private long _recoveredFloor;
+
     /// <param name="content">See <see cref="SignatureFormat"/>.</param>
     /// <param name="file">Null if the node has no disk. Earlier signatures are then unknown.</param>
-    /// <param name="runTime">Returns the milliseconds since this call. Null if the wall clock never jumps.</param>
+    /// <param name="runTime">
+    /// Returns the milliseconds since this call, on any thread. Null if the wall clock never jumps.
+    /// </param>
     public UsedSignatures(
         FileContent content, ISignatureFile? file, long wallTime, int countMax = Limits.UsedSignatureCountMax,
         Func<long>? runTime = null)
     {
-        (_file, _countMax, OpenedAt, _runTime) = (file, countMax, wallTime, runTime);
+        (_file, _countMax, _openedAt, _runTime) = (file, countMax, wallTime, runTime);
         VarintReader parts = new(content.Body);
         _floor = (long)parts.Fixed(sizeof(ulong));
         while (parts.Rest.Length >= RecordSize)
@@ -68,7 +77,7 @@ internal sealed class UsedSignatures
         bool isFromOtherClock = _floor > wallTime + SignatureGate.LeadMillisecondsMax;
         if (file is null)
         {
-            _floor = wallTime;
+            _floor = 0;
         }
         else if (content.IsDamaged || isMarked || isFromOtherClock)
         {
@@ -77,9 +86,6 @@ internal sealed class UsedSignatures
             Rewrite(wallTime);
         }
     }
-
-    /// <summary>When the agent started, in milliseconds since 1970.</summary>
-    public long OpenedAt { get; }
 
     /// <summary>
     /// Signatures were lost, and only this node's clock says when. That clock may be wrong, so the floor follows it,
@@ -90,17 +96,37 @@ internal sealed class UsedSignatures
     /// <summary>The number that the file has given to the last signature; 0 for none.</summary>
     public long AddedCount { get; private set; }
 
+    // The floor that the file holds, unless the node is recovering.
+    private long FixedFloor => Math.Max(_floor, _recoveredFloor);
+
+    /// <summary>The milliseconds for which the agent has run. May be called from any thread.</summary>
+    public long RunTimeAt(long wallTime) => _runTime?.Invoke() ?? (wallTime - _openedAt);
+
+    /// <summary>When the agent started, by what the wall clock says now. That clock may have been set since.</summary>
+    public long StartAt(long wallTime) => wallTime - RunTimeAt(wallTime);
+
+    /// <summary>No use of the signature can have been lost, whatever this node's clock should say.</summary>
+    public bool WouldRemember(Signature signature) =>
+        _file is not null && !IsRecovering && signature.SignedAt >= FixedFloor;
+
     /// <summary>Signatures from before this time may have been used and forgotten.</summary>
     public long FloorAt(long wallTime)
     {
-        if (!IsRecovering)
+        if (_file is null)
+        {
+            return Math.Max(_floor, StartAt(wallTime));
+        }
+
+        if (!IsRecovering && _recoveredFloor == 0)
         {
             return _floor;
         }
 
         // A lost signature may be from a signer whose clock is ahead.
-        long startedAt = _runTime is null ? OpenedAt : wallTime - _runTime();
-        return Math.Max(_floor, startedAt + SignatureGate.LeadMillisecondsMax);
+        long lostUntil = StartAt(wallTime) + SignatureGate.LeadMillisecondsMax;
+
+        // The clocks that have ended the recovery may both have been ahead.
+        return Math.Max(_floor, IsRecovering ? lostUntil : Math.Min(lostUntil, _recoveredFloor));
     }
 
     /// <returns>
@@ -109,16 +135,24 @@ internal sealed class UsedSignatures
     public ulong? Find(Signature signature) =>
         _uses.TryGetValue(signature.Fingerprint, out Use? use) ? use.Position : null;
 
+    /// <summary>The signature was recorded without a verdict about its time.</summary>
+    public bool WasInDoubt(Signature signature) =>
+        _uses.TryGetValue(signature.Fingerprint, out Use? use) && use.WasInDoubt;
+
     /// <param name="position">The position of the event, or <see cref="Store.EventStore.NoPosition"/>.</param>
-    public void Add(Signature signature, ulong position, long wallTime)
+    public void Add(Signature signature, ulong position, long wallTime, bool isInDoubt = false)
     {
-        Use use = new(signature.Fingerprint, position, signature.SignedAt, signature.ExpiresAt);
+        ulong place = isInDoubt ? position | DoubtBit : position;
+        Use use = new(signature.Fingerprint, place, signature.SignedAt, signature.ExpiresAt)
+        {
+            KnownSince = RunTimeAt(wallTime),
+        };
         _uses.Add(use.Fingerprint, use);
         long floor = FloorAt(wallTime);
         if (IsRecovering && use.SignedAt >= floor && use.SignedAt <= wallTime + SignatureGate.LeadMillisecondsMax)
         {
             IsRecovering = false;
-            _floor = floor;
+            _recoveredFloor = floor;
             Rewrite(wallTime);
             return;
         }
@@ -136,7 +170,8 @@ internal sealed class UsedSignatures
 
     private void Rewrite(long wallTime)
     {
-        List<Use> kept = _uses.Values.Where(use => use.ExpiresAt + GraceMilliseconds > wallTime).ToList();
+        long runTime = RunTimeAt(wallTime);
+        List<Use> kept = _uses.Values.Where(use => !use.IsObsolete(wallTime, runTime)).ToList();
         kept.Sort(static (one, other) => one.SignedAt != other.SignedAt
             ? one.SignedAt.CompareTo(other.SignedAt)
             : one.Fingerprint.CompareTo(other.Fingerprint));
@@ -150,10 +185,10 @@ internal sealed class UsedSignatures
         _tidyCount = Math.Min(Math.Max(2 * kept.Count, CountMin), _countMax);
         _uses.Clear();
         using ByteBuffer output = new();
-        Varint.WriteFixed((ulong)FloorAt(wallTime), sizeof(ulong), output);
+        Varint.WriteFixed((ulong)(IsRecovering ? FloorAt(wallTime) : FixedFloor), sizeof(ulong), output);
         if (IsRecovering)
         {
-            new Use(LossMark, position: 0, signedAt: 0, expiresAt: 0).Write(output);
+            new Use(LossMark, place: 0, signedAt: 0, expiresAt: 0).Write(output);
         }
 
         foreach (Use use in kept)
@@ -165,20 +200,29 @@ internal sealed class UsedSignatures
         AddedCount = _file?.Add(output.Written, replaces: true) ?? 0;
     }
 
-    private sealed class Use(ulong fingerprint, ulong position, long signedAt, long expiresAt)
+    private sealed class Use(ulong fingerprint, ulong place, long signedAt, long expiresAt)
     {
         public ulong Fingerprint => fingerprint;
 
-        public ulong Position => position;
+        public ulong Position => WasInDoubt ? place & ~DoubtBit : place;
+
+        public bool WasInDoubt => place != Store.EventStore.NoPosition && (place & DoubtBit) != 0;
 
         public long SignedAt => signedAt;
 
         public long ExpiresAt => expiresAt;
 
+        /// <summary>The agent's run time when it got the signature; 0 if an earlier agent did.</summary>
+        public long KnownSince { get; init; }
+
+        // The monotonic clock must agree, because a wall clock that is ahead will be set back.
+        public bool IsObsolete(long wallTime, long runTime) => expiresAt + GraceMilliseconds <= wallTime
+            && runTime - KnownSince >= expiresAt - signedAt + SignatureGate.LeadMillisecondsMax;
+
         public void Write(ByteBuffer output)
         {
             Varint.WriteFixed(fingerprint, sizeof(ulong), output);
-            Varint.WriteFixed(position, sizeof(ulong), output);
+            Varint.WriteFixed(place, sizeof(ulong), output);
             Varint.WriteFixed((ulong)signedAt, sizeof(ulong), output);
             Varint.WriteFixed((ulong)expiresAt, sizeof(ulong), output);
         }

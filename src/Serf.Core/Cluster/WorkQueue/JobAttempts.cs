@@ -264,7 +264,7 @@ internal sealed class JobAttempts(
         return new HandlerInvocation(job.Event, Node.Name, Node.Tags)
         {
             Attempt = last.RunCount + 1,
-            Lease = new HeldLease(job, last.FailureCount),
+            Lease = new HeldLease(job, last.FailureCount) { Age = JobDoubt.AgeOf(job, now) },
             Retry = Node.Effects.Gate?.AdmitJob(job.Event, last.Retry, Node.Effects.WallTime),
         };
     }

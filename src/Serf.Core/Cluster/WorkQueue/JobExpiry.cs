@@ -42,7 +42,7 @@ internal sealed class JobExpiry(
             bool isOld = job.CameAt + TimeSpan.FromSeconds(job.Event.Origin.Lifetime) <= now;
             bool isWaiting = peers.PhaseOf(job) == JobPhase.Waiting && grantor.HolderOf(job.Id, now) is null;
             bool mayEnd = !job.Queue.IsDeclared || job.CameAt >= takesFrom;
-            if (isOld && isWaiting && mayEnd)
+            if (isOld && isWaiting && mayEnd && !JobDoubt.Exists(job, Node, now))
             {
                 expired.Add(job);
             }

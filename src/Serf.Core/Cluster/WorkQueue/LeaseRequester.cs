@@ -520,6 +520,11 @@ internal sealed class LeaseRequester(
             return false;
         }
 
+        if (JobDoubt.Exists(job, Node, now))
+        {
+            return false;
+        }
+
         // A job must not be given up for a crash that its neighbour has caused.
         if (IsOnLastAttempt(job) && HasLastAttempt())
         {

@@ -42,7 +42,9 @@ internal static class WorkerLine
                 break;
         }
 
-        WriteSigner(invocation.Event.Admission, json);
+        // An event that has waited for the clock is valid by the time of its run.
+        Admission? admission = invocation.Event.Admission;
+        WriteSigner(admission is { IsInDoubt: true } ? admission with { Rejection = null } : admission, json);
         _ = invocation.Retry?.Signer is { } retrier ? json.Text("retry_signer"u8, retrier.Name) : json;
         json.EndObject();
     }

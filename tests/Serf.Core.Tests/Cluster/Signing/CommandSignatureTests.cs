@@ -56,6 +56,31 @@ public sealed class CommandSignatureTests : ISignatureFile
     public void An_agent_refuses_what_was_signed_before_its_start() =>
         Assert.Equal("it was signed before this agent started", CommandAdmission.UseSignature(Open(SignedAt + 1), Event(), SignedAt + 2).Rejection);
 
+    [Theory]
+    [InlineData(7_200_000, 2000, null)]
+    [InlineData(7_200_000, 500, "it was signed before this agent started")]
+    [InlineData(-7_200_000, 500, "it was signed before this agent started")]
+    public void The_start_does_not_depend_on_the_clock_at_that_time(long clockError, long runTime, string? rejection)
+    {
+        SignatureGate gate = Open(SignedAt + 1000 - runTime + clockError, () => runTime);
+
+        Assert.Equal(rejection, CommandAdmission.UseSignature(gate, Event(), SignedAt + 1000).Rejection);
+    }
+
+    [Fact]
+    public void A_clock_that_is_set_back_gives_a_waiting_command_no_more_time()
+    {
+        long runTime = SignedAt - Start;
+        SignatureGate gate = Open(Start, () => runTime);
+        UserEvent command = Event();
+        command.Admission = CommandAdmission.UseSignature(gate, command, SignedAt);
+
+        runTime += 60_000;
+        Assert.Null(gate.RejectionOfCommand(command, SignedAt));
+        runTime++;
+        Assert.Equal("the signature has expired", gate.RejectionOfCommand(command, SignedAt));
+    }
+
     [Fact]
     public void A_new_agent_refuses_what_is_signed_ahead_of_its_clock() => Assert.StartsWith(
         "it may have been signed before", CommandAdmission.UseSignature(Open(SignedAt - 45_000), Event(), SignedAt - 44_000).Rejection, StringComparison.Ordinal);
@@ -178,5 +203,6 @@ public sealed class CommandSignatureTests : ISignatureFile
 
     private static UserEvent Event(ByteString? wireName = null) => new(1, wireName ?? _command.WireName, _command.Payload, false) { Position = 5 };
 
-    private SignatureGate Open(long wallTime) => new(SimSigner.Verify, new(new FileContent(_file), this, wallTime), this) { Signers = new([]) { OfCommands = _anna } };
+    private SignatureGate Open(long wallTime, Func<long>? runTime = null) =>
+        new(SimSigner.Verify, new(new FileContent(_file), this, wallTime, runTime: runTime), this) { Signers = new([]) { OfCommands = _anna } };
 }

@@ -172,6 +172,78 @@ public sealed class SignatureGateTests : ISignatureFile
         Assert.Equal("the key of anna was removed", _gate.RejectionOf(run, Start));
     }
 
+    [Theory]
+    [InlineData(-60)]
+    [InlineData(9 * 24 * 60)]
+    public void A_stored_event_that_came_at_a_wrong_clock_may_run_when_the_clock_is_right(int minutesAhead)
+    {
+        long wrongTime = Start + (minutesAhead * Minute);
+        UserEvent userEvent = Event("deploy", position: 5);
+        HandlerInvocation run = new(userEvent, default, Tags.Empty);
+        for (int life = 0; life < 2; life++)
+        {
+            _gate = Open(new FileContent(_file), wrongTime);
+            userEvent.Admission = _gate.Admit(userEvent, wrongTime);
+
+            Assert.True(userEvent.Admission is { IsInDoubt: true, Rejection: not null });
+            Assert.NotNull(_gate.RejectionOf(run, wrongTime));
+            Assert.Null(_gate.RejectionOf(run, Start));
+        }
+
+        userEvent.Position = 6;
+        Assert.True(_gate.Admit(userEvent, wrongTime) is { IsInDoubt: false, Rejection: SignatureGate.Replayed });
+    }
+
+    [Fact]
+    public void An_event_whose_signature_may_have_been_lost_does_not_wait_for_the_clock()
+    {
+        _gate = Open(FileContent.Lost, Start - (60 * Minute));
+
+        Assert.True(_gate.Admit(Event("deploy", position: 5), Start - (60 * Minute)) is { IsInDoubt: false, Rejection: not null });
+    }
+
+    [Fact]
+    public void A_signature_is_forgotten_only_when_the_monotonic_clock_agrees_that_it_has_expired()
+    {
+        const long Month = 30 * 24 * 60 * Minute;
+        UserEvent used = Event("deploy");
+        Assert.Null(_gate.Admit(used, Start)!.Rejection);
+        _microseconds = Month * 1000;
+
+        // The first signature of an agent rewrites the file.
+        _gate = Open(new FileContent(_file), Start + Month);
+        Assert.Null(_gate.Admit(Event("deploy"), Start + Month)!.Rejection);
+        Assert.Equal(SignatureGate.Replayed, _gate.Admit(used, Start)!.Rejection);
+
+        _gate = Open();
+        _runTime = Month;
+        Assert.Null(_gate.Admit(Event("deploy"), Start + Month)!.Rejection);
+        Assert.Null(_gate.Used.Find(used.Signature!));
+    }
+
+    [Fact]
+    public void A_floor_that_two_fast_clocks_have_agreed_on_follows_the_correction()
+    {
+        const long Error = 120 * Minute;
+        _gate = Open(FileContent.Lost, Start + Error);
+        _runTime = 10 * Minute;
+        _microseconds = (Error + _runTime) * 1000;
+        Assert.Null(_gate.Admit(Event("deploy"), Start + Error + _runTime)!.Rejection);
+
+        _microseconds = 0;
+        Assert.NotNull(_gate.Admit(Event("deploy"), Start + _runTime)!.Rejection);
+        _microseconds = _runTime * 1000;
+        Assert.Null(_gate.Admit(Event("deploy"), Start + _runTime)!.Rejection);
+    }
+
+    [Fact]
+    public void Without_a_disk_the_floor_is_the_start_by_the_corrected_clock()
+    {
+        UsedSignatures used = new(FileContent.Missing, null, Start + (120 * Minute), runTime: () => Minute);
+
+        Assert.Equal(Start, used.FloorAt(Start + Minute));
+    }
+
     [Fact]
     public void A_file_of_version_1_opens()
     {

@@ -1,0 +1,86 @@
+using System;
+using Serf.Cluster.Signing;
+
+namespace Serf.Cluster.Handlers;
+
+/// <summary>
+/// Decides whether a run waits because this node's clock may be wrong
+/// (<c>docs/protocol/signatures.md#wrong-clocks</c>). A run that does not wait still gets all checks.
+/// </summary>
+/// <param name="ageMax">No run begins for an older event; zero for no limit.</param>
+/// <param name="wallTime">Milliseconds since 1970.</param>
+internal readonly struct ClockHold(TimeSpan ageMax, long wallTime)
+{
+    // Either this node's clock or the signer's is wrong, and somebody may have to set it.
+    private static readonly TimeSpan _earlyMax = TimeSpan.FromHours(1);
+
+    // Most such events have truly expired. This is enough for a clock that is set over the network after a boot.
+    private static readonly TimeSpan _lateMax = TimeSpan.FromMinutes(10);
+
+    // Another machine's clock, or a backlog of expired events, must not hold up the events that can run.
+    private static readonly TimeSpan _blockingMax = TimeSpan.FromSeconds(20);
+
+    public bool Doubts(UserEvent userEvent) => ValidityOf(userEvent).IsInDoubtAt(wallTime);
+
+    /// <summary>Whether a job goes back to the other workers.</summary>
+    public bool HoldsJob(UserEvent job, JobLease lease)
+    {
+        Validity validity = ValidityOf(job);
+        if (validity.IsLongOverAt(wallTime))
+        {
+            return lease.Age.TotalMilliseconds < validity.Until - job.SentAt;
+        }
+
+        return validity.IsEarlyAt(wallTime);
+    }
+
+    /// <summary>Whether a stored event that is in doubt goes on waiting, with the handler's later events.</summary>
+    /// <param name="heldFor">How long the handler has been waiting for the clock.</param>
+    public bool HoldsStored(UserEvent userEvent, StoredEventQueue queue, TimeSpan heldFor)
+    {
+        bool isEarly = ValidityOf(userEvent).IsEarlyAt(wallTime);
+        if (heldFor >= (isEarly ? _earlyMax : _lateMax))
+        {
+            return false;
+        }
+
+        if (heldFor < _blockingMax)
+        {
+            return true;
+        }
+
+        // After a long downtime, valid events follow the expired ones that fill the memory.
+        if (!isEarly && queue.IsBehind)
+        {
+            return false;
+        }
+
+        foreach (HandlerInvocation later in queue.Waiting)
+        {
+            if (IsValid((UserEvent)later.Event))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    // The time of an unsigned event says as much about the clocks as that of a signed one.
+    private bool IsValid(UserEvent later) => later.Admission is not { Rejection: not null, IsInDoubt: false }
+        && !Doubts(later) && later.SentAt <= wallTime + SignatureGate.LeadMillisecondsMax;
+
+    private Validity ValidityOf(UserEvent userEvent)
+    {
+        // No clock helps an event that is refused for another reason. The table of kept events brings its own again.
+        if (userEvent is { Admission: { Rejection: not null, IsInDoubt: false } } or { Keep: not null })
+        {
+            return Validity.Always;
+        }
+
+        Validity validity = (userEvent.Admission?.Validity ?? Validity.Always).EndingBy(userEvent.ExpiresAt);
+        return ageMax > TimeSpan.Zero && userEvent.SentAt != 0
+            ? validity.EndingBy(userEvent.SentAt + (long)ageMax.TotalMilliseconds)
+            : validity;
+    }
+}

@@ -1,0 +1,55 @@
+using System;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Tells which jobs this node leaves alone, because its clock may be wrong (<c>docs/protocol/queue.md#expiry</c>).
+/// It verifies no signature: a job is checked when it is taken.
+/// </summary>
+internal static class JobDoubt
+{
+    // A job that has truly expired must end, also if the nodes restart more often than its time limit.
+    private static readonly TimeSpan _lateMax = TimeSpan.FromHours(1);
+
+    public static bool Exists(Job job, NodeContext node, Instant now)
+    {
+        if (job.Event.Signature is null && job.ExpiresAt == long.MaxValue)
+        {
+            return false;
+        }
+
+        long wallTime = node.WallTime;
+        Validity validity = Validity.Always.EndingBy(job.ExpiresAt);
+        TimeSpan lifetime = TimeSpan.FromSeconds(job.Event.Origin.Lifetime);
+        if (job.Event.Signature is { } signature && node.Effects.Gate?.Signers.Of(job.Event.Name) is not null)
+        {
+            validity = Validity.Of(signature);
+            lifetime = TimeSpan.FromMilliseconds(signature.ExpiresAt - signature.SignedAt);
+            if (job.State.Retry.Signature is { } retry && Validity.Of(retry).IsEarlyAt(wallTime))
+            {
+                return true;
+            }
+        }
+
+        if (!validity.IsLongOverAt(wallTime))
+        {
+            job.LateSince = Instant.Never;
+            return validity.IsEarlyAt(wallTime);
+        }
+
+        job.LateSince = Instant.Min(job.LateSince, now);
+
+        // The job has expired for certain once this agent has had it for all of its lifetime.
+        Instant knownSince = job.AddedAt == Instant.LongAgo ? job.LateSince : job.AddedAt;
+        return now < knownSince + lifetime && now < job.LateSince + _lateMax;
+    }
+
+    /// <returns>See <see cref="Handlers.JobLease.Age"/>.</returns>
+    public static TimeSpan AgeOf(Job job, Instant now)
+    {
+        bool isDoubtOver = job.LateSince != Instant.Never;
+        return isDoubtOver || job.CameAt == Instant.LongAgo ? TimeSpan.MaxValue : now - job.CameAt;
+    }
+}
