@@ -158,16 +158,23 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
             _over.Add((agent.Machine, send.Number, handler));
             if (outcome.Kind.IsRefusal)
             {
-                agent.Host.Require(MayRefuse(agent, send) ? null : $"{send} ends with '{outcome.Failure}'");
+                agent.Host.Require(MayRefuse(agent, send, invocation) ? null : $"{send} ends with '{outcome.Failure}'");
             }
         }
     }
 
-    private bool MayRefuse(SimAgent agent, SentEvent send)
+    private bool MayRefuse(SimAgent agent, SentEvent send, HandlerInvocation invocation)
     {
         if (send.IsForged || send.SignerError > 0)
         {
             cluster.See(send.IsForged ? "forged event refused" : "event from a fast clock refused");
+            return true;
+        }
+
+        // A requested retry is a call. It fails while the clock of the node or of its signer is wrong.
+        if (invocation is { IsRepeat: true, Retry: { } retry }
+            && (agent.Machine.ClockError != 0 || retry.Validity.IsInDoubtAt(agent.WallTime)))
+        {
             return true;
         }
 
