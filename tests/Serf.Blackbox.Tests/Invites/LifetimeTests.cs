@@ -26,6 +26,7 @@ public sealed class LifetimeTests : InviteTest
     [Fact]
     public void The_service_of_a_retired_server_stays_out_until_its_file_is_deleted()
     {
+        Require.Tool("script");
         (Machine web1, Machine web2) = Pair();
         string file = Path.Combine(web1.Folder, "snapshot.retired");
 
@@ -36,7 +37,11 @@ public sealed class LifetimeTests : InviteTest
         string[] agent = [Binaries.Ours, "agent", $"-config-dir={web1.Folder}"];
         CliResult start = CliResult.Of("setsid", ["-w", .. agent]);
         Assert.Equal(78, start.ExitCode);
-        Assert.Equal(78, CliResult.Of("env", [$"NOTIFY_SOCKET={web1.Folder}/notify", .. agent]).ExitCode);
+
+        // As under cron or runit, another process leads the group. A service may also have a terminal.
+        Assert.Equal(78, CliResult.Of("setsid", ["-w", "sh", "-c", "\"$@\"; exit $?", "sh", .. agent]).ExitCode);
+        string service = $"NOTIFY_SOCKET={web1.Folder}/notify {string.Join(' ', agent)}";
+        Assert.Equal(78, CliResult.Of("script", "-qec", service, "/dev/null").ExitCode);
         Assert.All(
             [web1.Process.Output, start.Output, Check(web1), web1.Join(web2.Invite()).Error],
             text => Assert.Contains($"delete {file} and start", text, StringComparison.Ordinal));
@@ -49,17 +54,18 @@ public sealed class LifetimeTests : InviteTest
     }
 
     [Fact]
-    public void A_start_by_hand_ends_a_retirement_and_keeps_the_server_drained()
+    public void A_start_from_a_terminal_ends_a_retirement_and_keeps_the_server_drained()
     {
+        Require.Tool("script");
         (Machine web1, Machine web2) = Pair();
         web1.Run("tags", "-set", "drain=yes");
         Retire(web1);
 
-        web1.Start().AwaitAlive(2);
+        web1.Start("sh", "-c", "exec script -qfec \"exec $*\" /dev/null", "sh").AwaitAlive(2);
 
         web2.AwaitAlive(2);
         Assert.StartsWith("web1 ", web2.Run("members", "-status=alive", "-tag=drain=yes"), StringComparison.Ordinal);
-        Assert.Contains("had retired this node", web1.Process.Output, StringComparison.Ordinal);
+        web1.Process.WaitForOutput("had retired this node", Patience);
         Assert.False(File.Exists(Path.Combine(web1.Folder, "snapshot.retired")));
     }
 

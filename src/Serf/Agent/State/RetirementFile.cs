@@ -1,4 +1,3 @@
-using System;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
@@ -30,11 +29,10 @@ internal sealed class RetirementFile(AgentConfig config)
     public string? Refusal => IsKept && Exists ? Explanation : null;
 
     /// <summary>
-    /// The process is the child of init, or of a container's engine, or a supervisor has given it a process group.
-    /// A shell does that only on a terminal.
+    /// Only such a start ends a retirement while the file exists. The terminal of a container's process 1 does not
+    /// count, because the engine provides it at each automatic restart too.
     /// </summary>
-    public static bool IsSupervised =>
-        Libc.ParentProcess() <= 1 || (Libc.GroupOf(0) == Environment.ProcessId && !Terminal.HasControlling());
+    public static bool IsStartFromTerminal => Terminal.HasControlling() && Libc.SessionOf(0) > 1;
 
     private bool IsKept => config.Lifetime == NodeLifetime.Lasting && _path.Length > 0;
 

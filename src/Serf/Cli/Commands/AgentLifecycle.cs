@@ -90,7 +90,7 @@ internal sealed class AgentLifecycle(
         PrintWarnings(options);
         log.Level = AgentSetup.CheckLog(options);
         _retirement = new RetirementFile(options.Config);
-        if (_retirement.Refusal is { } refusal && (_manager is not null || RetirementFile.IsSupervised))
+        if (_retirement.Refusal is { } refusal && (_manager is not null || !RetirementFile.IsStartFromTerminal))
         {
             log.Console.Error(refusal);
             context.CopyToError(log.Console.Format(LogLevel.Err, refusal));
