@@ -282,10 +282,11 @@ internal sealed class SerfAgent
         ? new AgentNotice(AgentNoticeKind.LeaveFinished)
         : new AgentNotice(AgentNoticeKind.LeaveFailed, error))));
 
-    /// <summary>Lets jobs and commands finish. A notice reports the end.</summary>
+    /// <summary>Lets jobs, commands and a short-lived node's handlers finish. A notice reports the end.</summary>
     /// <inheritdoc cref="GracefulLeave.FinishJobs" path="/param"/>
-    public void FinishJobs(TimeSpan limit, Instant end) => _loop.Post(now =>
-        _leave.FinishJobs(limit, end, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), now));
+    public void FinishJobs(TimeSpan limit, Instant end) => _loop.Post(now => _router.Link.NoteRunningHandlers(
+        end == Instant.Never ? now + limit : end,
+        at => _leave.FinishJobs(limit, end, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), at)));
 
     /// <summary>Looks at the commands that delay the end of the agent. A notice names them.</summary>
     public void ReviewCommands()

@@ -68,6 +68,23 @@ public sealed class AbsentMemberTests : CommandCluster
     }
 
     [Fact]
+    public void An_ephemeral_node_that_is_stopped_in_its_handler_reports_before_it_leaves()
+    {
+        Agent[] webs = Webs(1, Lasting, Handler());
+        Agent runner = Node("auto", webs[0], "-ephemeral", Handler());
+        Write("hold-v1", "");
+        SerfProcess deploy = Begin(webs[0], "event", "-wait", "-node=auto", "deploy", "v1");
+        AwaitRecorded("runs", 1);
+
+        runner.Process.Send(Signal.Interrupt);
+        AwaitText(() => runner.Process.Output, "Waiting for the client of event");
+        File.Delete(PathOf("hold-v1"));
+
+        Assert.True(deploy.WaitForExit(Patience) == 0, deploy.Describe());
+        Assert.Equal(0, runner.Process.WaitForExit(Patience));
+    }
+
+    [Fact]
     public void An_ephemeral_node_that_dies_in_its_handler_fails_the_rollout()
     {
         Agent[] webs = Webs(2, Lasting, Handler());

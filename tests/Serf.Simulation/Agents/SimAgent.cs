@@ -164,7 +164,8 @@ internal sealed class SimAgent : IHandlerLinkHost
         Instant since = Now;
         TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
         Handlers.Do(static scheduler => scheduler.LeavesStored = true);
-        Enter(node => node.FinishJobs(limit, _ => Cluster.After(0, () => Host.Enter(JobsFinished)), Now));
+        Enter(node => Link.NoteRunningHandlers(
+            Now + limit, now => node.FinishJobs(limit, _ => Cluster.After(0, () => Host.Enter(JobsFinished)), now)));
 
         void JobsFinished()
         {

@@ -10,7 +10,7 @@ namespace Serf.Cluster.Results;
 /// <summary>
 /// Delays the end of the agent until its commands have ended, and their clients have the results and the output
 /// (<c>docs/protocol/run.md#stopping-agents</c>). No message confirms a result. A member asks until it has everything,
-/// so the node waits until nobody asks any more.
+/// so the node waits until nobody asks any more. A short-lived node does the same for its running handlers.
 /// </summary>
 internal sealed class CommandShutdown(NodeContext node, IMemberView members, ResultCollector results) : NodePart(node)
 {
@@ -41,7 +41,12 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
             return $"command {first.Id}{others}: {GoText.Quote(first.Payload)}";
         }
 
-        return _commands is [.., { } last] ? $"the client of command {last.Event.Id}" : null;
+        if (_commands is not [.., { } last])
+        {
+            return null;
+        }
+
+        return $"the client of {(last.IsCommand ? "command" : "event")} {last.Event.Id}";
     }
 
     /// <summary>A command for this node is passed to the handlers' thread.</summary>
@@ -70,6 +75,10 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
             entry.Limit = Instant.Max(entry.BegunAt + entry.Timeout, now + _reportTime);
         }
     }
+
+    /// <summary>A handler runs for the event while the agent stops. The node stays while members ask for it.</summary>
+    public void OnHandlerRunning(UserEvent userEvent, Instant limit, Instant now) =>
+        _commands.Add(new Entry(userEvent, now) { IsRunning = false, WantedAt = now, Limit = limit });
 
     /// <summary>A member has asked for the results or the output of an event.</summary>
     /// <param name="call">The member asks for as long as this is open. Null for a packet.</param>
@@ -100,13 +109,23 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
         }
 
         // The host enforces the timeout, but the kernel cannot end every process.
-        _commands.ForEach(one => one.Limit = Instant.Min(one.Limit, now + one.Timeout + _reportTime));
+        foreach (Entry entry in _commands.FindAll(static one => one.IsCommand))
+        {
+            entry.Limit = Instant.Min(entry.Limit, now + entry.Timeout + _reportTime);
+        }
+
         _onCompleted += onCompleted;
         DueAt = now;
     }
 
     /// <summary>The host has begun to end the commands. Only a short time is left for their results.</summary>
-    public void Cut(Instant now) => _cutAt = Instant.Min(_cutAt, now + _cutTime);
+    public void Cut(Instant now)
+    {
+        _cutAt = Instant.Min(_cutAt, now + _cutTime);
+
+        // Handlers are not ended, so that time would bring no result of theirs.
+        _commands.RemoveAll(static one => !one.IsCommand);
+    }
 
     public override void Advance(Instant now)
     {
@@ -134,7 +153,8 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
         Invariant.Holds(isFinishing == (DueAt != Instant.Never), "the timer runs while the agent waits");
         foreach (Entry entry in _commands)
         {
-            Invariant.Holds(entry.Event.Admission is { Rejection: null }, "a refused command delays no agent");
+            Invariant.Holds(
+                !entry.IsCommand || entry.Event.Admission is { Rejection: null }, "a refused command delays no agent");
             Invariant.Holds(entry.CallCount >= 0, "a call closes once");
             if (isFinishing || !entry.IsRunning)
             {
@@ -186,10 +206,13 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
     {
         public UserEvent Event => command;
 
+        public bool IsCommand => command.Command is not null;
+
         public Instant BegunAt => begunAt;
 
         public TimeSpan Timeout => TimeSpan.FromSeconds(command.Command!.TimeoutSeconds);
 
+        /// <summary>A command that runs is waited for even if nobody asks.</summary>
         public bool IsRunning { get; set; } = true;
 
         /// <summary>The last sign that a client waits.</summary>

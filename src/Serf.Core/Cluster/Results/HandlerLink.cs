@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 
@@ -110,6 +111,27 @@ internal sealed class HandlerLink : ILocalHandlers
         }
     }
 
+    /// <summary>
+    /// The agent has got a signal. Nobody can ask a short-lived node for its results later, so it reports its running
+    /// handlers before it leaves.
+    /// </summary>
+    /// <param name="limit">The end of the wait for those reports.</param>
+    /// <param name="onNoted">Runs when <see cref="SerfNode.Commands"/> knows of the handlers.</param>
+    public void NoteRunningHandlers(Instant limit, Action<Instant> onNoted)
+    {
+        if (_node.Options.Lifetime != NodeLifetime.Ephemeral)
+        {
+            onNoted(_host.Now);
+            return;
+        }
+
+        Ask(RunningEvents, events =>
+        {
+            events.ForEach(userEvent => _node.Commands.OnHandlerRunning(userEvent, limit, _host.Now));
+            onNoted(_host.Now);
+        });
+    }
+
     /// <summary>A stopping agent has no more time for its commands, and ends those that run.</summary>
     public void EndCommands(Instant now)
     {
@@ -143,6 +165,13 @@ internal sealed class HandlerLink : ILocalHandlers
     void ILocalHandlers.Stop(EventId id, string signer) => _thread.Do(scheduler => scheduler.Commands.Stop(id, signer));
 
     OutputHolder? ILocalHandlers.HolderOf(EventId id) => _thread.HolderOf(id);
+
+    // The work queue has its own wait for jobs.
+    private static List<UserEvent> RunningEvents(HandlerScheduler scheduler) =>
+    [
+        .. scheduler.Table.Queues.Where(static queue => !queue.TakesJobs)
+            .Select(static queue => queue.RunningInvocation?.Event).OfType<UserEvent>(),
+    ];
 
     private int Invoke(SerfEvent serfEvent)
     {
