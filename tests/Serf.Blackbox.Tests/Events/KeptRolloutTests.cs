@@ -26,6 +26,27 @@ public sealed class KeptRolloutTests : KeptCluster
     }
 
     [Fact]
+    public void A_short_lived_node_that_has_gone_after_its_batch_need_not_confirm_the_record()
+    {
+        string hold = Write("hold", "");
+        Agent web = Node(
+            "web", null, "-tag=role=web", $"-event-handler=user:deploy=while [ -e {hold} ]; do sleep 0.05; done");
+        Agent runner = Web("auto", web, "-ephemeral");
+        SerfProcess rollout = Keep(new SerfProcess(
+            Binaries.Ours, ["event", $"-rpc-addr={web.Rpc}", "-keep", "-batch=1", Webs, "deploy", "v1"]));
+        Eventually.True(
+            "the second batch begins",
+            Patience,
+            () => (rollout.Output + rollout.Error).Contains("Batch 2 of 2: web", StringComparison.Ordinal));
+
+        runner.Run("leave");
+        AwaitStatus(web, runner, "left");
+        File.Delete(hold);
+
+        Assert.True(rollout.WaitForExit(Patience) == 0, rollout.Describe());
+    }
+
+    [Fact]
     public void A_node_that_returns_runs_only_the_last_version()
     {
         Agent web1 = Web("web1", null);

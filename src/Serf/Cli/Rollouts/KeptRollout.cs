@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
@@ -34,7 +35,8 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
     public int Run(Rollout rollout, ClusterSelection selection, EventRequest request)
     {
         string label = KeptEntry.LabelOf(new UserEvent(0, request.Target!.AddTo(request.Name), request.Payload, false));
-        CheckTagRoom(selection.All().FindAll(selection.Matches), request.Name, label);
+        List<RpcMember> selected = selection.All().FindAll(selection.Matches);
+        CheckTagRoom(selected, request.Name, label);
         if (rollout.Run(client) != 0)
         {
             return 1;
@@ -46,7 +48,7 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
         }
 
         EventTarget target = request.Target.With(request.Target.Keep! with { Step = KeepStep.Record });
-        Send(request with { Target = target }, nodes);
+        Send(request with { Target = target }, nodes, () => selection.GoneSince(selected, selection.All()));
         for (int count = 0; count < TagPollCount && LacksTag(request.Name, nodes); count++)
         {
             client.Sleep(_tagPollInterval);
@@ -61,8 +63,9 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
     }
 
     /// <summary>Sends a record or a deletion, and waits until these nodes have synced it.</summary>
+    /// <param name="findGone">Returns the members that have retired or vanished meanwhile.</param>
     /// <exception cref="CommandException">One of them has not.</exception>
-    public void Send(EventRequest request, List<string> nodes)
+    public void Send(EventRequest request, List<string> nodes, Func<List<RpcMember>>? findGone = null)
     {
         string id = client.Publish(sign.Sign(request with { Coalesce = false }));
         Dictionary<string, EventReport> reports = [];
@@ -71,6 +74,13 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
         // A node without an event store keeps nothing.
         nodes = nodes.FindAll(
             node => reports.GetValueOrDefault(node) is not ({ IsSuccess: true } or { State: RunState.NoHandler }));
+
+        // A node that is gone for good needs no record, but some other node must have it.
+        if (nodes.Count > 0 && findGone is not null && reports.Values.Any(static report => report.IsSuccess))
+        {
+            findGone().ForEach(member => nodes.Remove(member.Name.ToString()));
+        }
+
         if (nodes is [{ } first, ..])
         {
             string reason =
