@@ -9,7 +9,8 @@ namespace Serf.Cluster.Handlers;
 /// </summary>
 /// <param name="ageMax">No run begins for an older event; zero for no limit.</param>
 /// <param name="wallTime">Milliseconds since 1970.</param>
-internal readonly struct ClockHold(TimeSpan ageMax, long wallTime)
+/// <param name="isOutvoted">See <see cref="SignatureGate.IsClockOutvoted"/>.</param>
+internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvoted)
 {
     // Either this node's clock or the signer's is wrong, and somebody may have to set it.
     private static readonly TimeSpan _earlyMax = TimeSpan.FromHours(1);
@@ -44,7 +45,8 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime)
             return false;
         }
 
-        if (heldFor < _blockingMax)
+        // A clock that most members contradict cannot tell which of the later events are valid.
+        if (heldFor < _blockingMax || isOutvoted)
         {
             return true;
         }

@@ -359,7 +359,7 @@ internal sealed class HandlerScheduler(
             return false;
         }
 
-        ClockHold hold = new(AgeMax, Host.WallTime);
+        ClockHold hold = new(AgeMax, Host.WallTime, Gate?.IsClockOutvoted == true);
         if (source is StoredEventQueue stored)
         {
             bool wasHolding = stored.IsInDoubt;

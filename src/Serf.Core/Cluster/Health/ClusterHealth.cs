@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -14,7 +15,8 @@ namespace Serf.Cluster.Health;
 
 /// <summary>
 /// Which members have a wrong clock, or cannot write, by their acks
-/// (<c>docs/protocol/extensions.md#clocks-and-disks</c>). This is only shown to operators, and decides nothing.
+/// (<c>docs/protocol/extensions.md#clocks-and-disks</c>). It is shown to operators, and can only prolong the wait for
+/// a clock (<see cref="SignatureGate.IsClockOutvoted"/>).
 /// </summary>
 /// <param name="store">Null without an event store.</param>
 internal sealed class ClusterHealth(NodeContext node, IMemberView members, StoreWriter? store)
@@ -65,6 +67,10 @@ internal sealed class ClusterHealth(NodeContext node, IMemberView members, Store
 
         long offset = health.WallTime + (long)(roundTrip.TotalMilliseconds / 2) - node.WallTime;
         _offsets[name] = offset;
+        if (node.Effects.Gate is { } gate && (IsFar(offset) || gate.IsClockOutvoted))
+        {
+            gate.IsClockOutvoted = 2 * _offsets.Values.Count(IsFar) > _offsets.Count + 1;
+        }
 
         // Two clocks within half the tolerance of this node's are within the tolerance of each other.
         if (Math.Abs(offset) > ToleranceMilliseconds / 2 || _logged.Count > 0)
@@ -116,6 +122,8 @@ internal sealed class ClusterHealth(NodeContext node, IMemberView members, Store
         string reference = 2 * wrong.Count < clocks.Count ? "most members" : VisibleText.Of(median.Name);
         return wrong.ConvertAll(clock => new Fault(clock.Name, Describe(clock.Offset - median.Offset, reference)));
     }
+
+    private static bool IsFar(long offset) => Math.Abs(offset) > SignatureGate.LeadMillisecondsMax;
 
     private static ReadOnlySpan<byte> EndOf(ReadOnlySpan<byte> error) =>
         error[Math.Max(error.Length - ErrorSizeMax, 0)..];

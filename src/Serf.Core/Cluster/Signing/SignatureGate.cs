@@ -51,12 +51,20 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     private const string Early = "the signer's clock is more than 10 minutes ahead of this node's";
 
     private volatile Signers _signers = Signers.None;
+    private volatile bool _isClockOutvoted;
 
     /// <summary>May be used from any thread.</summary>
     public Signers Signers
     {
         get => _signers;
         set => _signers = value;
+    }
+
+    /// <summary>Most clocks of the cluster are far from this node's. May be used from any thread.</summary>
+    public bool IsClockOutvoted
+    {
+        get => _isClockOutvoted;
+        set => _isClockOutvoted = value;
     }
 
     public UsedSignatures Used => used;

@@ -8,12 +8,12 @@ using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Handlers;
 
-/// <summary>What two agents do with signed events and jobs while a clock is wrong. Times are in seconds.</summary>
+/// <summary>What a server does with signed events and jobs while a clock is wrong. Times are in seconds.</summary>
 public sealed class ClockHoldTests
 {
     private const long Hour = 3_600_000;
 
-    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 2));
+    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 3));
     private readonly Machine _sender;
     private readonly Machine _server;
 
@@ -22,7 +22,8 @@ public sealed class ClockHoldTests
         (_sender, _server) = (_cluster.Add(), _cluster.Add());
         _server.Handlers.AddRange(["user:deploy=deploy", "one:mail=mail"]);
         _server.SignedNames.AddRange(["deploy", "mail"]);
-        _cluster.Form(2);
+        _cluster.Add();
+        _cluster.Form(3);
         _cluster.Run(5);
     }
 
@@ -68,6 +69,22 @@ public sealed class ClockHoldTests
         _cluster.Run(25);
 
         Assert.Equal([3], Ran);
+    }
+
+    [Theory]
+    [InlineData(-2)]
+    [InlineData(48)]
+    public void A_node_that_the_members_contradict_does_not_trust_a_signer_with_its_own_error(int hoursAhead)
+    {
+        _server.ClockError = hoursAhead * Hour;
+        Send("deploy", 1);
+        Send("deploy", 2, hoursAhead * Hour);
+        _cluster.Run(120);
+        Assert.Empty(Ran);
+
+        _server.ClockError = 0;
+        _cluster.Run(5);
+        Assert.Equal(1, Ran.First());
     }
 
     [Theory]
