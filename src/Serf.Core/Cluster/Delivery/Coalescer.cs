@@ -120,8 +120,26 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
         {
             if (events.Count > 0 && events[0].LamportTime < newer.LamportTime)
             {
-                events.ForEach(Effects.Deliver);
-                events.Clear();
+                Deliver(events);
+            }
+        }
+    }
+
+    /// <summary>Delivers the pending events that the sender of the given one has sent before it.</summary>
+    public void ReleaseEarlierOfSender(UserEvent later)
+    {
+        // An event that only just fits into a packet does not name its sender.
+        bool IsEarlier(UserEvent held) => held.LamportTime < later.LamportTime
+            && (held.Sender == later.Sender || held.Sender.IsEmpty || later.Sender.IsEmpty);
+
+        List<HeldEvents> earlier = _held.FindAll(events => events.Exists(IsEarlier));
+        earlier.Sort(static (one, other) => EventId.Compare(one[0].Id, other[0].Id));
+        foreach (HeldEvents events in earlier)
+        {
+            if (events.Count > 0)
+            {
+                ReleaseBefore(events[0]);
+                Deliver(events);
             }
         }
     }
@@ -135,9 +153,9 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
             return null;
         }
 
+        ReleaseEarlierOfSender(first);
         ReleaseBefore(first);
-        events.ForEach(Effects.Deliver);
-        events.Clear();
+        Deliver(events);
         return first;
     }
 
@@ -161,15 +179,27 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
     {
         foreach (HeldEvents events in _held)
         {
-            foreach (UserEvent userEvent in events)
-            {
-                Effects.Deliver(userEvent);
-            }
+            Deliver(events);
         }
 
         _held.Clear();
         _byName.Clear();
         _byPlainName.Clear();
+    }
+
+    private void Deliver(HeldEvents events)
+    {
+        foreach (UserEvent userEvent in events)
+        {
+            if (userEvent.IsAwaited)
+            {
+                ReleaseEarlierOfSender(userEvent);
+            }
+
+            Effects.Deliver(userEvent);
+        }
+
+        events.Clear();
     }
 
     private sealed class HeldEvents : List<UserEvent>

@@ -91,6 +91,12 @@ internal sealed class EventDispatcher : NodePart
         }
         else
         {
+            if (userEvent is { IsAwaited: true, Delivery: DeliveryKind.Handlers })
+            {
+                _members?.ReleaseJoins();
+                _users?.ReleaseEarlierOfSender(userEvent);
+            }
+
             // An older event must not run after this one, and undo it.
             if (userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, Command: null }
                 or { Delivery: DeliveryKind.Refused, Admission.IsInDoubt: true })

@@ -42,6 +42,35 @@ public sealed class AwaitedEventTests
         Assert.Equal([1, 3, 4], Deployed);
     }
 
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void Earlier_events_of_the_sender_run_first_and_those_of_others_stay_held(bool hasStores, bool coalesce)
+    {
+        Form(hasStores, "user:deploy,user:write,user:check,user:foreign=deploy");
+        Send("foreign", 9, isAwaited: false, sender: 1);
+        Send("write", 0, isAwaited: false);
+        Send("check", 1, isAwaited: false);
+        Send("write", 2, isAwaited: false);
+        Send("deploy", 3, isAwaited: true, coalesce: coalesce);
+        _cluster.Run(5);
+
+        Assert.Equal([1, 2, 3, 9], Deployed);
+    }
+
+    [Fact]
+    public void An_awaited_event_does_not_take_the_place_of_the_one_that_it_replaces()
+    {
+        Form(hasStores: true, "user=deploy");
+        Send("deploy", 1, isAwaited: false);
+        Send("write", 2, isAwaited: false);
+        Send("deploy", 3, isAwaited: true);
+        _cluster.Run(5);
+
+        Assert.Equal([2, 3], Deployed);
+    }
+
     [Fact]
     public void Plain_events_are_held_and_an_awaited_one_replaces_them()
     {
@@ -86,11 +115,11 @@ public sealed class AwaitedEventTests
         Assert.Equal(_ids[2], Assert.Single(reports).ReplacedBy);
     }
 
-    private void Form(bool hasStores)
+    private void Form(bool hasStores, string handler = "user:deploy=deploy")
     {
         foreach (Machine machine in (Machine[])[_cluster.Add(), _cluster.Add(), _cluster.Add()])
         {
-            machine.Handlers.Add("user:deploy=deploy");
+            machine.Handlers.Add(handler);
             machine.Store = hasStores ? machine.Store : null;
         }
 
@@ -98,10 +127,10 @@ public sealed class AwaitedEventTests
         _cluster.Run(5);
     }
 
-    private void Send(string name, byte version, bool isAwaited, int sender = 0)
+    private void Send(string name, byte version, bool isAwaited, int sender = 0, bool coalesce = true)
     {
         _cluster.Machines[sender].Agent!.Send(
-            ByteString.FromText(name), [version], coalesce: true, (id, _) => _ids.Add(id), isAwaited);
+            ByteString.FromText(name), [version], coalesce, (id, _) => _ids.Add(id), isAwaited);
         _cluster.Run(0.1);
     }
 }
