@@ -102,6 +102,7 @@ public sealed partial class FakeSshTests : CommandCluster
         [
             ("exit 127", "serf is not in the PATH of ssh commands on web1, or is too old"),
             ("exit 0", @"ssh has ended before serf has started \(exit status 0\)"),
+            (@"printf 'Log in as admin.\033[2J\r\n'; exit 142", @"142\)\nThe server has printed: Log in as admin[^\e\r]+2J\n"),
             ("exec yes", "the login has printed more than 64 KiB"),
             (@"printf 'no\033[2J\r\n' >&2; exit 255", @"dial ssh://web1: no[^\e\r]+2J\n"),
         ];

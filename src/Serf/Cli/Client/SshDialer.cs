@@ -24,6 +24,7 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
     // Text after which ssh waits this long is an instruction, such as to touch a security key, and no error.
     private const int InstructionMilliseconds = 1000;
     private const int TextLengthMax = 16 * 1024;
+    private const int RefusalSizeMax = 1024;
 
     // Firewalls commonly block a host that connects six times in 30 seconds.
     private const int PauseMillisecondsMin = 1000;
@@ -80,6 +81,9 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
         [
             "-T", "-a", "-x", "-oClearAllForwardings=yes", "-oRemoteCommand=none", "-oServerAliveInterval=15",
             "-oServerAliveCountMax=2",
+
+            // A master that stayed would deny the forwardings to the user's own later sessions.
+            "-oControlPersist=no",
         ];
         arguments.AddRange(mayPrompt ? [] : ["-oBatchMode=yes"]);
 
@@ -138,7 +142,7 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
             text = text[Math.Max(text.Length - TextLengthMax, 0)..];
             if (count == 0)
             {
-                throw Explain(status, text.Trim());
+                throw Explain(status, text.Trim(), output.AsSpan(0, size));
             }
 
             string? agent = StdioGreeting.Find(output.AsSpan(0, size));
@@ -167,8 +171,11 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
         }
     }
 
-    private RpcClientException Explain(ExitStatus? status, string text)
+    private RpcClientException Explain(ExitStatus? status, string text, ReadOnlySpan<byte> output)
     {
+        // A forced command or nologin gives its reason on stdout.
+        string refusal = ByteText.FromBytes(output[Math.Max(output.Length - RefusalSizeMax, 0)..])
+            .Replace("\r", "", StringComparison.Ordinal).Trim();
         string reason = text.Length > 0 ? text
             : $"ssh has ended before serf has started ({status?.ToString() ?? "it has closed its output"})";
         return status?.ExitCode switch
@@ -178,7 +185,7 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
                 + "Install this release there as /usr/local/bin/serf"),
             StdioGreeting.AwayStatus => Error(reason, mayPass: true),
             SshFailedStatus => Error(reason, mayPass: !Array.Exists(_refusals, text.Contains)),
-            _ => Error(reason),
+            _ => Error(refusal.Length > 0 ? $"{reason}\nThe server has printed: {refusal}" : reason),
         };
     }
 

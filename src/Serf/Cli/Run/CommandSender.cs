@@ -22,6 +22,9 @@ internal sealed class CommandSender : IDisposable
     // A main thread that has not reacted to a signal in this time is blocked by the reader of its output.
     private static readonly TimeSpan _reactionTime = TimeSpan.FromSeconds(2);
 
+    // Ctrl-C also ends a proxy of ssh, and the connection may end before this process has seen the signal.
+    private static readonly TimeSpan _signalTime = TimeSpan.FromMilliseconds(500);
+
     private readonly CliContext _context;
     private readonly RpcClient _client;
     private readonly Func<RpcClient> _connect;
@@ -116,6 +119,11 @@ internal sealed class CommandSender : IDisposable
     /// <summary>Reports what has become of the commands, if the wait for them was cut short.</summary>
     public void Conclude(bool isJson, bool isCutShort)
     {
+        if (isCutShort && _client.Ssh is not null && _sent.Count > 0)
+        {
+            _ = SpinWait.SpinUntil(() => _client.IsInterrupted, _signalTime);
+        }
+
         lock (_lock)
         {
             _hasReacted = true;
@@ -166,18 +174,40 @@ internal sealed class CommandSender : IDisposable
     {
         for (; _awaitedCount < _stops.Count; _awaitedCount++)
         {
-            (SentCommand command, CommandStop stop) = _stops[_awaitedCount];
+            SentCommand command = _stops[_awaitedCount].Command;
             _context.Error.Write($"Stopping {command.Subject}; press Ctrl-C again to exit at once\n");
             try
             {
-                _ = stop.Await(_context, isJson, command);
+                AwaitStop(_awaitedCount, isJson);
                 command.IsOver = true;
             }
-            catch (RpcClientException exception)
+            catch (Exception exception) when (exception is RpcClientException or CommandException)
             {
                 _stopError = exception.Message;
             }
         }
+    }
+
+    private void AwaitStop(int index, bool isJson)
+    {
+        (SentCommand command, CommandStop stop) = _stops[index];
+        try
+        {
+            _ = stop.Await(_context, isJson, command);
+        }
+        catch (RpcClientException exception) when (exception.IsAway && _client.Ssh is not null)
+        {
+            // The signal has ended the proxies of all earlier logins, unless they keep it blocked.
+            _stops[index] = (command, NewStop(_connect(), command));
+            stop.Dispose();
+            _ = _stops[index].Stop.Await(_context, isJson, command);
+        }
+    }
+
+    private CommandStop NewStop(RpcClient client, SentCommand command)
+    {
+        _ = EventId.TryParse(command.Id, out EventId id);
+        return new CommandStop(client, _sign, id, isOwn: true);
     }
 
     private void PrintOpen(bool isCutShort)
@@ -216,9 +246,8 @@ internal sealed class CommandSender : IDisposable
     {
         try
         {
-            _ = EventId.TryParse(command.Id, out EventId id);
             (RpcClient? client, _spare) = (_spare, null);
-            _stops.Add((command, new CommandStop(client ?? _connect(), _sign, id, isOwn: true)));
+            _stops.Add((command, NewStop(client ?? _connect(), command)));
         }
         catch (Exception exception) when (exception is RpcClientException or CommandException)
         {
