@@ -15,7 +15,10 @@ public sealed class InputTests : CommandCluster
     [InlineData("run -stdin -- KEEP <app.tar")]
     [InlineData("{ sleep 1.5; cat app.tar; } | run -stdin -batch=1 -- KEEP")]
     [InlineData("run -- KEEP <app.tar")]
-    [InlineData("head -c 3000 app.tar >small; mv small app.tar; cat app.tar | run -- KEEP")]
+    [InlineData("{ sleep 1.5; cat app.tar; } | limited run -- KEEP")]
+    [InlineData("deploy() { run -timeout=$(echo 1h) -- KEEP; exit; }; { sleep 1.5; cat app.tar; } | deploy")]
+    [InlineData("deploy() { run -- KEEP; exit; }; deploy <app.tar")]
+    [InlineData("echo text >app.tar; run -- KEEP <<END\ntext\nEND\nexit")]
     public void All_bytes_arrive_on_each_node_and_leave_no_file_in_the_directory(string script)
     {
         Agent[] webs = Webs(2);
@@ -23,7 +26,7 @@ public sealed class InputTests : CommandCluster
 
         CliResult result = Shell(webs[0], script.Replace("KEEP", Keep, StringComparison.Ordinal));
 
-        AssertEnds(0, script.Contains("-stdin", StringComparison.Ordinal) ? "2 of 2" : "that wait on stdin", result);
+        AssertEnds(0, script.Contains("-stdin", StringComparison.Ordinal) ? "2 of 2" : "from stdin", result);
         Assert.Equal("", result.Output);
         Assert.All(webs, web => Assert.Equal(File.ReadAllBytes(PathOf("app.tar")), File.ReadAllBytes(PathOf($"{web.Name}.in"))));
     }
@@ -31,17 +34,44 @@ public sealed class InputTests : CommandCluster
     [Theory]
     [InlineData("cat names | while read -r name; do run -node=$name -- \"$MARK\" || exit; done")]
     [InlineData("while read -r name; do run -node=$name -- \"$MARK\" || exit; done <names")]
-    [InlineData("while read -r name; do run -node=$name -- \"$MARK #$(printf %0230d 0)\" || exit; done <names")]
     [InlineData("{ cat names; until [ -e end ]; do sleep 0.1; done; } | "
         + "{ while read -r name; do run -node=$name -- \"$MARK\" || exit; [ $name != web2 ] || touch end; done; }")]
-    public void A_loop_that_reads_the_same_input_reaches_every_node(string script)
+    public void A_loop_that_reads_the_same_input_reaches_every_node_and_sends_none_of_it(string script)
     {
         Agent[] webs = Webs(2);
         Write("names", "web1\nweb2\n");
 
-        AssertEnds(0, "-stdin.* -n ", Shell(webs[0], $"MARK='echo $SERF_SELF_NAME >>$D/runs'; {script}"));
+        AssertEnds(0, "-stdin.* -n ", Shell(webs[0], $"MARK='{{ echo $SERF_SELF_NAME; cat; }} >>$D/runs'; {script}"));
 
         Assert.Equal(["web1", "web2"], Recorded("runs"));
+    }
+
+    [Theory]
+    [InlineData("bash <script")]
+    [InlineData("cat script | bash")]
+    [InlineData("cat script | sh script")]
+    [InlineData("sh script <script")]
+    [InlineData("sed '1s/^/exec /' script >last; bash <last")]
+    public void The_input_of_a_script_is_not_sent(string start)
+    {
+        Agent web = Webs(1)[0];
+        Write("script", $"{Program(web)} -- 'cat >{PathOf("received")}'\nPASSWORD=secret\n");
+
+        AssertEnds(0, "does not get stdin", Shell(web, start));
+
+        Assert.Equal("", File.ReadAllText(PathOf("received")));
+    }
+
+    [Fact]
+    public void A_here_document_of_a_loop_is_not_sent()
+    {
+        Agent web = Webs(1)[0];
+        Write("script", $"while read -r line; do {Program(web)} -- {Keep} || exit; done <<END\none\ntwo\nEND\n"
+            .Replace("$D", Folder, StringComparison.Ordinal));
+
+        AssertEnds(1, "nothing was sent. Add -stdin.* -n ", Shell(web, "dash script"));
+        Assert.False(File.Exists(PathOf("web1.in")));
+        AssertEnds(0, "does not get stdin", Shell(web, "bash script"));
     }
 
     [Fact]
@@ -50,17 +80,13 @@ public sealed class InputTests : CommandCluster
         Agent web = Webs(1)[0];
         const string Idle = "until [ -e web1.in ]; do sleep 0.1; done";
 
-        // More than a pipe holds.
-        AssertEnds(1, "nothing was sent. Add -stdin.* -n ", Shell(web, $"head -c 3000000 /dev/zero | run -- {Keep}"));
-        AssertEnds(1, "nothing was sent", Shell(web, $"head -c 3000000 /dev/zero | limited run -- {Keep}"));
         AssertEnds(1, "stdin is empty", Shell(web, $"run -stdin -- {Keep} </dev/null"));
         AssertEnds(1, "stdin is empty", Shell(web, $"false | run -stdin -- {Keep}"));
         Assert.False(File.Exists(PathOf("web1.in")));
 
-        AssertEnds(
-            1,
-            "arrived after the start",
-            Shell(web, $"{{ {Idle}; echo late; touch sent; }} | run -- {Keep} '; until [ -e $D/sent ]; do sleep 0.1; done'"));
+        Write("script", $"{Program(web)} -- {Keep} '; until [ -e $D/sent ]; do sleep 0.1; done'\nexit\n"
+            .Replace("$D", Folder, StringComparison.Ordinal));
+        AssertEnds(0, "arrived after the start", Shell(web, $"{{ {Idle}; echo late; touch sent; }} | sh script"));
     }
 
     [Fact]
@@ -69,7 +95,7 @@ public sealed class InputTests : CommandCluster
         Agent web = Webs(1)[0];
         const string Idle = "{ until [ -e end ]; do sleep 0.1; done; }";
 
-        CliResult inherited = Shell(web, $"{Idle} | {{ run -- cat; status=$?; touch end; exit $status; }}");
+        CliResult inherited = Shell(web, $"{Idle} | sh -c '{Program(web)} -- cat; status=$?; touch end; exit $status'");
         CliResult declined = Shell(web, "echo text | run -n -- cat");
         CliResult key = Shell(web, "run -sign=/dev/stdin -- cat <anna");
 
@@ -87,10 +113,12 @@ public sealed class InputTests : CommandCluster
         Assert.StartsWith("  serf run -stdin ", result.Error.Split('\n').Last(line => line.Length > 0));
     }
 
+    private static string Program(Agent agent) => $"{Binaries.Ours} run -rpc-addr={agent.Rpc} -sign=anna";
+
     // An alias, unlike a function, leaves serf as the direct child of the shell that reads or builds the pipeline.
     private CliResult Shell(Agent agent, string script) => CliResult.Of(
         "sh",
         "-c",
-        $"cd {Folder}; alias run='{Binaries.Ours} run -rpc-addr={agent.Rpc} -sign=anna' limited='timeout 600 '\n"
+        $"cd {Folder}; alias run='{Program(agent)}' limited='timeout 600 '\n"
             + script.Replace("$D", Folder, StringComparison.Ordinal));
 }

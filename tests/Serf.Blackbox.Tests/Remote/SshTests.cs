@@ -13,7 +13,7 @@ public sealed class SshTests : BlackboxTest
     public SshTests()
     {
         Require.Superuser();
-        Require.Isolation("sshd", "ssh", "sudo", "ps", "script", "setpriv");
+        Require.Isolation("sshd", "ssh", "sudo", "ps", "script", "setpriv", "perl");
         _shell = Keep(new PageShell(Folder));
         Expect(@"\A\z", $". '{Binaries.RepositoryRoot()}/tests/Serf.Blackbox.Tests/Remote/machine.sh'");
     }
@@ -31,6 +31,22 @@ public sealed class SshTests : BlackboxTest
         Expect(@"\Aagent=\n\z", "sort -u admin/seen; await has_no_leftovers");
         Expect(@"  sudo serf join serf1:", "anna script -qec 'serf invite' /dev/null </dev/null");
     }
+
+    [Fact]
+    public void Of_several_keys_in_the_ssh_agent_the_listed_one_signs() => Expect(
+        @"2 of 2 nodes succeeded (?!.*status)",
+        "anna ssh-keygen -q -t ed25519 -N '' -f other; anna ssh-add -q other; anna serf run -- true");
+
+    [Fact]
+    public void Input_arrives_through_ssh_and_an_idle_session_does_not_block() => Expect(
+        @"web2 \| text\n.*nothing has arrived.*1 of 1 nodes succeeded (?!.*status)",
+        """
+        echo text | anna ssh -A web1 'sudo --preserve-env=SSH_AUTH_SOCK serf run -node=web2 -- cat'
+        await test -e /run/ended | {
+            anna ssh -A web1 'sudo --preserve-env=SSH_AUTH_SOCK serf run -node=web2 -- true'
+            touch /run/ended
+        }
+        """);
 
     [Fact]
     public void Each_obstacle_is_named_and_polling_gives_up()
@@ -77,6 +93,7 @@ public sealed class SshTests : BlackboxTest
     [InlineData("ControlMaster no")]
     [InlineData("ControlMaster auto")]
     [InlineData(@"ControlMaster auto\nControlPersist 600")]
+    [InlineData(@"ProxyCommand perl -MPOSIX -e \047sigprocmask SIG_SETMASK, POSIX::SigSet->new; exec @ARGV\047 ssh -oProxyCommand=none -W %%h:%%p %%n")]
     public void Ctrl_C_in_a_terminal_stops_the_command_on_all_nodes(string settings)
     {
         Expect("Stopped on 2 nodes.*status 1", $$"""
@@ -84,7 +101,7 @@ public sealed class SshTests : BlackboxTest
             { await test -e /run/web1.runs -a -e /run/web2.runs; printf '\003'; } |
                 anna script -qec 'exec serf run -- "touch /run/\$SERF_SELF_NAME.runs; sleep 600"' /dev/null
             """);
-        Expect(@"\A\z", "anna ssh -O exit web1 2>/dev/null; await has_no_leftovers; ! pgrep -fx 'sleep 600'");
+        Expect(@"\A\z", "await has_no_leftovers; ! pgrep -fx 'sleep 600'");
     }
 
     [Fact]

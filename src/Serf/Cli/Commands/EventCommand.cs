@@ -32,6 +32,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly Flag<bool> _dryRun = flags.AddBool("dry-run");
     private readonly Flag<bool> _stdin = flags.AddBool("stdin");
+    private readonly Flag<bool> _endsWithNul = flags.AddBool("0");
     private readonly Flag<bool> _keep = flags.AddBool("keep");
     private readonly TargetFlags _target = new(flags);
     private readonly Flag<List<string>> _files = flags.AddList("file");
@@ -50,6 +51,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         Options:
 
+          -0                        With -stdin, each payload ends with a NUL byte, as
+                                    from "find -print0". Default: false.
           -coalesce=true|false      Let nodes skip all but the last of several events
                                     with this name; applies to events that arrive close
                                     together. Turn it off when a user: handler must see
@@ -82,8 +85,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     and wait. Does not send a new event. Default: none.
         {{SignFlag.Help}}
           -stdin                    Send one uncoalesced event for each line of stdin,
-                                    in order. Waits while the agent is full. Exits with
-                                    0 only if all are confirmed. Default: false.
+                                    in order. Skips empty lines. Waits while the agent
+                                    is full. Exits with 0 only if all are confirmed.
+                                    Default: false.
           -wait=TIME                Wait up to this long for the handlers on all live
                                     nodes; -wait alone means 5m. Default: do not wait.
         {{ConnectionHelp}}
@@ -128,8 +132,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         // Only now, when the other commands of a pipeline have had time to write. Inherited input is a loop's or a
         // handler's own.
         if (_payload is null && !_stdin.Value && !_retry.IsSet
-            && new WaitingInput(context.InputDescriptor) is { IsInherited: false } input
+            && new WaitingInput(context.InputDescriptor) is { } input
             && input.StateAfter(TimeSpan.Zero) is InputState.Complete or InputState.Unfinished
+            && InputOrigins.Of(input) is InputOrigin.Own or InputOrigin.Program
             && !InputFlags.IsTaken(context, Words, sendsAll: false))
         {
             Hint.Write(context, "stdin was not read; to send an event for each of its lines, add -stdin");
@@ -158,6 +163,10 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         {
             CheckStdin(context, isRollout);
         }
+        else if (_endsWithNul.Value)
+        {
+            throw Misuse("-0 needs -stdin.");
+        }
 
         if (isRetry && (isRollout || !target.IsEverybody || _files.IsSet))
         {
@@ -174,7 +183,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-print-id cannot be used with -wait, -retry or -batch, which print the ID anyway.");
         }
 
-        using SigningKey? key = _dryRun.Value ? null : _sign.Open(context);
+        using SigningKey? key = _dryRun.Value ? null : _sign.Open(context, () => Connect(context, Failure));
         bool waits = isRetry || isRollout || _wait.IsSet || _follow.Value;
         if (!waits && expectation is not null)
         {
@@ -396,9 +405,10 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         List<RpcMember> members = client.MembersOfCluster();
         new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
         WarnOfNoSignature(context, client);
-        LineSender sender = new(context, client, Request(target) with { Coalesce = false }, _sign)
+        LineReader reader = new(context, _endsWithNul.Value);
+        LineSender sender = new(context, client, reader, Request(target) with { Coalesce = false }, _sign)
         {
-            Pacer = members.Exists(static member => member.Release.Length > 0) ? null : new(client),
+            Pacer = new(context, client, members),
         };
         using Interrupt interrupt = new(sender.Interrupt, onAnySignal: true);
         return sender.Run().Print(context, _name, IsJson(_format));

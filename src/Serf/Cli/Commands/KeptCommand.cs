@@ -66,7 +66,7 @@ internal sealed class KeptCommand(FlagSet flags) : ClientCommand(flags)
         bool isJson = IsJson(_format);
         string? name = ReadName();
         TimeSpan timeout = TimeoutOf(_wait);
-        using SigningKey? key = _sign.Open(context);
+        using SigningKey? key = _sign.Open(context, () => Connect(context, Failure));
         using RpcClient client = Connect(context, "Error reading kept events: ");
         bool isChange = _rollback.Value || _delete.Value;
         ClusterSelection.AwaitJoin(context, client, isChange || _wait.IsSet ? timeout : _joinTimeout, PollInterval);

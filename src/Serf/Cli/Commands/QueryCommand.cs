@@ -107,7 +107,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             Reports: true);
         Expectation? expectation = ExpectFlag.Parse(_expect);
         bool isRollout = _rollout.IsWanted();
-        using SigningKey? key = _sign.Open(context);
+        using SigningKey? key = _sign.Open(context, () => Connect(context, Failure));
         using RpcClient client = Connect(context, "Error sending query: ");
         using Interrupt interrupt = new(client.Interrupt, onAnySignal: isRollout);
         if (_format.Value is not ("text" or "json"))

@@ -87,7 +87,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
         CheckActions();
         CheckValues();
         TimeSpan? timeout = _wait.IsSet ? TimeoutOf(_wait) : null;
-        using SigningKey? key = _sign.Open(context);
+        using SigningKey? key = _sign.Open(context, () => Connect(context, Failure));
         using RpcClient client = Connect(context, "Error: ");
         try
         {

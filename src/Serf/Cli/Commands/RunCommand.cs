@@ -9,7 +9,6 @@ using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster;
-using Serf.Cluster.Files;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -108,7 +107,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         Expectation expectation = ExpectFlag.Parse(_expect) ?? Expectation.All;
         EventTarget target = _target.Read();
         CheckFlags(target, isJson);
-        using SigningKey? key = _dryRun.Value ? null : _sign.OpenAny(context);
+        using SigningKey? key = _dryRun.Value ? null : _sign.OpenAny(context, () => Connect(context, SendFailure));
         if (_stop.IsSet)
         {
             return Stop(context, isJson);
@@ -124,7 +123,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         selection.RequireLiveOutput(members, "serf run");
         selection.RequireReadableTarget(members);
         using CommandInput input = _input.Open(context, Words.AsSpan(0, Words.Length - Flags.Arguments.Length));
-        using FileUpload? upload = PrepareFiles(context, client, target, text, input);
+        using FileUpload? upload = PrepareFiles(context, client, target, input);
         target = upload is null ? target : target.With(new EventFiles(upload.Id));
         uint lifetime = (uint)Math.Ceiling(_expires.Value.TotalSeconds);
         EventRequest request =
@@ -151,29 +150,16 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
 
     /// <summary>Reads the files and the input, and uploads them unless this is a dry run.</summary>
     /// <returns>Null if there is nothing to send along.</returns>
-    private FileUpload? PrepareFiles(
-        CliContext context, RpcClient client, EventTarget target, string text, CommandInput input)
+    private FileUpload? PrepareFiles(CliContext context, RpcClient client, EventTarget target, CommandInput input)
     {
-        if (input.MayBeForOthers)
-        {
-            EventTarget withFiles = target.With(EventFiles.ToFetch(new(new byte[FileManifest.HashSize])));
-            int size = _sign.Size + RemoteCommand.EventName.Length + ByteText.ToBytes(input.Wrap(text)).Length
-                + withFiles.Bytes.Length - withFiles.NodesSize;
-            if (size > EventBatches.EventRoom)
-            {
-                input.Drop("the command is too long to take it along");
-            }
-        }
-
         if (!_files.IsSet && input.File is null)
         {
             return null;
         }
 
-        FileUpload? upload = null;
+        FileUpload upload = new(_files.Value, context, client, isCommand: true, input.File);
         try
         {
-            upload = new(_files.Value, context, client, isCommand: true, input.File);
             target = target.With(new EventFiles(upload.Id));
             if (_dryRun.Value)
             {
@@ -188,14 +174,8 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         }
         catch (Exception exception) when (exception is CommandException or RpcClientException)
         {
-            upload?.Dispose();
-            if (!input.MayBeForOthers || _files.IsSet || exception is RpcClientException { IsAway: true })
-            {
-                throw;
-            }
-
-            input.Drop(exception.Message);
-            return null;
+            upload.Dispose();
+            throw;
         }
     }
 

@@ -1,36 +1,86 @@
+using System;
+using System.Collections.Generic;
 using System.Globalization;
-using System.Text;
 using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cluster.Members;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Lines;
 
 /// <summary>
-/// Tells when an agent of HashiCorp Serf is full. It confirms every event, but gossips the newest first, and members
-/// drop an event that is 512 behind the newest.
+/// Slows the events down while a live member runs HashiCorp Serf. That program sends and handles the newest event
+/// first, and drops one that is 512 behind the newest. It refuses none, and fetches none later.
 /// </summary>
-internal sealed class GossipPacer(RpcClient client)
+/// <param name="members">Those at the start.</param>
+internal sealed class GossipPacer(CliContext context, RpcClient client, List<RpcMember> members)
 {
-    private const int EventCountMax = 128;
+    // The agent then has at most twice as many queued, and a member that relays them stays below the 256 that it keeps.
+    private const int EventCountMax = 64;
 
-    private int _room = EventCountMax;
+    // The agent's queue does not show what a member has yet to handle, or to pass on in its next round of gossip.
+    private const int RoundMilliseconds = 300;
+    private const int ListMilliseconds = 1000;
+
+    private List<string> _slowMembers = SlowMembersOf(members);
+    private long _listedAt = Environment.TickCount64;
+    private long _roundAt = Environment.TickCount64;
+    private int _sentCount;
+    private bool _hasTold;
 
     /// <param name="isIdle">No request is open, so the agent can be asked.</param>
     public bool HasRoom(bool isIdle)
     {
-        // The queue of an agent that is alone never shrinks.
-        if (_room == 0 && isIdle
-            && (Stat("event_queue") < EventCountMax || Stat("members") - Stat("failed") - Stat("left") <= 1))
+        if (_sentCount < EventCountMax)
         {
-            _room = EventCountMax;
+            return true;
         }
 
-        return _room > 0;
+        long now = Environment.TickCount64;
+        if (now - _listedAt >= ListMilliseconds)
+        {
+            if (!isIdle)
+            {
+                return false;
+            }
+
+            _slowMembers = SlowMembersOf(client.MembersOfCluster());
+            _listedAt = Environment.TickCount64;
+        }
+
+        if (_slowMembers.Count > 0 && (!isIdle || now - _roundAt < RoundMilliseconds || QueuedCount() >= EventCountMax))
+        {
+            Tell();
+            return false;
+        }
+
+        (_sentCount, _roundAt) = (0, now);
+        return true;
     }
 
-    public void CountEvent() => _room--;
+    public void CountEvent() => _sentCount++;
 
-    private int Stat(string key) =>
-        int.TryParse(client.Stat("serf", Encoding.UTF8.GetBytes(key)), NumberStyles.None, null, out int value)
-            ? value
-            : 0;
+    // An agent that is alone gossips nothing, and its queue never shrinks.
+    private static List<string> SlowMembersOf(List<RpcMember> members)
+    {
+        List<RpcMember> alive = members.FindAll(ClusterSelection.IsAlive);
+        return alive.Count <= 1
+            ? []
+            : alive.FindAll(static member => !ProgramRelease.Parse(member.Release ?? "").IsKnown)
+                .ConvertAll(static member => $"{member.Name}");
+    }
+
+    private void Tell()
+    {
+        if (!_hasTold)
+        {
+            _hasTold = true;
+            Hint.Write(context, VisibleText.Of(
+                $"sending slowly, because HashiCorp Serf would lose events of a burst on {NameList.Of(_slowMembers)}"));
+        }
+    }
+
+    private int QueuedCount() =>
+        int.TryParse(client.Stat("serf", "event_queue"u8), NumberStyles.None, null, out int count) ? count : 0;
 }

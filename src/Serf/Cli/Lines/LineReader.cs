@@ -7,7 +7,8 @@ using Serf.Primitives;
 namespace Serf.Cli.Lines;
 
 /// <summary>Splits stdin into lines as they arrive, without blocking, and in constant memory.</summary>
-internal sealed class LineReader(CliContext context)
+/// <param name="endsWithNul">A NUL byte ends each line, and all other bytes are kept.</param>
+internal sealed class LineReader(CliContext context, bool endsWithNul)
 {
     /// <summary>No agent accepts a longer payload.</summary>
     public const int LineSizeMax = Limits.UserEventSizeMax;
@@ -16,6 +17,7 @@ internal sealed class LineReader(CliContext context)
     private const int SignalMilliseconds = 100;
 
     private readonly byte[] _buffer = new byte[64 * 1024];
+    private readonly byte _separator = endsWithNul ? (byte)0 : (byte)'\n';
     private int _start;
     private int _end;
     private bool _isTooLong;
@@ -31,32 +33,65 @@ internal sealed class LineReader(CliContext context)
 
     private bool HasRest => _end > _start || _isTooLong;
 
-    /// <summary>Takes the next line, or else reads once if there is input.</summary>
-    /// <param name="line">Without its newline; null if it is longer than <see cref="LineSizeMax"/>.</param>
+    /// <summary>Takes the next line that is not empty, or else reads once if there is input.</summary>
+    /// <param name="line">Without its end; null if it is longer than <see cref="LineSizeMax"/>.</param>
     /// <exception cref="IOException">The input cannot be read.</exception>
+    /// <exception cref="InvalidDataException">The next line is no text.</exception>
     public bool TryTake(out byte[]? line)
     {
-        line = null;
-        Span<byte> rest = Rest;
-        int size = rest.IndexOf((byte)'\n');
-        if (size < 0 && !(_isClosed && HasRest))
+        do
         {
-            Read(rest);
-            return false;
-        }
+            ReadOnlySpan<byte> rest = Rest;
+            int size = rest.IndexOf(_separator);
+            ReadOnlySpan<byte> text = TextOf(size < 0 ? rest : rest[..size]);
+            if (size < 0 && !(_isClosed && HasRest))
+            {
+                Read(Rest);
+                line = null;
+                return false;
+            }
 
-        _start = size < 0 ? _end : _start + size + 1;
-        rest = size < 0 ? rest : rest[..size];
-        line = _isTooLong || rest.Length > LineSizeMax ? null : rest.ToArray();
-        _isTooLong = false;
-        Number++;
+            _start = size < 0 ? _end : _start + size + 1;
+            line = _isTooLong || text.Length > LineSizeMax ? null : text.ToArray();
+            _isTooLong = false;
+            Number++;
+        }
+        while (line is []);
+
         return true;
     }
 
     /// <summary>Waits until <see cref="TryTake"/> can make progress, or another descriptor is readable.</summary>
     /// <returns>Whether the other descriptor is readable.</returns>
     public bool Wait(int other, int milliseconds) =>
-        !_isClosed && Rest.IndexOf((byte)'\n') < 0 && Poll(other, milliseconds).IsOther;
+        !_isClosed && Rest.IndexOf(_separator) < 0 && Poll(other, milliseconds).IsOther;
+
+    // Removes what an editor on Windows adds. A list in another format would become wrong payloads.
+    private ReadOnlySpan<byte> TextOf(ReadOnlySpan<byte> line)
+    {
+        if (endsWithNul)
+        {
+            return line;
+        }
+
+        if (line.Contains((byte)0))
+        {
+            throw new InvalidDataException(
+                $"{LineReport.Name(Number + 1)} has a NUL byte. Add -0 for the output of 'find -print0', or convert "
+                + "UTF-16 text to UTF-8");
+        }
+
+        ReadOnlySpan<byte> mark = "\uFEFF"u8;
+        ReadOnlySpan<byte> text = line[(line.StartsWith(mark) ? mark.Length : 0)..].TrimEnd((byte)'\r');
+        if (text.Contains((byte)'\r'))
+        {
+            throw new InvalidDataException(
+                $"{LineReport.Name(Number + 1)} has a carriage return before its end. End each line with a newline, "
+                + "or use -0");
+        }
+
+        return text;
+    }
 
     private void Read(Span<byte> rest)
     {

@@ -16,7 +16,8 @@ namespace Serf.Cli.Lines;
 /// it. The requests are chained, so the agent has then refused all later ones too, and the order stays.
 /// </summary>
 /// <param name="template">The event, without its payload.</param>
-internal sealed class LineSender(CliContext context, RpcClient client, EventRequest template, SignFlag sign)
+internal sealed class LineSender(
+    CliContext context, RpcClient client, LineReader reader, EventRequest template, SignFlag sign)
 {
     // Enough for the agent to cover hundreds of events with one sync.
     private const int OpenCountMax = 512;
@@ -28,7 +29,6 @@ internal sealed class LineSender(CliContext context, RpcClient client, EventRequ
     // How long the replies may take after a signal. They tell exactly where to resume.
     private const int GraceMilliseconds = 2000;
 
-    private readonly LineReader _reader = new(context);
     private readonly LineReport _report = new();
 
     // The lines that are read and not confirmed, in order. Unless the agent is full, the open ones come first.
@@ -47,7 +47,7 @@ internal sealed class LineSender(CliContext context, RpcClient client, EventRequ
     private bool _wasOvertaken;
     private volatile bool _isInterrupted;
 
-    /// <summary>Null for an agent that refuses events when it is full.</summary>
+    /// <summary>Null to send as fast as the agent accepts.</summary>
     public GossipPacer? Pacer { get; init; }
 
     /// <summary>Stops sending, and closes the connection if the replies do not come. For another thread.</summary>
@@ -72,7 +72,7 @@ internal sealed class LineSender(CliContext context, RpcClient client, EventRequ
             _report.Error ??= _isInterrupted ? "interrupted" : exception.Message;
         }
 
-        _report.UnknownFrom = _lines.Count > 0 ? _lines[0].Number : _reader.Number + 1;
+        _report.UnknownFrom = _lines.Count > 0 ? _lines[0].Number : reader.Number + 1;
         _report.UnsentFrom = Math.Max(_report.UnknownFrom, _lastConfirmed + 1);
         foreach (Line line in _lines)
         {
@@ -84,7 +84,7 @@ internal sealed class LineSender(CliContext context, RpcClient client, EventRequ
 
     private bool IsStopped() => (_report.Error ??= _isInterrupted ? "interrupted" : null) is not null;
 
-    private bool IsDone() => _lines.Count == 0 && _reader.IsAtEnd;
+    private bool IsDone() => _lines.Count == 0 && reader.IsAtEnd;
 
     private void Step()
     {
@@ -115,7 +115,7 @@ internal sealed class LineSender(CliContext context, RpcClient client, EventRequ
         {
             Thread.Sleep(PauseMillisecondsMax);
         }
-        else if (!IsStopped() && _reader.Wait(client.Descriptor, PauseMillisecondsMax))
+        else if (!IsStopped() && reader.Wait(client.Descriptor, PauseMillisecondsMax))
         {
             throw new RpcClientException(RpcClient.ConnectionEnded);
         }
@@ -125,21 +125,25 @@ internal sealed class LineSender(CliContext context, RpcClient client, EventRequ
     {
         try
         {
-            while (_lines.Count == _openCount && _reader.TryTake(out byte[]? payload))
+            while (_lines.Count == _openCount && reader.TryTake(out byte[]? payload))
             {
                 if (payload is null)
                 {
-                    SkipTooLong(_reader.Number, $"the limit of any agent is {LineReader.LineSizeMax} bytes");
+                    SkipTooLong(reader.Number, $"the limit of any agent is {LineReader.LineSizeMax} bytes");
                 }
                 else
                 {
-                    _lines.Add(new(_reader.Number, payload));
+                    _lines.Add(new(reader.Number, payload));
                 }
             }
         }
         catch (IOException exception)
         {
             _report.Error = $"cannot read stdin: {exception.Message}";
+        }
+        catch (InvalidDataException exception)
+        {
+            _report.Error = exception.Message;
         }
 
         return _lines.Count > _openCount;

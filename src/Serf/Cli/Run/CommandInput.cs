@@ -4,7 +4,6 @@ using Serf.Cli.Formatting;
 using Serf.Cluster.Files;
 using Serf.Linux.Interop;
 using Serf.Linux.Runtime;
-using Serf.Primitives.Text;
 
 namespace Serf.Cli.Run;
 
@@ -17,22 +16,17 @@ internal sealed class CommandInput(CliContext context) : IDisposable
     private const string FileName = "serf.stdin";
     private const string Advice = "Add -stdin to send all of it, or -n to send none";
 
-    // A pipeline's first program starts together with this one, and needs a moment for even a short output.
-    private static readonly TimeSpan _pipelineTime = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan _inheritedTime = TimeSpan.FromMilliseconds(100);
+    // A calling program needs a moment to write even a short input, and nothing shows whether it has any.
+    private static readonly TimeSpan _startTime = TimeSpan.FromSeconds(1);
 
     private readonly WaitingInput _input = new(context.InputDescriptor);
     private bool _isImplicit;
-    private bool _wasIdle;
+
+    // Null unless the command has started without an input that was open and empty.
+    private InputOrigin? _idleOrigin;
 
     /// <summary>Null if the command gets no input.</summary>
     public SpooledFile? File { get; private set; }
-
-    /// <summary>
-    /// There is a <see cref="File"/>, but the command only shares that input with a shell, whose loop must not fail
-    /// because of it.
-    /// </summary>
-    public bool MayBeForOthers => File is not null && _isImplicit && _input.IsInherited;
 
     /// <summary>Keeps the command that resumes a rollout from running without its input.</summary>
     public string[] ResumeFlags => File is not null && _isImplicit ? ["-stdin"] : [];
@@ -55,59 +49,59 @@ internal sealed class CommandInput(CliContext context) : IDisposable
         }
     }
 
-    /// <summary>Takes the input if all of it is there. It never blocks for long, and consumes nothing shared.</summary>
-    /// <exception cref="CommandException">Input that is meant for this command is still arriving.</exception>
-    public void TakeWaiting()
+    /// <summary>Reads the input to its end if it was made for this command. Any other input stays unread.</summary>
+    /// <exception cref="CommandException">It cannot be read or kept, or the user must say whose it is.</exception>
+    public void ReadOwn()
     {
         _isImplicit = true;
-        InputState state = _input.StateAfter(_input.IsInherited ? TimeSpan.Zero : _pipelineTime);
-        if (state == InputState.Unfinished && _input.IsInherited)
+        if (_input.StateAfter(TimeSpan.Zero) == InputState.None)
         {
-            state = _input.StateAfter(_inheritedTime);
+            return;
         }
 
-        switch (state)
+        InputOrigin origin = InputOrigins.Of(_input);
+        InputState state = _input.StateAfter(origin is InputOrigin.Own or InputOrigin.Program ? _startTime : default);
+        if (state == InputState.None)
         {
-            case InputState.Complete:
-                TakeComplete();
-                break;
-            case InputState.Unfinished when _input.IsInherited:
-                Warn("it is still being written");
-                break;
-            case InputState.Unfinished:
-                throw new CommandException($"Error: stdin is still being written, and nothing was sent. {Advice}");
-            case InputState.Idle:
-                _wasIdle = true;
-                if (!_input.IsInherited)
-                {
-                    Warn("it is open, but nothing has arrived");
-                }
-
-                break;
+            return;
         }
-    }
 
-    /// <summary>Lets the command run without the input, and says why.</summary>
-    public void Drop(string reason)
-    {
-        Dispose();
-        File = null;
-        Warn(reason);
+        if (origin == InputOrigin.Own || (origin == InputOrigin.Program && state != InputState.Idle))
+        {
+            Take(state);
+        }
+        else if (state == InputState.Idle)
+        {
+            _idleOrigin = origin;
+            if (origin != InputOrigin.Inherited)
+            {
+                Warn("it is open, but nothing has arrived");
+            }
+        }
+        else if (origin == InputOrigin.Unknown)
+        {
+            throw new CommandException(
+                $"Error: stdin may be for this command or for the calling script, and nothing was sent. {Advice}");
+        }
+        else
+        {
+            Warn("it is shared with the calling script or loop");
+        }
     }
 
     /// <returns>The text for the nodes' shell.</returns>
     public string Wrap(string command) => File is null ? command : $"exec <{FileName};rm {FileName};{command}";
 
     /// <summary>Reports input that has arrived too late.</summary>
-    /// <returns>The exit code: <paramref name="status"/>, or 1 if that input was meant for the command.</returns>
+    /// <returns>The exit code: <paramref name="status"/>, or 1 if that input may have been for the command.</returns>
     public int Conclude(int status)
     {
-        if (!_wasIdle || _input.StateAfter(TimeSpan.Zero) is InputState.None or InputState.Idle)
+        if (_idleOrigin is null || _input.StateAfter(TimeSpan.Zero) is InputState.None or InputState.Idle)
         {
             return status;
         }
 
-        if (_input.IsInherited)
+        if (_idleOrigin is InputOrigin.Inherited or InputOrigin.Loop)
         {
             Warn("it arrived after the start");
             return status;
@@ -119,38 +113,20 @@ internal sealed class CommandInput(CliContext context) : IDisposable
 
     public void Dispose() => File?.Dispose();
 
-    private void TakeComplete()
+    private void Take(InputState state)
     {
-        bool isReadable = _input.IsFile || !_input.IsInherited;
-        int copy = isReadable ? -1 : _input.CopyPipe();
-        if (!isReadable && copy < 0)
+        if (state != InputState.Complete)
         {
-            Warn("it cannot be read without taking it from the calling program");
-            return;
+            Hint.Write(context, "reading stdin to its end before the command starts. Add -n to send no input");
         }
 
-        try
-        {
-            File = SpooledFile.Of(FileName, isReadable ? _input.Descriptor : copy, _input.IsFile, context);
-        }
-        catch (CommandException exception) when (_input.IsInherited)
-        {
-            Warn(exception.Message);
-        }
-        finally
-        {
-            Descriptors.Close(ref copy);
-        }
-
+        File = SpooledFile.Of(FileName, _input.Descriptor, _input.IsFile, context);
         if (File is not null)
         {
-            Hint.Write(
-                context,
-                $"the command gets the {FileManifest.SizeText(File.Size)} that wait on stdin. Add -stdin to confirm "
-                + "that, or -n to send none");
+            Hint.Write(context, $"the command gets the {FileManifest.SizeText(File.Size)} from stdin");
         }
     }
 
     private void Warn(string reason) =>
-        context.Error.Write(VisibleText.Of($"Warning: the command does not get stdin: {reason}. {Advice}") + "\n");
+        context.Error.Write($"Warning: the command does not get stdin: {reason}. {Advice}\n");
 }

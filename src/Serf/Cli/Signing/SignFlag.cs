@@ -1,4 +1,6 @@
 using System;
+using System.Text;
+using Serf.Cli.Client;
 using Serf.Cli.Parsing;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
@@ -35,18 +37,14 @@ internal sealed class SignFlag(FlagSet flags)
 
     /// <summary>Reads the key, and asks for its passphrase.</summary>
     /// <returns>The caller disposes of it; null without the flag.</returns>
-    public SigningKey? Open(CliContext context) => _key = !_source.IsSet ? null
-        : _source.Value.Length > 0 ? SigningKey.Open(_source.Value, context)
+    /// <param name="connect">Called only to choose among several keys of the ssh agent.</param>
+    public SigningKey? Open(CliContext context, Func<RpcClient> connect) => _key = !_source.IsSet ? null
+        : _source.Value.Length > 0 ? SigningKey.Open(_source.Value, context, () => ListedKeys(connect))
         : throw new CommandException("-sign needs a key.", isUsage: true);
 
     /// <summary>As <see cref="Open"/>, for a command that is always signed.</summary>
-    public SigningKey OpenAny(CliContext context) => Open(context) ?? (_key = SigningKey.Open(
-        context.Environment("SERF_SIGN") is { Length: > 0 } source ? source
-        : context.Environment("SSH_AUTH_SOCK") is { Length: > 0 } ? "ssh-agent"
-        : throw new CommandException(
-            "Error: a command must be signed. Use -sign=KEY, set SERF_SIGN, or start ssh-agent. "
-            + "sudo passes these on only with --preserve-env"),
-        context));
+    public SigningKey OpenAny(CliContext context, Func<RpcClient> connect) =>
+        Open(context, connect) ?? (_key = SigningKey.Open(DefaultSource(context), context, () => ListedKeys(connect)));
 
     public byte[] SignStop(EventId id) => Sign(SignatureGate.StopOf(id), _requestLimit)!.Bytes.ToArray();
 
@@ -76,6 +74,37 @@ internal sealed class SignFlag(FlagSet flags)
     public byte[]? SignRetry(string id) => EventId.TryParse(id, out EventId parsed)
         ? Sign(SignatureGate.RetryOf(parsed), _requestLimit)?.Bytes.ToArray()
         : null;
+
+    private static string DefaultSource(CliContext context)
+    {
+        if (context.Environment("SERF_SIGN") is { Length: > 0 } source)
+        {
+            return source;
+        }
+
+        return context.Environment("SSH_AUTH_SOCK") is { Length: > 0 }
+            ? "ssh-agent"
+            : throw new CommandException(
+                "Error: a command must be signed. Use -sign=KEY, set SERF_SIGN, or start ssh-agent. "
+                + "sudo passes these on only with --preserve-env");
+    }
+
+    /// <returns>A text with the keys that the agent accepts for this kind of request, in base64.</returns>
+    private string ListedKeys(Func<RpcClient> connect)
+    {
+        using RpcClient client = connect();
+        string section = IsRequired ? "run_signers" : "signers";
+        StringBuilder keys = new();
+        if (client.Stats().Find(one => one.Key == section).Value is { } listed)
+        {
+            foreach ((_, ByteString value) in listed.Entries)
+            {
+                keys.AppendLine(value.ToString());
+            }
+        }
+
+        return keys.ToString();
+    }
 
     private Signature? Sign(in SignedContent content, TimeSpan limit) => _key is null ? null
         : limit > Signature.LimitMax

@@ -27,10 +27,10 @@ internal sealed class SigningKey : IDisposable
         PublicKey = privateKey[Sodium.SeedSize..];
     }
 
-    private SigningKey(SshAgent agent, byte[]? wanted)
+    private SigningKey(SshAgent agent, byte[]? wanted, Func<string>? listedKeys = null)
     {
         _agent = agent;
-        PublicKey = agent.Select(wanted);
+        PublicKey = agent.Select(wanted, listedKeys);
     }
 
     /// <summary>32 bytes.</summary>
@@ -38,15 +38,16 @@ internal sealed class SigningKey : IDisposable
 
     /// <param name="source">The path of a key file or of an OpenSSH public key, <c>fd:N</c>, or
     /// <c>ssh-agent</c>.</param>
+    /// <param name="listedKeys">See <see cref="SshAgent.Select"/>.</param>
     /// <exception cref="CommandException">There is no usable key.</exception>
-    public static SigningKey Open(string source, CliContext context)
+    public static SigningKey Open(string source, CliContext context, Func<string>? listedKeys = null)
     {
         source = ExpandHome(source, context);
         byte[] buffer = new byte[FileSizeMax + 1];
         try
         {
             return source == AgentSource
-                ? new SigningKey(new SshAgent(context), null)
+                ? new SigningKey(new SshAgent(context), null, listedKeys)
                 : Parse(buffer.AsSpan(0, Read(source, buffer, out FileStat stat)), source, stat, context);
         }
         catch (SerfException exception)

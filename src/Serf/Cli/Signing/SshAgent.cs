@@ -1,5 +1,6 @@
 using System;
 using System.Buffers.Binary;
+using System.Collections.Generic;
 using System.Net.Sockets;
 using Serf.Cli.Client;
 using Serf.Linux.Interop;
@@ -33,30 +34,41 @@ internal sealed class SshAgent(CliContext context)
 
     /// <summary>Finds a public key among those of the agent.</summary>
     /// <param name="wanted">Null for the agent's only Ed25519 key.</param>
-    public byte[] Select(byte[]? wanted)
+    /// <param name="listedKeys">Returns a text with the cluster's signers, to choose among several keys.</param>
+    public byte[] Select(byte[]? wanted, Func<string>? listedKeys)
     {
         ReadOnlySpan<byte> reply = Ask([ListRequest], ListReply, ListMilliseconds);
-        byte[] found = [];
+        List<byte[]> found = [];
         string list = "";
-        int count = 0;
         for (uint left = ReadNumber(ref reply); left > 0; left--)
         {
             byte[]? key = SshKeyFile.KeyOf(ReadString(ref reply));
             ReadOnlySpan<byte> comment = ReadString(ref reply);
             if (key is not null && (wanted is null || key.AsSpan().SequenceEqual(wanted))
-                && !key.AsSpan().SequenceEqual(found))
+                && !found.Exists(other => key.AsSpan().SequenceEqual(other)))
             {
-                found = key;
+                found.Add(key);
                 string name = VisibleText.Of(ByteText.FromBytes(comment), hasLines: false);
                 list += $"\n  {Convert.ToBase64String(key)} {name}";
-                count++;
             }
         }
 
-        return count == 1 ? found : throw new SerfException(
-            count > 1 ? "the ssh agent has several Ed25519 keys; pass the .pub file of one:" + list
-            : wanted is null ? "the ssh agent has no Ed25519 key; load one with ssh-add"
-            : "the ssh agent does not have this key; load it with ssh-add");
+        if (found.Count == 0)
+        {
+            throw new SerfException(wanted is null
+                ? "the ssh agent has no Ed25519 key; load one with ssh-add"
+                : "the ssh agent does not have this key; load it with ssh-add");
+        }
+
+        if (found.Count > 1 && listedKeys?.Invoke() is { } listed)
+        {
+            bool IsListed(byte[] key) => listed.Contains(Convert.ToBase64String(key), StringComparison.Ordinal);
+            found.RemoveAll(key => !IsListed(key) && !IsListed([.. SshKeyFile.KeyPrefix, .. key]));
+        }
+
+        return found.Count == 1
+            ? found[0]
+            : throw new SerfException("the ssh agent has several Ed25519 keys; pass the .pub file of one:" + list);
     }
 
     public byte[] Sign(byte[] publicKey, ReadOnlySpan<byte> message)

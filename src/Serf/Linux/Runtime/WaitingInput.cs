@@ -1,6 +1,5 @@
 using System;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 
 namespace Serf.Linux.Runtime;
 
@@ -32,30 +31,13 @@ internal sealed class WaitingInput
     {
         Descriptor = descriptor;
         _ = Libc.TryStat(descriptor, out _stat);
-
-        // These programs only start another one, and never read the input themselves.
-        int caller = Libc.ParentProcess();
-        while (ProcessTable.NameOf(caller) is "timeout" or "time" or "flock" or "sudo" or "runuser")
-        {
-            caller = ProcessTable.ParentOf(caller);
-        }
-
-        // A caller that cannot be inspected has most likely passed on its own.
-        IsInherited = !Libc.TryStat($"/proc/{caller}/fd/0", out FileStat parent)
-            || (parent.Device, parent.Inode) == (_stat.Device, _stat.Inode);
     }
 
     public int Descriptor { get; }
 
-    /// <summary>
-    /// It is the stdin of the calling process too, as in a <c>while read</c> loop. Otherwise somebody has connected it
-    /// to this process alone.
-    /// </summary>
-    public bool IsInherited { get; }
-
     public bool IsFile => _stat.IsRegular;
 
-    public bool IsPipe => (_stat.Mode & KindMask) == KindPipe;
+    private bool IsPipe => (_stat.Mode & KindMask) == KindPipe;
 
     /// <param name="patience">How long to wait for the writer to finish.</param>
     public unsafe InputState StateAfter(TimeSpan patience)
@@ -81,23 +63,5 @@ internal sealed class WaitingInput
         }
 
         return isClosed ? InputState.None : InputState.Idle;
-    }
-
-    /// <summary>Copies what a pipe holds.</summary>
-    /// <returns>The read end of a pipe with the same bytes, for the caller to close; negative on failure.</returns>
-    public int CopyPipe()
-    {
-        if (!IsPipe || Descriptors.CreatePipe(out int readEnd, out int writeEnd) != 0)
-        {
-            return -1;
-        }
-
-        if (Libc.CopyPipe(Descriptor, writeEnd) != Libc.CountUnread(Descriptor))
-        {
-            Descriptors.Close(ref readEnd);
-        }
-
-        Descriptors.Close(ref writeEnd);
-        return readEnd;
     }
 }

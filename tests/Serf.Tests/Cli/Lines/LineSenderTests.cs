@@ -26,11 +26,26 @@ public sealed class LineSenderTests : IDisposable
 
     public void Dispose() => _server.Dispose();
 
-    [Fact]
-    public void Only_the_newline_is_removed()
+    [Theory]
+    [InlineData("a\n b", "-0=false", "a| b")]
+    [InlineData("\uFEFFa\r\n\r\n\n b\r\n\n", "-0=false", "a| b")]
+    [InlineData("a\r\n\0\0 b\0", "-0", "a\r\n| b")]
+    public void Line_ends_marks_and_empty_lines_are_no_payload(string input, string flag, string payloads)
     {
-        Assert.Equal(new CliRun(0, "Event 'job': 3 confirmed\n", ""), Send("a\r\n\n \0"));
-        Assert.Equal(["event job 610D False", "event job  False", "event job 2000 False"], _server.Calls);
+        Judge(static _ => null);
+        Assert.Equal(new CliRun(0, "Event 'job': 2 confirmed\n", ""), Send(input, flag));
+        Assert.Equal(payloads.Split('|'), _accepted);
+    }
+
+    [Theory]
+    [InlineData("b\0", 2, "a NUL byte")]
+    [InlineData("b\0", 100_000, "a NUL byte")]
+    [InlineData("b\r", 2, "a carriage return")]
+    public void A_list_with_other_separators_ends_the_command(string item, int count, string cause)
+    {
+        CliRun run = Send($"a\n\n{string.Concat(Enumerable.Repeat(item, count))}\nc\n");
+        Assert.Equal((1, "Event 'job': 1 confirmed; ended early, nothing was sent from line 3 on\n"), run.Result);
+        Assert.StartsWith($"Error: line 3 has {cause}", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -53,6 +68,20 @@ public sealed class LineSenderTests : IDisposable
         Judge(_ => ++count % 700 == 0 ? Full : null);
         Assert.Equal(new CliRun(0, "Event 'job': 1500 confirmed\n", ""), Send(string.Join('\n', _numbers), flag));
         Assert.Equal(_numbers, _accepted);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_live_member_with_the_original_slows_a_burst_down(bool isAlive)
+    {
+        _server.AddMember("own", 1, MemberStatus.Alive);
+        _server.AddMember("old", 2, isAlive ? MemberStatus.Alive : MemberStatus.Left);
+        _server.MemberList[0] = _server.MemberList[0] with { Release = ProgramRelease.Current };
+        Judge(static _ => null);
+        CliRun run = Send(string.Join('\n', _numbers[..400]));
+        Assert.Equal(_numbers[..400], _accepted);
+        Assert.Matches(isAlive ? @"\AHint: sending slowly.* on old\n\z" : @"\A\z", run.Error);
     }
 
     [Fact]
@@ -124,7 +153,8 @@ public sealed class LineSenderTests : IDisposable
 
             return null;
         });
-        new LineSender(context, client, new(ByteString.FromText("job"), null, false), new(new FlagSet())).Run();
+        LineReader lines = new(context, endsWithNul: false);
+        new LineSender(context, client, lines, new(ByteString.FromText("job"), null, false), new(new FlagSet())).Run();
         Assert.Equal(["1", "23"], _accepted);
     }
 

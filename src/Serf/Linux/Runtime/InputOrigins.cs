@@ -1,0 +1,100 @@
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
+
+namespace Serf.Linux.Runtime;
+
+/// <summary>For whom this process's stdin was made (<c>docs/protocol/commands.md#input-of-a-command</c>).</summary>
+internal enum InputOrigin : byte
+{
+    /// <summary>A shell has connected it to this command, or to the function that runs it.</summary>
+    Own,
+
+    /// <summary>A program such as sshd has made it, as for every command that it starts. It may never end.</summary>
+    Program,
+
+    /// <summary>It is the stdin of the calling script or program, or a file that somebody else is reading.</summary>
+    Inherited,
+
+    /// <summary>It was connected to a part of a script that may be a <c>while read</c> loop.</summary>
+    Loop,
+
+    /// <summary>It may be <see cref="Own"/> or not.</summary>
+    Unknown,
+}
+
+/// <summary>Finds the <see cref="InputOrigin"/> from the descriptors of the calling processes.</summary>
+internal static class InputOrigins
+{
+    public static InputOrigin Of(WaitingInput input)
+    {
+        if (input.IsFile && Libc.OffsetOf(input.Descriptor) > 0)
+        {
+            return InputOrigin.Inherited;
+        }
+
+        _ = Libc.TryStat(input.Descriptor, out FileStat given);
+        CallingShell? subshell = null;
+        bool hasReadNothing = true;
+        for (int caller = Libc.ParentProcess(); ; caller = ProcessTable.ParentOf(caller))
+        {
+            bool isVisible = Libc.TryStat($"/proc/{caller}/fd/0", out FileStat theirs);
+            if (OnlyStartsProgram(caller))
+            {
+                // sudo may pass its input on through a pipe of its own.
+                if (isVisible)
+                {
+                    given = theirs;
+                }
+
+                continue;
+            }
+
+            bool isShared = isVisible && (theirs.Device, theirs.Inode) == (given.Device, given.Inode);
+            if (CallingShell.Of(caller) is not { } shell)
+            {
+                return isShared || subshell is not null ? InputOrigin.Inherited : InputOrigin.Program;
+            }
+
+            if (!isVisible)
+            {
+                return InputOrigin.Unknown;
+            }
+
+            if (!isShared)
+            {
+                bool isLoop = subshell is not null && !input.IsFile && !hasReadNothing && subshell.MayLoopOverInput();
+                return isLoop ? InputOrigin.Loop : InputOrigin.Own;
+            }
+
+            Redirection redirection = shell.FindRedirection();
+            if (redirection == Redirection.Certain)
+            {
+                return OfRedirection(shell, input);
+            }
+
+            if (!shell.IsSubshell)
+            {
+                return redirection == Redirection.Possible && shell.RedirectsBeforeFork && !given.IsSocket
+                    ? InputOrigin.Unknown
+                    : InputOrigin.Inherited;
+            }
+
+            subshell = shell;
+            hasReadNothing &= shell.HasReadNothing;
+        }
+    }
+
+    private static bool OnlyStartsProgram(int process) => ProcessTable.NameOf(process)
+        is "timeout" or "time" or "flock" or "sudo" or "doas" or "su" or "runuser" or "setsid" or "nsenter";
+
+    // Unlike a file, a pipe does not show whether a loop has read from it.
+    private static InputOrigin OfRedirection(CallingShell shell, WaitingInput input)
+    {
+        if (input.IsFile || !shell.MayLoopOverInput())
+        {
+            return InputOrigin.Own;
+        }
+
+        return shell.RedirectsBeforeFork ? InputOrigin.Unknown : InputOrigin.Loop;
+    }
+}
