@@ -357,7 +357,7 @@ internal sealed partial class SerfNode
     public void SendUserEvent(
         ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime,
         Action<EventId, EventRejection?> onCompleted, Instant now, bool isAwaited = false) =>
-        _events.Processor.Send(name, payload, coalesce, lifetime, isAwaited && coalesce, onCompleted, now);
+        _events.Processor.Send(name, payload, coalesce, lifetime, isAwaited, onCompleted, now);
 
     /// <summary>
     /// Queries the cluster, this node included. The query waits for all members that its filters select and

@@ -4,6 +4,7 @@ using System.Globalization;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cluster.Members;
+using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
@@ -23,10 +24,14 @@ internal sealed class GossipPacer(CliContext context, RpcClient client, List<Rpc
     private const int RoundMilliseconds = 300;
     private const int ListMilliseconds = 1000;
 
-    private List<string> _slowMembers = SlowMembersOf(members);
+    // Gossip misses a member now and then. A state exchange repairs that, but only for the last 512 events.
+    private const int UnrepairedCountMax = 256;
+
+    private List<RpcMember> _slowMembers = SlowMembersOf(members);
     private long _listedAt = Environment.TickCount64;
     private long _roundAt = Environment.TickCount64;
     private int _sentCount;
+    private int _unrepairedCount;
     private bool _hasTold;
 
     /// <param name="isIdle">No request is open, so the agent can be asked.</param>
@@ -55,20 +60,53 @@ internal sealed class GossipPacer(CliContext context, RpcClient client, List<Rpc
             return false;
         }
 
+        if (_unrepairedCount >= UnrepairedCountMax)
+        {
+            Repair();
+        }
+
         (_sentCount, _roundAt) = (0, now);
         return true;
     }
 
-    public void CountEvent() => _sentCount++;
+    public void CountEvent()
+    {
+        _sentCount++;
+        _unrepairedCount++;
+    }
+
+    /// <summary>Has the agent exchange states with those members, if they have slowed the events down.</summary>
+    public void Repair()
+    {
+        _unrepairedCount = 0;
+        if (!_hasTold || _slowMembers.Count == 0)
+        {
+            return;
+        }
+
+        try
+        {
+            // Without the replay, an agent of HashiCorp Serf would drop the events that are on their way to it.
+            List<ByteString> addresses = _slowMembers.ConvertAll(static one => ByteString.FromText($"{one.Address}"));
+            int count = client.Join(new(addresses, Replay: true));
+            if (count < addresses.Count)
+            {
+                Warn($"the agent has reached {count} of {addresses.Count}");
+            }
+        }
+        catch (RpcClientException exception) when (!exception.IsAway)
+        {
+            Warn(exception.Message);
+        }
+    }
 
     // An agent that is alone gossips nothing, and its queue never shrinks.
-    private static List<string> SlowMembersOf(List<RpcMember> members)
+    private static List<RpcMember> SlowMembersOf(List<RpcMember> members)
     {
         List<RpcMember> alive = members.FindAll(ClusterSelection.IsAlive);
         return alive.Count <= 1
             ? []
-            : alive.FindAll(static member => !ProgramRelease.Parse(member.Release ?? "").IsKnown)
-                .ConvertAll(static member => $"{member.Name}");
+            : alive.FindAll(static member => !ProgramRelease.Parse(member.Release ?? "").IsKnown);
     }
 
     private void Tell()
@@ -76,10 +114,13 @@ internal sealed class GossipPacer(CliContext context, RpcClient client, List<Rpc
         if (!_hasTold)
         {
             _hasTold = true;
-            Hint.Write(context, VisibleText.Of(
-                $"sending slowly, because HashiCorp Serf would lose events of a burst on {NameList.Of(_slowMembers)}"));
+            string names = VisibleText.Of(NameList.Of(_slowMembers.ConvertAll(static member => member.Name)));
+            Hint.Write(context, $"sending slowly, because HashiCorp Serf would lose events of a burst on {names}");
         }
     }
+
+    private void Warn(string reason) =>
+        context.Error.Write($"Warning: members with HashiCorp Serf may lack events: {reason}\n");
 
     private int QueuedCount() =>
         int.TryParse(client.Stat("serf", "event_queue"u8), NumberStyles.None, null, out int count) ? count : 0;

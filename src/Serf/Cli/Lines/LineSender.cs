@@ -66,6 +66,11 @@ internal sealed class LineSender(
             {
                 Step();
             }
+
+            if (!_isInterrupted)
+            {
+                Pacer?.Repair();
+            }
         }
         catch (RpcClientException exception)
         {

@@ -78,10 +78,12 @@ public sealed class LineSenderTests : IDisposable
         _server.AddMember("own", 1, MemberStatus.Alive);
         _server.AddMember("old", 2, isAlive ? MemberStatus.Alive : MemberStatus.Left);
         _server.MemberList[0] = _server.MemberList[0] with { Release = ProgramRelease.Current };
+        _server.JoinCount = 1;
         Judge(static _ => null);
         CliRun run = Send(string.Join('\n', _numbers[..400]));
         Assert.Equal(_numbers[..400], _accepted);
         Assert.Matches(isAlive ? @"\AHint: sending slowly.* on old\n\z" : @"\A\z", run.Error);
+        Assert.Equal(isAlive ? 2 : 0, _server.Calls.Count(static call => call.StartsWith("join ", StringComparison.Ordinal)));
     }
 
     [Fact]
