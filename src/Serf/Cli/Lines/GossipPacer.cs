@@ -75,11 +75,27 @@ internal sealed class GossipPacer(CliContext context, RpcClient client, List<Rpc
         _unrepairedCount++;
     }
 
-    /// <summary>Has the agent exchange states with those members, if they have slowed the events down.</summary>
-    public void Repair()
+    /// <summary>Called after the last event, when no request is open.</summary>
+    public void Finish()
+    {
+        if (_unrepairedCount == 0)
+        {
+            return;
+        }
+
+        if (Environment.TickCount64 - _listedAt >= ListMilliseconds)
+        {
+            _slowMembers = SlowMembersOf(client.MembersOfCluster());
+        }
+
+        Repair();
+    }
+
+    // Has the agent exchange states with those members.
+    private void Repair()
     {
         _unrepairedCount = 0;
-        if (!_hasTold || _slowMembers.Count == 0)
+        if (_slowMembers.Count == 0)
         {
             return;
         }

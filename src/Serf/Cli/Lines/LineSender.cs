@@ -67,9 +67,9 @@ internal sealed class LineSender(
                 Step();
             }
 
-            if (!_isInterrupted)
+            if (_report.Error is null)
             {
-                Pacer?.Repair();
+                Pacer?.Finish();
             }
         }
         catch (RpcClientException exception)
