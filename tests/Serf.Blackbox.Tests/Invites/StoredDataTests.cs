@@ -30,6 +30,31 @@ public sealed class StoredDataTests : InviteTest
         Assert.Equal(File.ReadAllBytes(IdOf(web1)), File.ReadAllBytes(IdOf(test)));
     }
 
+    [Fact]
+    public void Without_ids_a_name_that_both_clusters_use_brings_no_data_along()
+    {
+        Machine web1 = Blank("web1");
+        Machine test = Blank("web2", "test");
+        foreach (Machine first in (Machine[])[web1, test])
+        {
+            Succeed(first.Init());
+            File.Delete(IdOf(first));
+            first.Start();
+        }
+
+        Machine web2 = Add("web2", web1);
+        web2.Process.Send(Signal.Terminate);
+        web2.Process.WaitForExit(Patience);
+        Eventually.True("web2 has left", Patience, () => web1.Run("members", "-status=left").Length > 0);
+        web1.Run("force-leave", "web2");
+        test.Kill();
+
+        Fail(test.Join(web1.Invite()), "knows no member of that cluster", "Nothing was changed");
+        File.Delete(test.Configuration);
+        File.Delete(test.Keyring);
+        Assert.Contains("events.other-cluster", Succeed(test.Join(web1.Invite())), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -93,10 +93,10 @@ internal sealed class StoredData(AgentConfig config, string keyringPath, string 
             return true;
         }
 
-        // A cluster from before release 1.20 has no ID. It is enough that either side remembers the other.
+        // A cluster from before release 1.20 has no ID. A name proves nothing: test and production may share theirs.
         if (own.IsEmpty && admission.ClusterId.IsEmpty)
         {
-            return admission.KnowsName == true || KnowsMemberOf(admission, inviter);
+            return KnowsMemberOf(admission, inviter);
         }
 
         // Only one side has an ID, so this may be a new cluster with the names or the addresses of an old one.
