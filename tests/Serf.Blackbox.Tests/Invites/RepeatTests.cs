@@ -78,6 +78,10 @@ public sealed class RepeatTests : InviteTest
         Assert.All([1, 2], _ => Succeed(web1.Init("-remove-handler=query:load", "-add-handler=query:load=w")));
         Fail(web1.Init("-remove-handler=user:own"), "serf.json", "Nothing was changed");
         Assert.Contains("no handler", web1.Init("-remove-handler=user:dep").Error, StringComparison.Ordinal);
+        Fail(web1.Init("-add-handler=user:backup"), "has no command", "Nothing was changed");
+        Succeed(web1.Init("-add-handler=user:start,user:stop=true"));
+        Fail(web1.Init("-remove-handler=user:stop"), "only a part of the filter", "Nothing was changed");
+        Succeed(web1.Init("-remove-handler=user:start,user:stop"));
 
         Assert.Equal(["user:deploy=true", "query:load=w", "user:own=true"], SettingsOf(web1)["event_handlers"].Deserialize<string[]>()!);
         Assert.Contains(

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using Serf.Agent.Configuration;
+using Serf.Cluster.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -15,12 +16,20 @@ internal sealed class HandlerEdits(List<string> added, List<string> removed)
     /// <summary>Removes first, so that one command can replace a handler.</summary>
     /// <param name="own">The settings of the setup's file.</param>
     /// <param name="others">Those of the operator's files.</param>
-    /// <exception cref="SerfException">A handler to remove is in one of the operator's files.</exception>
+    /// <exception cref="SerfException">
+    /// A handler to add has no command, or one to remove is in one of the operator's files or is named in part.
+    /// </exception>
     public void Apply(AgentConfig own, AgentConfig others, TextWriter warnings)
     {
         if (added.Count == 0 && removed.Count == 0)
         {
             return;
+        }
+
+        if (added.Find(IsOnlyFilter) is { } filter)
+        {
+            throw new SerfException($"-add-handler: {GoText.Quote(filter)} has no command. Write it as "
+                + $"{GoText.Quote(filter + "=COMMAND")}. Nothing was changed");
         }
 
         List<string> handlers = [.. own.Get(Settings.EventHandlers)];
@@ -34,17 +43,32 @@ internal sealed class HandlerEdits(List<string> added, List<string> removed)
                     + "Nothing was changed");
             }
 
+            if (handlers.Find(handler => IsPartlyNamed(handler, name) && !IsRemoved(handler)) is { } wider)
+            {
+                throw new SerfException($"-remove-handler: {GoText.Quote(name)} is only a part of the filter of "
+                    + $"{GoText.Quote(wider)}. To remove that handler, name its whole filter. Nothing was changed");
+            }
+
             if (!handlers.Exists(handler => IsNamed(handler, name)))
             {
                 warnings.Write($"Warning: this node has no handler {GoText.Quote(name)}\n");
             }
         }
 
-        handlers.RemoveAll(handler => !added.Contains(handler) && removed.Exists(name => IsNamed(handler, name)));
+        handlers.RemoveAll(handler => !added.Contains(handler) && IsRemoved(handler));
         handlers.AddRange([.. added.Where(static handler => handler.Length > 0).Except(handlers).Except(foreign)]);
         own.Remove(Settings.EventHandlers);
         own.Add(Settings.EventHandlers, handlers);
     }
+
+    private bool IsRemoved(string handler) => removed.Exists(name => IsNamed(handler, name));
+
+    // The agent would run this as a command, for every event.
+    private static bool IsOnlyFilter(string handler) => handler.Length > 0 && !handler.Contains('=')
+        && EventFilter.ParseList(ByteText.ToBytes(handler)).Any(static filter => filter.IsValid || filter.IsForJobs);
+
+    private static bool IsPartlyNamed(string handler, string name) =>
+        handler.Split('=', 2) is [string filters, _] && filters.Split(',').Contains(name);
 
     private static bool IsNamed(string handler, string name) =>
         handler == name || handler.StartsWith(name + "=", StringComparison.Ordinal);
