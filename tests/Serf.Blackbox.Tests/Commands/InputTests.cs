@@ -74,6 +74,36 @@ public sealed class InputTests : CommandCluster
         AssertEnds(0, "does not get stdin", Shell(web, "bash script"));
     }
 
+    [Theory]
+    [InlineData("source ./library; cat names | each")]
+    [InlineData("cat names | while true; do\n read -r name || break; RUN || exit; done")]
+    public void A_pipe_from_which_the_script_may_be_reading_is_refused(string script)
+    {
+        Agent web = Webs(1)[0];
+        string run = $"{Program(web)} -- 'cat >{PathOf("received")}'";
+        Write("names", "web1\nweb2\n");
+        Write("library", $"each() {{ while read -r name; do {run} || exit; done; }}\n");
+        Write("script", script.Replace("RUN", run, StringComparison.Ordinal) + "\n");
+
+        AssertEnds(1, "nothing was sent. Add -stdin.* -n ", Shell(web, "bash script"));
+
+        Assert.False(File.Exists(PathOf("received")));
+    }
+
+    [Theory]
+    [InlineData("deploy <text")]
+    [InlineData("deploy <<END\ntext\nEND")]
+    public void A_function_gets_its_input_in_a_script_that_is_on_stdin(string call)
+    {
+        Agent web = Webs(1)[0];
+        Write("text", "text\n");
+        Write("script", $"deploy() {{ {Program(web)} -- 'cat >{PathOf("received")}'; }}\n{call}\n");
+
+        AssertEnds(0, "from stdin", Shell(web, "bash <script"));
+
+        Assert.Equal("text\n", File.ReadAllText(PathOf("received")));
+    }
+
     [Fact]
     public void Input_that_is_not_sent_is_never_dropped_silently()
     {

@@ -43,8 +43,9 @@ internal sealed class CallingShell
         TextOf($"/proc/{_process}/task/{_process}/io").StartsWith("rchar: 0\n", StringComparison.Ordinal);
 
     /// <summary>It redirects its own stdin even for a single program. Other shells do that after the fork.</summary>
-    public bool RedirectsBeforeFork => NameOf(_arguments[0]) is "sh" or "dash" or "ash"
-        && !IsSameFile($"/proc/{_process}/exe", "/bin/bash");
+    public bool RedirectsBeforeFork => NameOf(_arguments[0]) is "sh" or "dash" or "ash" && !IsBash;
+
+    private bool IsBash => NameOf(_arguments[0]) == "bash" || IsSameFile($"/proc/{_process}/exe", "/bin/bash");
 
     /// <returns>Null if the process is no shell.</returns>
     public static CallingShell? Of(int process)
@@ -69,6 +70,12 @@ internal sealed class CallingShell
                 continue;
             }
 
+            // Unlike other shells, bash does not keep a file open that the script has sourced.
+            if (IsBash && access == ReadOnly && IsFile(path))
+            {
+                return Redirection.Certain;
+            }
+
             // A file may be one that the script has sourced, and a terminal the former stdout or stderr.
             int outputCount = 0;
             for (int output = 1; output <= 2 && access != ReadOnly; output++)
@@ -87,16 +94,17 @@ internal sealed class CallingShell
         return found;
     }
 
-    /// <summary>Its script has a <c>while read</c> loop, or is not known.</summary>
-    public bool MayLoopOverInput()
+    /// <summary>A script that is not known counts as one with a loop.</summary>
+    public InputReading FindReading()
     {
         // A subshell has closed the script.
         if (IsSubshell)
         {
-            return Of(ProcessTable.ParentOf(_process))?.MayLoopOverInput() ?? true;
+            return Of(ProcessTable.ParentOf(_process))?.FindReading() ?? InputReading.Loop;
         }
 
         List<string> scripts = [];
+        List<string> directories = [$"/proc/{_process}/cwd"];
         if (Array.Exists(_arguments, static word => word is ['-', not '-', ..] && word.Contains('c')))
         {
             scripts.AddRange(_arguments);
@@ -107,17 +115,17 @@ internal sealed class CallingShell
             if (IsFile(PathOf(descriptor)) && AccessOf(descriptor) == ReadOnly)
             {
                 scripts.Add(TextOf(PathOf(descriptor)));
+                directories.Add(Path.GetDirectoryName(new FileInfo(PathOf(descriptor)).LinkTarget) ?? "/");
             }
         }
 
-        return scripts.Count == 0 || scripts.Exists(static script => Array.Exists(script.Split('\n'), IsReadLoop));
+        return scripts.Count == 0
+            ? InputReading.Loop
+            : ShellScript.ReadingOf(string.Join('\n', scripts), path => FindText(directories, path));
     }
 
-    private static bool IsReadLoop(string line)
-    {
-        string[] words = line.Split(' ', '\t', ';', '|', '(');
-        return Array.IndexOf(words, "read") >= 0 && Array.Exists(words, static word => word is "while" or "until");
-    }
+    private static string? FindText(List<string> directories, string path) =>
+        directories.ConvertAll(one => Path.Combine(one, path)).Find(IsFile) is { } found ? TextOf(found) : null;
 
     // A login shell's name begins with a dash.
     private static string NameOf(string program) => Path.GetFileName(program).TrimStart('-');

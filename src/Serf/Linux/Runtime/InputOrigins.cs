@@ -62,8 +62,9 @@ internal static class InputOrigins
 
             if (!isShared)
             {
-                bool isLoop = subshell is not null && !input.IsFile && !hasReadNothing && subshell.MayLoopOverInput();
-                return isLoop ? InputOrigin.Loop : InputOrigin.Own;
+                return subshell is null || input.IsFile || hasReadNothing
+                    ? InputOrigin.Own
+                    : OfPipe(subshell.FindReading());
             }
 
             Redirection redirection = shell.FindRedirection();
@@ -90,11 +91,25 @@ internal static class InputOrigins
     // Unlike a file, a pipe does not show whether a loop has read from it.
     private static InputOrigin OfRedirection(CallingShell shell, WaitingInput input)
     {
-        if (input.IsFile || !shell.MayLoopOverInput())
+        if (input.IsFile)
         {
             return InputOrigin.Own;
         }
 
-        return shell.RedirectsBeforeFork ? InputOrigin.Unknown : InputOrigin.Loop;
+        // Here, even the here-document of a single command looks like that of a loop.
+        if (shell.RedirectsBeforeFork)
+        {
+            return shell.FindReading() == InputReading.Loop ? InputOrigin.Unknown : InputOrigin.Own;
+        }
+
+        return OfPipe(shell.FindReading());
     }
+
+    // For a pipe into a function, a loop or a group of commands.
+    private static InputOrigin OfPipe(InputReading reading) => reading switch
+    {
+        InputReading.Loop => InputOrigin.Loop,
+        InputReading.Possible => InputOrigin.Unknown,
+        _ => InputOrigin.Own,
+    };
 }
