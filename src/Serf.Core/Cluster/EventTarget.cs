@@ -37,10 +37,12 @@ internal sealed class EventTarget
         Command = RemoteCommand.Parse(tags[RemoteCommand.TagName.Span]);
         Rollout = RolloutMark.Parse(tags[RolloutMark.TagName.Span].ToString());
         Keep = KeepMark.Parse(tags[KeepMark.TagName.Span].ToString());
+        Plan = Rollout == default ? null : BatchPlan.Parse(tags[BatchPlan.TagName.Span]);
         (WireTags, _wireNodes, _filters) = (tags, [.. nodes], [.. tags.Entries]);
         _filters.RemoveAll(tag => (tag.Key == EventFiles.TagName && Files is not null)
             || (tag.Key == RemoteCommand.TagName && Command is not null)
             || (tag.Key == KeepMark.TagName && Keep is not null)
+            || (tag.Key == BatchPlan.TagName && Plan is not null)
             || (tag.Key == RolloutMark.TagName && Rollout != default));
         Tags = HasOptions ? Tags.From(_filters) : tags;
         _nodes = _wireNodes;
@@ -96,6 +98,9 @@ internal sealed class EventTarget
 
     /// <summary>See <see cref="RolloutMark"/>; the default unless the event is a batch.</summary>
     public EventId Rollout { get; }
+
+    /// <summary>Null unless the event is a batch from a client of release 1.20 or later.</summary>
+    public BatchPlan? Plan { get; }
 
     /// <summary>Null unless the event belongs to a kept rollout.</summary>
     public KeepMark? Keep { get; }
@@ -164,10 +169,15 @@ internal sealed class EventTarget
     public EventTarget With(KeepMark mark) => With(KeepMark.TagName, mark.TagValue);
 
     /// <summary>The same tag filters and options for one batch of a rollout.</summary>
-    /// <remarks>Earlier releases count the mark as a filter. The names make up for one that has no room.</remarks>
-    public EventTarget ForBatch(List<ByteString> nodes, EventId rollout) =>
-        WithOptions(Of(nodes, _filters.Count == TagCountMax ? _filters[..^1] : _filters))
+    /// <remarks>Earlier releases count each mark as a filter. The names make up for those that have no room.</remarks>
+    public EventTarget ForBatch(List<ByteString> nodes, EventId rollout, BatchPlan? plan = null)
+    {
+        int room = plan is null ? TagCountMax - 1 : TagCountMax - 2;
+        bool dropsFilters = _filters.Count > room && _filters.Count <= TagCountMax;
+        EventTarget batch = WithOptions(Of(nodes, dropsFilters ? _filters[..room] : _filters))
             .With(RolloutMark.TagName, RolloutMark.TagValue(rollout));
+        return plan is null ? batch : batch.With(BatchPlan.TagName, plan.TagValue);
+    }
 
     /// <summary>The same tag filters and options for other nodes.</summary>
     public EventTarget WithNodes(List<ByteString> nodes) => WithOptions(Of(nodes, _filters));
@@ -175,6 +185,7 @@ internal sealed class EventTarget
     private EventTarget WithOptions(EventTarget target)
     {
         target = Rollout == default ? target : target.With(RolloutMark.TagName, RolloutMark.TagValue(Rollout));
+        target = Plan is null ? target : target.With(BatchPlan.TagName, Plan.TagValue);
         target = Files is null ? target : target.With(Files);
         target = Keep is null ? target : target.With(Keep);
         return Command is null ? target : target.With(Command);

@@ -19,7 +19,10 @@ internal enum KeepStep : byte
 /// Marks the events of a kept rollout (<c>docs/protocol/kept.md#events</c>). It is a filter on a tag that no node has.
 /// A signature therefore covers it, and a program that does not know it runs no handler.
 /// </summary>
-/// <param name="Serial">Orders the rollouts of a name. About the time of its start, in milliseconds since 1970.</param>
+/// <param name="Serial">
+/// Orders the rollouts of a name. It is above all that the client has seen, and at least the client's time in
+/// milliseconds since 1970.
+/// </param>
 internal sealed record KeepMark(KeepStep Step, ulong Serial)
 {
     public const int SerialSize = 6;

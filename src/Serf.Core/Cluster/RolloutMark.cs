@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using System.Globalization;
 using Serf.Primitives;
@@ -6,8 +5,8 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Marks an event or a command as a batch, and names its rollout (<c>docs/protocol/run.md#rollouts</c>). The mark is a
-/// filter on a tag that no node has. Its expression matches anything, so earlier releases run the batch as before.
+/// Marks an event or a command as a batch, and names its rollout (<c>docs/protocol/rollouts.md#batches</c>). The
+/// mark is a filter on a tag that no node has. Its expression matches anything, so earlier releases run the batch too.
 /// </summary>
 /// <remarks>
 /// A rollout is named and ordered like an event: by the Lamport time of its first event, and a random number.
@@ -20,7 +19,7 @@ internal static class RolloutMark
     /// <summary>The highest number of a rollout.</summary>
     public const int NumberMax = 0xFFFF;
 
-    /// <summary>A filter that every node matches. It tells a try of <c>-check</c> from other commands.</summary>
+    /// <summary>A filter that every node matches. It marks a check that a client runs on an earlier release.</summary>
     public static KeyValuePair<ByteString, ByteString> CheckFilter { get; } =
         new(ByteString.FromText("serf-check"), ByteString.FromText(".*"));
 
@@ -42,9 +41,6 @@ internal static class RolloutMark
     /// <summary>The rollout of an event with this mark and this Lamport time; the default for none.</summary>
     public static EventId Resolve(EventId mark, ulong time) =>
         mark is { Time: 0, Hash: > 0 } ? new(time, mark.Hash) : mark;
-
-    /// <param name="target">A command's target, as text.</param>
-    public static bool IsCheck(string target) => target.EndsWith(" serf-check=.*", StringComparison.Ordinal);
 
     /// <summary>Finds the mark in the history of an agent before 1.19, which shows it as a filter.</summary>
     public static EventId InText(string target, ulong time) =>

@@ -101,6 +101,9 @@ internal sealed class UserEvent : SerfEvent
     /// <summary>The rollout that the event is a batch of; the default for none.</summary>
     public EventId Rollout => _parts is null ? default : RolloutMark.Resolve(_parts.Rollout, LamportTime);
 
+    /// <inheritdoc cref="EventTarget.Plan"/>
+    public BatchPlan? Plan => _parts?.Plan;
+
     /// <summary>Null unless the event belongs to a kept rollout.</summary>
     public KeepMark? Keep => _parts?.Keep;
 
@@ -245,6 +248,7 @@ internal sealed class UserEvent : SerfEvent
                 (Files, Command, MergeName) = (target.Files, target.Command, target.AddFiltersTo(Name));
                 (MayCoalesce, Rollout) = (target.MayCoalesce, target.Rollout);
                 Keep = Command is null ? target.Keep : null;
+                Plan = target.Plan;
             }
         }
 
@@ -266,6 +270,8 @@ internal sealed class UserEvent : SerfEvent
         public EventId Rollout { get; }
 
         public KeepMark? Keep { get; }
+
+        public BatchPlan? Plan { get; }
 
         /// <summary>Nothing here belongs to one event, or is filled in later.</summary>
         public bool HasOnlyMark => Name.Length == MergeName.Length && Signature is null && Files is null

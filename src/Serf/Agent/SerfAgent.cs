@@ -121,6 +121,7 @@ internal sealed class SerfAgent
         if (_store is not null)
         {
             StateDirectory directory = new(options.Get(Settings.EventStore));
+            _router.Link.OpenRecords(directory, BootId.Read(), log);
             _node.Kept.Open(directory, NewDiskRunner("kept"), new KeptTags(_tags, log), MonotonicClock.Now);
         }
 

@@ -14,12 +14,7 @@ public sealed class CheckTests : CommandCluster
 {
     private readonly Dictionary<string, string> _addresses = [];
 
-    // The agents of Machine find a cat that prints the boot ID which the test has given them.
-    public CheckTests()
-    {
-        Directory.CreateDirectory(PathOf("bin"));
-        WriteProgram("bin/cat", $"#!/bin/sh\nexec /bin/cat {PathOf("boot")}.$SERF_SELF_NAME\n");
-    }
+    public CheckTests() => Directory.CreateDirectory(PathOf("bin"));
 
     private string SearchPath => $"{PathOf("bin")}:{Environment.GetEnvironmentVariable("PATH")}";
 
@@ -290,13 +285,15 @@ public sealed class CheckTests : CommandCluster
     /// <summary>Starts an agent with a boot ID of its own, or starts it again.</summary>
     private Agent Machine(string name, Agent? other)
     {
+        Require.MountNamespaces();
         if (_addresses.TryAdd(name, NextAddress()))
         {
             Write("boot." + name, "first-" + name);
         }
 
         string[] flags = [AllowsAnna, $"-event-store={PathOf(name + ".store")}"];
-        Dictionary<string, string> environment = new() { ["PATH"] = SearchPath };
-        return Joined(new Agent(Binaries.Ours, name, _addresses[name], flags, environment), other);
+        string mount = $"mount --bind {PathOf("boot." + name)} /proc/sys/kernel/random/boot_id";
+        string[] inside = ["unshare", "-m", "sh", "-c", mount + " && exec \"$@\"", "sh"];
+        return Joined(new Agent(Binaries.Ours, name, _addresses[name], flags, inside: inside), other);
     }
 }

@@ -10,7 +10,9 @@ namespace Serf.Core.Tests.Tidy;
 public sealed partial class LayeringTests
 {
     private static readonly string[] _layers =
-        ["Primitives", "Coordinates", "Wire", "Swim", "Cluster", "Rpc", "Hosts", "Linux", "Net", "Host", "Agent", "Cli"];
+    [
+        "Primitives", "Coordinates", "Wire", "Swim", "Cluster", "Rpc", "Rollouts", "Hosts", "Linux", "Net", "Host", "Agent", "Cli",
+    ];
 
     private static readonly string[] _clusterLayers =
     [

@@ -341,11 +341,13 @@ internal sealed class UserEventProcessor(
         int size = message.Name.Length + message.Payload.Length;
         int encodedSize = WireCodec.SizeOf(message);
 
-        // The configured limit is for what users write. A list of nodes has only the limit of the protocol.
-        // So has a kept event, whose batches were within the limit of their sender.
+        // The configured limit is for what users write. A list of nodes and the plan of a batch have only the limit
+        // of the protocol. So has a kept event, whose batches were within the limit of their sender.
         UserEvent? large =
             encodedSize > node.Options.UserEventSizeMax ? new(0, ByteString.Copy(message.Name), null, false) : null;
-        int exemptSize = large is { Keep.Step: KeepStep.Record } ? encodedSize : large?.Target?.NodesSize ?? 0;
+        int exemptSize = large is { Keep.Step: KeepStep.Record }
+            ? encodedSize
+            : (large?.Target?.NodesSize ?? 0) + (large?.Plan?.Size ?? 0);
         string? error = SizeError("user event", size, exemptSize, "before")
             ?? SizeError("encoded user event", encodedSize, exemptSize, "after");
         if (error is null && stored is not null)

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Delivery;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -25,6 +26,9 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
 
     /// <summary>The agent is shutting down. Running commands go on, and no other starts.</summary>
     public bool IsClosed { get; set; }
+
+    /// <summary>Records the rollouts of commands, and those of the scheduler's handlers.</summary>
+    public RunRecorder Records => field ??= new(Observer, Host, this, processes);
 
     /// <summary>Starts a command for this node that has just arrived, or reports why not.</summary>
     public void Begin(HandlerInvocation invocation)
@@ -70,16 +74,33 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
     public override void Complete(CommandRun script, HandlerInvocation invocation, RunOutcome outcome)
     {
         Log(script, outcome.IsSuccess ? LogLevel.Info : LogLevel.Warn, outcome.Failure ?? "ok");
+        Records.End(script.Event, outcome, isOver: true, isLast: true);
         Observer.CommandEnded(invocation, script.Command, outcome);
         Remove(script);
     }
 
-    protected override RunOutcome? Check(CommandRun script, HandlerInvocation invocation) =>
-        CommandAdmission.FailureAtStart(
-            Gate!, script.Event, _stopped.Contains(script.Event.Id.Hash), IsClosed || Host.IsEnding, Host.WallTime)
-        is { } failure
-            ? new RunOutcome(failure) { IsFinal = true }
-            : null;
+    protected override RunOutcome? Check(CommandRun script, HandlerInvocation invocation)
+    {
+        bool isStopped = _stopped.Contains(script.Event.Id.Hash);
+        if (CommandAdmission.FailureAtStart(Gate!, script.Event, isStopped, IsClosed || Host.IsEnding, Host.WallTime)
+            is { } failure)
+        {
+            return new RunOutcome(failure) { IsFinal = true };
+        }
+
+        if (Records.Check(script.Event) is { } outdated)
+        {
+            return outdated;
+        }
+
+        // Commands have no queue, and the one that ends last would have the last word.
+        if (RecordProbe.Counts(script.Event) && _runs.Exists(other => other != script && other.IsRecorded))
+        {
+            return RunOutcome.Refused(FailureText.OlderRolloutRuns) with { IsFinal = true };
+        }
+
+        return null;
+    }
 
     protected override void Launch(CommandRun script, HandlerInvocation invocation)
     {
@@ -92,14 +113,16 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
         {
             string? file = invocation.FilePath is { } path ? directory + path[path.LastIndexOf('/')..] : null;
             script.RunningInvocation = invocation with { Directory = directory, FilePath = file };
-            if (error is null)
-            {
-                // A node that has lost the event would fetch it again, and report that it has refused to run it.
-                StartSynced(script, script.RunningInvocation, sync: null);
-            }
-            else
+            if (error is not null)
             {
                 Complete(script, invocation, RunOutcome.Refused(error));
+            }
+            else if (!TryCompleteWithoutRun(script, invocation))
+            {
+                script.IsRecorded = RecordProbe.Counts(script.Event);
+
+                // A node that has lost the event would fetch it again, and report that it has refused to run it.
+                StartSynced(script, script.RunningInvocation, Records.Begin(script.Event, isRepeat: false));
             }
         });
     }
@@ -114,6 +137,7 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
 
     protected override void GiveBack(CommandRun script, HandlerInvocation invocation)
     {
+        Records.End(script.Event, RunOutcome.Refused(FailureText.ShuttingDown), isOver: true, isLast: true);
         Drop(script, invocation, FailureText.ShuttingDown);
         Remove(script);
     }
@@ -142,10 +166,15 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
     }
 }
 
-/// <summary>The one run of a command.</summary>
-internal sealed class CommandRun(UserEvent command) : Script(ByteText.FromBytes(command.Payload))
+/// <summary>The one run of a command, or a try of its check.</summary>
+/// <param name="check">Null for the command itself.</param>
+internal sealed class CommandRun(UserEvent command, string? check = null)
+    : Script(check ?? ByteText.FromBytes(command.Payload))
 {
     public UserEvent Event => command;
+
+    /// <summary>It is a batch, and has become the node's record.</summary>
+    public bool IsRecorded { get; set; }
 
     /// <summary>Commands must not wait for handlers. They have a limit of their own.</summary>
     public override int ProcessCount => 0;

@@ -17,6 +17,9 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>A user has requested the run. It does not move the position of a handler.</summary>
     public bool IsRepeat { get; init; }
 
+    /// <summary>The run is a try of the event's check. What it prints is not part of the event's output.</summary>
+    public bool IsCheck { get; init; }
+
     /// <summary>The decision about that request; null if the name needs no signature.</summary>
     public Admission? Retry { get; init; }
 

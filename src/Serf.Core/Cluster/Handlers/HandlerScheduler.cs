@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Primitives;
@@ -25,6 +26,8 @@ internal sealed class HandlerScheduler(
 
     /// <summary>It runs on the same thread, and follows the settings and the end of the handlers.</summary>
     public CommandRunner Commands { get; } = new(observer, host, commandHost);
+
+    public RunRecorder Records => Commands.Records;
 
     /// <summary>The queues of commands that may run now, in the order of their turns.</summary>
     public Queue<HandlerQueue> Ready { get; } = [];
@@ -249,6 +252,12 @@ internal sealed class HandlerScheduler(
         Observer.Ended(invocation, script.Command, outcome, isOver);
         script.LastStatus = outcome.IsFetched ? script.LastStatus : outcome.Failure ?? "ok";
         Free(script);
+        if (userEvent is not null && !script.TakesJobs)
+        {
+            bool isLast = userEvent.Rollout == default || !Table.Describe(userEvent).IsPending;
+            Records.End(userEvent, outcome, isOver, isLast);
+        }
+
         ActivateNext(script, invocation);
     }
 
@@ -292,7 +301,7 @@ internal sealed class HandlerScheduler(
         }
 
         GiveBackRemovedFetches();
-        long next = ShareJobs();
+        long next = Math.Min(ShareJobs(), Records.Advance());
         if (LeavesStored || Host.IsEnding)
         {
             return next;
@@ -344,7 +353,7 @@ internal sealed class HandlerScheduler(
         if (Gate is null || (Gate.Signers.IsEmpty && invocation.Event.Admission is null)
             || Gate.RejectionOf(invocation, Host.WallTime) is not { } reason)
         {
-            return Kept.Check(script, invocation);
+            return CheckRecord(script, invocation) ?? Kept.Check(script, invocation);
         }
 
         Observer.Report(
@@ -392,9 +401,10 @@ internal sealed class HandlerScheduler(
 
     protected override void Launch(HandlerQueue script, HandlerInvocation invocation)
     {
-        if (Kept.Concerns(script, invocation))
+        bool isBatch = !script.TakesJobs && invocation.Event is UserEvent batch && batch.Rollout != default;
+        if (isBatch || Kept.Concerns(script, invocation))
         {
-            LaunchKept(script, invocation);
+            LaunchRecorded(script, invocation);
             return;
         }
 
@@ -418,8 +428,16 @@ internal sealed class HandlerScheduler(
         }
     }
 
-    protected override void StartProgram(HandlerQueue script, HandlerInvocation invocation) =>
+    protected override void StartProgram(HandlerQueue script, HandlerInvocation invocation)
+    {
+        // The record of a batch is on the disk by now. That of a plain event does not wait for it.
+        if (!script.TakesJobs && invocation.Event is UserEvent plain && plain.Rollout == default)
+        {
+            _ = Records.Begin(plain, invocation.IsRepeat);
+        }
+
         Host.Start(script, invocation);
+    }
 
     protected override void GiveBack(HandlerQueue script, HandlerInvocation invocation)
     {
@@ -428,15 +446,31 @@ internal sealed class HandlerScheduler(
     }
 
     // After a power failure, the handler must not seem to have the version that it has begun to replace.
-    private void LaunchKept(HandlerQueue script, HandlerInvocation invocation)
+    private void LaunchRecorded(HandlerQueue script, HandlerInvocation invocation)
     {
-        if (!TryCompleteWithoutRun(script, invocation))
+        if (TryCompleteWithoutRun(script, invocation))
         {
-            Kept.Begin(script, (UserEvent)invocation.Event);
-            Table.Save(script.Stored!.Checkpoint);
-            StartSynced(script, invocation, SyncOf(script.Stored.Checkpoint));
+            return;
         }
+
+        UserEvent userEvent = (UserEvent)invocation.Event;
+        if (Kept.Concerns(script, invocation))
+        {
+            Kept.Begin(script, userEvent);
+        }
+
+        Action? sync = userEvent.Rollout == default ? null : Records.Begin(userEvent, invocation.IsRepeat);
+        if (script.Stored is { Checkpoint: { } checkpoint })
+        {
+            Table.Save(checkpoint);
+            sync += SyncOf(checkpoint);
+        }
+
+        StartSynced(script, invocation, sync);
     }
+
+    private RunOutcome? CheckRecord(HandlerQueue script, HandlerInvocation invocation) =>
+        !script.TakesJobs && invocation.Event is UserEvent userEvent ? Records.Check(userEvent) : null;
 
     private void ReportHold(string action) => Observer.Report(
         LogLevel.Warn, $"agent: {action}: it is not valid by this node's clock, which may be wrong");

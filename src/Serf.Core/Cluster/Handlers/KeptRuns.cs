@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Handlers.Records;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Handlers;
@@ -24,6 +25,7 @@ internal sealed class KeptRuns(HandlerTable table)
     private static readonly RunOutcome _unchanged = RunOutcome.Success with
     {
         Output = "already has this version"u8.ToArray(),
+        IsUnchanged = true,
     };
 
     private List<KeptName> _names = [];
@@ -113,6 +115,18 @@ internal sealed class KeptRuns(HandlerTable table)
         {
             version.Content = outcome.IsSuccess ? KeptVersion.ContentOf(userEvent) : KeptVersion.Failed;
         }
+    }
+
+    /// <summary>The highest serial that a handler has met for the name of a <see cref="RecordProbe"/>.</summary>
+    public ulong HighestSerial(EventId probe)
+    {
+        ulong serial = 0;
+        if (_names.Find(one => RecordProbe.For(one.Name) == probe) is { } kept)
+        {
+            table.Queues.ForEach(queue => serial = Math.Max(serial, VersionOf(queue, kept.Name)?.Serial ?? 0));
+        }
+
+        return serial;
     }
 
     /// <summary>A run for an event has ended.</summary>

@@ -35,6 +35,9 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
 
     public FailureKind Kind => FailureText.KindOf(Failure);
 
+    /// <summary>The handler has this kept version already. No program ran for it.</summary>
+    public bool IsUnchanged { get; init; }
+
     /// <summary>The event is not retried.</summary>
     public bool IsFinal { get; init; }
 

@@ -24,6 +24,12 @@ internal enum FailureKind : byte
     /// <summary>The agent has not started the command, because it is stopping. Its successor may take one.</summary>
     RefusedByStoppingAgent,
 
+    /// <summary>The node has not started a batch, because the command of an older rollout still runs.</summary>
+    RefusedForOlderRollout,
+
+    /// <summary>The run is over, and the node has not returned or passed its check so far.</summary>
+    Unchecked,
+
     /// <summary>A signer has stopped the command before its process started.</summary>
     StoppedBeforeStart,
 
@@ -54,7 +60,7 @@ internal static class FailureKinds
         /// <summary>The agent that reports it has started no process.</summary>
         public bool IsRefusal =>
             kind is FailureKind.Refused or FailureKind.RefusedByNewAgent or FailureKind.RefusedByStoppingAgent
-                or FailureKind.StoppedBeforeStart;
+                or FailureKind.StoppedBeforeStart or FailureKind.RefusedForOlderRollout;
 
         /// <summary>A request to stop has taken effect.</summary>
         public bool IsStop => kind is FailureKind.Stopped or FailureKind.StoppedBeforeStart;

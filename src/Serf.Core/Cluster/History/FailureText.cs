@@ -33,6 +33,11 @@ internal static class FailureText
     /// <summary>The reason for a refusal of the kind <see cref="FailureKind.RefusedByStoppingAgent"/>.</summary>
     public const string ShuttingDown = "the agent is shutting down";
 
+    /// <summary>The reason for a refusal of the kind <see cref="FailureKind.RefusedForOlderRollout"/>.</summary>
+    public const string OlderRolloutRuns = "the command of an older rollout still runs";
+
+    public const string Unchecked = "not checked yet";
+
     private const string RefusalPrefix = "refused: ";
     private const string StopPrefix = "stopped by ";
     private const string ExitPrefix = "exit status ";
@@ -48,7 +53,9 @@ internal static class FailureText
         (RefusalPrefix + SignedBeforeStart, FailureKind.RefusedByNewAgent),
         (RefusalPrefix + PerhapsSignedBeforeStart, FailureKind.RefusedByNewAgent),
         (RefusalPrefix + ShuttingDown, FailureKind.RefusedByStoppingAgent),
+        (RefusalPrefix + OlderRolloutRuns, FailureKind.RefusedForOlderRollout),
         (RefusalPrefix, FailureKind.Refused),
+        (Unchecked, FailureKind.Unchecked),
         (StopPrefix, FailureKind.Stopped),
         (Interrupted, FailureKind.Interrupted),
         (NewAgent, FailureKind.NewAgent),
@@ -65,6 +72,10 @@ internal static class FailureText
         failure is RefusalPrefix + Unsigned or RefusalPrefix + UnsignedRetry;
 
     public static string Unwritable(string error) => UnwritablePrefix + error;
+
+    /// <inheritdoc cref="HandlerResult.IsCutOff"/>
+    public static bool IsCutOff(FailureKind kind, TimeSpan duration) =>
+        kind == FailureKind.Terminated || (kind == FailureKind.Interrupted && duration != default);
 
     public static string StoppedBy(string signer) => StopPrefix + signer;
 

@@ -22,6 +22,12 @@ internal sealed record HandlerResult(
 
     public FailureKind Kind => FailureText.KindOf(Failure);
 
+    /// <summary>The result is that of the wait for a return and a check, and not of a program.</summary>
+    public bool IsVerdict => Command == HealthWait.VerdictName;
+
+    /// <summary>A stop of the agent or the machine has ended the run. A crash leaves no duration.</summary>
+    public bool IsCutOff => FailureText.IsCutOff(Kind, Duration);
+
     /// <summary>Who signed the retry that caused this run; empty for none.</summary>
     public string RetrySigner { get; init; } = "";
 

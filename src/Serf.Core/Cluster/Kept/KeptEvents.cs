@@ -6,7 +6,6 @@ using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
-using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -18,6 +17,9 @@ namespace Serf.Cluster.Kept;
 /// </summary>
 internal sealed class KeptEvents : NodePart
 {
+    // Serials only order, so a wrong clock does no harm. But one step must not use them up.
+    private const ulong SerialStepMax = 100UL * 366 * 24 * 3600 * 1000;
+
     private static readonly TimeSpan _saveInterval = TimeSpan.FromSeconds(5);
 
     private IKeptHost? _host;
@@ -285,8 +287,9 @@ internal sealed class KeptEvents : NodePart
             return false;
         }
 
-        // A batch may lack one filter, to make room for its mark.
-        bool mayLackFilter = kept.Count == EventTarget.TagCountMax && sent.Rollout != default;
+        // A batch may lack filters, to make room for its marks.
+        int markCount = sent.Plan is null ? 1 : 2;
+        bool mayLackFilter = sent.Rollout != default && given.Count + markCount == EventTarget.TagCountMax;
         return given.Count == kept.Count || mayLackFilter;
     }
 
@@ -325,9 +328,10 @@ internal sealed class KeptEvents : NodePart
             return $"a kept name has 1 to {KeptEntry.NameSizeMax} bytes, and no comma or equals sign";
         }
 
-        if (marked.Keep!.Serial > (ulong)(Node.WallTime + SignatureGate.LeadMillisecondsMax))
+        ulong known = Math.Max(Table.Find(marked.Name)?.Serial ?? 0, (ulong)Math.Max(Node.WallTime, 0));
+        if (marked.Keep!.Serial > known + SerialStepMax)
         {
-            return "the client's clock is more than 10 minutes ahead of this node's";
+            return "the client's clock is more than a hundred years ahead of this node's";
         }
 
         return null;

@@ -50,6 +50,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>The peer knows what release 1.19 has added to metadata, events, manifests and reports.</summary>
     public bool KnowsFormatsOf119 => IsAtLeast(19);
 
+    /// <summary>It records rollouts, and runs their checks itself.</summary>
+    public bool RecordsRollouts => IsAtLeast(20);
+
     /// <summary>The peer's acks carry its clock and the error of its disk, and it reads those of others.</summary>
     public bool ReportsHealth => IsAtLeast(20);
 

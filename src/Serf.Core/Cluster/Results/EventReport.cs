@@ -66,6 +66,9 @@ internal sealed record EventReport(
     /// <inheritdoc cref="FailureKind.Unwritable"/>
     public bool HasDiskError => State == RunState.Unknown && Results is [{ Kind: FailureKind.Unwritable }];
 
+    /// <inheritdoc cref="FailureKind.Unchecked"/>
+    public bool IsUnchecked => State == RunState.Ended && Results is [.., { Kind: FailureKind.Unchecked }];
+
     /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
     public bool IsJob { get; init; }
 
@@ -80,6 +83,7 @@ internal sealed record EventReport(
     /// <summary>How the node counts, unless <see cref="EventOutcome"/> excuses it.</summary>
     public NodeOutcome Outcome => State switch
     {
+        RunState.Ended when IsUnchecked => NodeOutcome.Unfinished,
         RunState.Ended => IsSuccess ? NodeOutcome.Succeeded : NodeOutcome.Failed,
         RunState.Waiting or RunState.Taken => NodeOutcome.Unfinished,
         RunState.Down => NodeOutcome.Down,

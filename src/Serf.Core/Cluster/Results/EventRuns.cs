@@ -50,10 +50,15 @@ internal sealed class EventRuns(UserEvent userEvent)
 
     public List<HandlerResult> Results { get; } = [];
 
+    /// <summary>The end of the wait for a return and a check; null before it.</summary>
+    public HandlerResult? Verdict { get; set; }
+
     private bool LacksUnstoredRuns => !IsStored && OverCount < RunCount;
 
     public void Add(HandlerResult result)
     {
+        // A retry needs a verdict of its own.
+        Verdict = null;
         if (result.IsOver)
         {
             OverCount++;
@@ -73,6 +78,12 @@ internal sealed class EventRuns(UserEvent userEvent)
     {
         if (!IsWhole)
         {
+            if (Results.Count == 0 && stored is [.., { IsVerdict: true } verdict])
+            {
+                Verdict ??= verdict;
+            }
+
+            stored.RemoveAll(static old => old.IsVerdict);
             stored.RemoveAll(old => Results.Exists(result =>
                 result.Command == old.Command && result.Attempt == old.Attempt && result.EndedAt == old.EndedAt));
             Results.InsertRange(0, stored);

@@ -2,10 +2,13 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
+using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.Results;
 
@@ -13,7 +16,7 @@ namespace Serf.Cluster.Results;
 /// Connects a node with a <see cref="HandlerScheduler"/> on another thread: events go to the scheduler, and the ends
 /// of runs to the result store and the event store. Node thread only, unless a comment says otherwise.
 /// </summary>
-internal sealed class HandlerLink : ILocalHandlers
+internal sealed class HandlerLink : ILocalHandlers, IRecordHost
 {
     private readonly SerfNode _node;
     private readonly IHandlerLinkHost _host;
@@ -39,6 +42,19 @@ internal sealed class HandlerLink : ILocalHandlers
     public HandlerResultStore Results { get; }
 
     bool ILocalHandlers.IsEmpty => _thread.Matcher.IsEmpty;
+
+    /// <summary>Reads the records of rollouts. Call this once, before any handler can run.</summary>
+    /// <param name="boot">The boot ID of the machine; empty if it is not known.</param>
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
+    public void OpenRecords(IStateDirectory directory, string boot, ILog log)
+    {
+        StateFile file = new(directory, RecordTable.FileName, RecordTable.Format);
+        FileContent content = file.Open(log);
+        RecordTable table = content.IsMissing || content.IsDamaged
+            ? new RecordTable { HasUnrecordedPast = content.IsDamaged || Results.FirstPosition > 0 }
+            : RecordTable.Decode(content.Body);
+        _thread.Do(scheduler => scheduler.Records.Open(file, table, boot, this));
+    }
 
     /// <summary>Passes an event to all handlers that match, or begins a command.</summary>
     /// <returns>The number of runs, with those that are dropped, and whether <see cref="Merging"/> had it.</returns>
@@ -144,6 +160,37 @@ internal sealed class HandlerLink : ILocalHandlers
 
     void ILocalHandlers.HasHandler(EventId probe, Action<bool> found) =>
         Ask(scheduler => scheduler.Table.HasHandler(probe), found);
+
+    void ILocalHandlers.FindRecord(EventId probe, Action<RecordAnswer?> found) => Ask<RecordAnswer?>(
+        scheduler => scheduler.Records.Answer(probe) with { KeptSerial = scheduler.Kept.HighestSerial(probe) }, found);
+
+    void IRecordHost.OnSaving(EventId id) => _host.Post(_ => Results.OnRecordSaving(id), canWait: false);
+
+    void IRecordHost.OnSaved(EventId id) => _host.Post(_ => Results.OnRecordSaved(id), canWait: false);
+
+    void IRecordHost.OnVerdict(UserEvent userEvent, HandlerResult verdict)
+    {
+        HistoryEntry run = HistoryEntry.Of(userEvent.Id, verdict, userEvent.Name.ToString()) with
+        {
+            IsCommand = userEvent.Command is not null,
+        };
+        _host.Post(
+            _ =>
+            {
+                Results.OnVerdict(run.Id, verdict);
+                _host.RunEnded(run);
+            },
+            canWait: false);
+        _stored!.Add(run.Id, verdict with { IsHiddenFromEarlier = true });
+    }
+
+    void IRecordHost.Describe(UserEvent userEvent, Action<HandlerInvocation> found) => _host.Post(
+        now =>
+        {
+            HandlerInvocation invocation = InvocationOf(userEvent);
+            _thread.Do(_ => found(invocation));
+        },
+        canWait: false);
 
     void ILocalHandlers.Repeat(UserEvent userEvent, List<HandlerResult> failures, Admission? admission, Action missing)
     {

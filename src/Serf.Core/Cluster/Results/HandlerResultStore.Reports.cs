@@ -103,6 +103,7 @@ internal sealed partial class HandlerResultStore
     private EventReport Publish(EventRuns entry, EventReport report)
     {
         MarkAwaited(entry);
+        report = WithVerdict(entry, report);
         return report with
         {
             KeepsEvents = IsDurable,

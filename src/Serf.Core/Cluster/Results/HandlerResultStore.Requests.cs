@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
@@ -83,11 +85,17 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
     public void Probe(EventId probe, Action<EventReport> found)
     {
         NoteRequest();
+        if (RecordProbe.IsProbe(probe))
+        {
+            AnswerRecord(probe, found);
+            return;
+        }
+
         handlers.HasHandler(probe, exists =>
             found(new EventReport(exists ? RunState.NotRun : RunState.NoHandler, LastFailure(probe), IsDurable)));
     }
 
-    // A rollout begins with the nodes that have failed, and its agent may be too new to know the event.
+    // A client of release 1.19 begins its rollout with the nodes that have failed.
     private List<HandlerResult> LastFailure(EventId probe)
     {
         EventRuns? last = null;
@@ -119,7 +127,8 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         }
 
         // Of commands, only the batches and checks of a rollout count.
-        return one.Command is null || one.Rollout != default || RolloutMark.IsCheck(one.Target?.ToString() ?? "");
+        return one.Command is null || one.Rollout != default
+            || one.Target?.Filters.Any(static filter => filter.Key == RolloutMark.CheckFilter.Key) == true;
     }
 
     // This is sent only to the member that asked. The results stay as they are.
@@ -189,7 +198,7 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
 
         bool isJob = _jobs.Find(entry.Event.Id) is not null;
         List<HandlerResult> failures = report.LastResults.FindAll(
-            static result => result.Kind is not (FailureKind.None or FailureKind.ResultLost));
+            static result => !result.IsVerdict && result.Kind is not (FailureKind.None or FailureKind.ResultLost));
         if (isJob)
         {
             // The work queue repeats these.

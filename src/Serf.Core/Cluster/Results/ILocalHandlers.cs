@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -21,6 +22,10 @@ internal interface ILocalHandlers
 
     /// <param name="probe">See <see cref="HandlerProbe"/>.</param>
     void HasHandler(EventId probe, Action<bool> found);
+
+    /// <param name="probe">See <see cref="RecordProbe"/>.</param>
+    /// <param name="found">Gets null if the host keeps no records.</param>
+    void FindRecord(EventId probe, Action<RecordAnswer?> found) => found(null);
 
     /// <summary>Runs the handler of each of these results once more.</summary>
     /// <param name="admission">The decision about the retry; null if the name needs no signature.</param>

@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
@@ -397,7 +398,7 @@ internal sealed class ResultCollector(
             pending.Command = report.Command;
             pending.StartsUntil = report.StartsUntil;
             Selection.Apply(pending, now);
-            bool isDecisive = pending.Follows || HandlerProbe.IsProbe(pending.Id);
+            bool isDecisive = pending.Follows || (HandlerProbe.IsProbe(pending.Id) && !RecordProbe.IsProbe(pending.Id));
             if (isDecisive && pending.Only.IsEmpty && report.Target is not { Nodes.Count: > 0 })
             {
                 CompareMembers(pending, now);

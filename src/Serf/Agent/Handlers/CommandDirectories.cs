@@ -49,7 +49,12 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
                 int found = number != 0 ? 0
                     : ProcessTable.FindSession([$"SERF_EVENT_ID={id}", $"SERF_SELF_NAME={nodeName}"]);
                 orphans.Add(found == 0 ? (number, ticks) : (found, ProcessTable.StartOf(found)));
-                onInterrupted(id, command);
+
+                // A try of a check has no Lamport time, and no result of its own.
+                if (id.Time != 0)
+                {
+                    onInterrupted(id, command);
+                }
             }
 
             Libc.RemoveFile($"{path}/{name}");

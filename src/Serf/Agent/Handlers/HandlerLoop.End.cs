@@ -203,6 +203,7 @@ internal sealed partial class HandlerLoop
         _running.ForEach(process => process.Release());
         _running.Clear();
         EndWorkers();
+        Scheduler.Records.Flush();
         Table.Close();
         ReportUnhandled();
     }

@@ -132,7 +132,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
     public void Print(ReadOnlySpan<byte> bytes)
     {
         _output.Append(bytes);
-        if (_invocation!.Event is UserEvent userEvent)
+        if (_invocation is { Event: UserEvent userEvent, IsCheck: false })
         {
             Outputs?.Append(userEvent.Id, this, bytes, _rules.KeepsOutput);
         }

@@ -5,10 +5,10 @@ using Serf.Cli.Formatting;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.RegularExpressions;
 using Serf.Primitives.Text;
+using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
@@ -19,19 +19,8 @@ namespace Serf.Cli.Client;
 /// failed before its start, and members whose gossip it has missed.
 /// </summary>
 internal sealed class ClusterSelection(CliContext context, RpcClient client, EventTarget target)
+    : MemberSelection(target)
 {
-    private readonly HashSet<ByteString> _withoutHandler = new(ByteString.Comparer);
-
-    public EventTarget Target => target;
-
-    /// <summary>False if every selected node has a result, whatever handlers it has.</summary>
-    public bool NeedsHandlers { get; init; } = true;
-
-    /// <summary>The nodes that have told <see cref="Select"/> that their last run for the name has failed.</summary>
-    public HashSet<string> FailedLast { get; } = [];
-
-    public static bool IsAlive(RpcMember member) => member.Status == "alive";
-
     /// <summary>Waits while the agent does not know yet who must run the handlers.</summary>
     /// <exception cref="RpcClientException">The agent has not joined within the timeout.</exception>
     public static void AwaitJoin(CliContext context, RpcClient client, TimeSpan timeout, TimeSpan interval)
@@ -68,15 +57,11 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
         if (known.Exists(static member => member.Release is { Length: > 0 }))
         {
             string probe = HandlerProbe.For(name, isQuery).ToString();
-            client.ReadReports(new FollowRunsRequest { Id = probe }, (node, report) =>
-            {
-                _ = report.State == RunState.NoHandler && _withoutHandler.Add(ByteString.FromText(node));
-                _ = report.Results.Count > 0 && FailedLast.Add(node);
-            });
+            client.ReadReports(new FollowRunsRequest { Id = probe }, TakeProbe);
         }
 
         List<RpcMember> members = All();
-        foreach (ByteString node in target.Nodes)
+        foreach (ByteString node in Target.Nodes)
         {
             if (!members.Exists(member => member.Name == node))
             {
@@ -87,17 +72,17 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
             }
         }
 
-        return target.Error is { } error
+        return Target.Error is { } error
             ? throw new CommandException("Error: " + error)
             : members.FindAll(Matches);
     }
 
-    /// <summary>Refuses what the agent would refuse because of the target.</summary>
+    /// <summary>Refuses what the agent would refuse because of the Target.</summary>
     /// <param name="members">From <see cref="All"/>.</param>
     /// <exception cref="CommandException">The event could not be sent.</exception>
     public void Check(List<RpcMember> members)
     {
-        if (!target.Bytes.IsEmpty && target.Check(members.ConvertAll(InfoOf)) is { } error)
+        if (!Target.Bytes.IsEmpty && Target.Check(members.ConvertAll(InfoOf)) is { } error)
         {
             throw new CommandException(VisibleText.Of("Error: " + error));
         }
@@ -146,10 +131,10 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
         }
     }
 
-    /// <exception cref="CommandException">The agent cannot read the target.</exception>
+    /// <exception cref="CommandException">The agent cannot read the Target.</exception>
     public void RequireReadableTarget(List<RpcMember> members)
     {
-        if (target.IsPacked && client.OwnName() is { } own && members.Exists(
+        if (Target.IsPacked && client.OwnName() is { } own && members.Exists(
             member => member.Name.ToString() == own
                 && !ProgramRelease.Parse(member.Release ?? "").KnowsFormatsOf119))
         {
@@ -177,7 +162,7 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     /// <summary>Names the members that a tag filter without anchors selects by only a part of the value.</summary>
     public void WarnOfPartialMatches(List<RpcMember> members)
     {
-        foreach ((ByteString key, ByteString pattern) in target.Filters)
+        foreach ((ByteString key, ByteString pattern) in Target.Filters)
         {
             if (pattern.Span.SequenceEqual(".*"u8) && members.Exists(one => one.Tags[key.Span].IsEmpty))
             {
@@ -192,7 +177,7 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
             }
 
             List<RpcMember> partial = members.FindAll(one => IsRequired(one)
-                && target.Selects(one.Name, one.Tags) && !whole.Matches(one.Tags[key.Span].Span));
+                && Target.Selects(one.Name, one.Tags) && !whole.Matches(one.Tags[key.Span].Span));
             if (partial.Count > 0)
             {
                 string exact = pattern.Span.Contains((byte)'|') ? $"({pattern})" : $"{pattern}";
@@ -202,34 +187,5 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
                     + $"to match whole values, use -tag='{key}=^{exact}$'"));
             }
         }
-    }
-
-    /// <summary>A command is not for an embedded node, unless the user names it.</summary>
-    public bool Matches(RpcMember member) =>
-        (target.Command is null || !EmbeddedTag.IsIn(member.Tags) || target.Names(member.Name))
-        && (target.IsEverybody || target.Selects(member.Name, member.Tags)
-            || (member.HasUnknownTags && (target.Nodes.Count == 0 || target.Names(member.Name))));
-
-    /// <summary>False if the member has answered that it has no handler.</summary>
-    public bool MayHaveHandler(RpcMember member) => !NeedsHandlers || !_withoutHandler.Contains(member.Name);
-
-    /// <summary>A member that nobody expects back does not count, unless the user names it.</summary>
-    public bool IsRequired(RpcMember member) => IsAlive(member) || member.IsExpected || target.Names(member.Name);
-
-    /// <summary>It has retired or vanished. A server that is only told to leave may still refute that.</summary>
-    public bool IsGoneForGood(RpcMember member) => !IsRequired(member)
-        && member is { Lifetime: NodeLifetime.Ephemeral } or { Lifetime: NodeLifetime.Lasting, Status: "left" };
-
-    /// <summary>Its absence fails nothing, as the user has not named it.</summary>
-    public bool MayVanish(RpcMember member) => member.Lifetime == NodeLifetime.Ephemeral && !target.Names(member.Name);
-
-    /// <summary>Which of these members, as they were listed earlier, have retired or vanished since.</summary>
-    /// <param name="current">From <see cref="All"/>.</param>
-    public List<RpcMember> GoneSince(List<RpcMember> earlier, List<RpcMember> current)
-    {
-        HashSet<ByteString> listed = new(ByteString.Comparer);
-        HashSet<ByteString> gone = new(ByteString.Comparer);
-        current.ForEach(member => (IsGoneForGood(member) ? gone : listed).Add(member.Name));
-        return earlier.FindAll(one => gone.Contains(one.Name) || (MayVanish(one) && !listed.Contains(one.Name)));
     }
 }

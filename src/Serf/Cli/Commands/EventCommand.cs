@@ -37,6 +37,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly TargetFlags _target = new(flags);
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly RolloutFlags _rollout = new(flags);
+    private readonly HealthFlags _health = new(flags, hasCheck: false);
     private readonly SignFlag _sign = new(flags);
     private string _name = "";
     private string? _payload;
@@ -79,6 +80,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     Matches anywhere in the value. May be repeated; all
                                     must match. Default: all nodes.
         {{RolloutFlags.Help}}
+        {{HealthFlags.ReturnHelp}}
           -print-id                 Print only the ID of the event or job, for scripts.
                                     Default: false.
           -retry=ID                 Retry an earlier event on the nodes where it failed,
@@ -159,6 +161,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         EventTarget target = _target.Read();
         expectation = _keep.Value ? CheckKeep(target, expectation) : expectation;
         bool isRollout = _rollout.IsWanted();
+        _health.Validate(isRollout);
         if (_stdin.Value)
         {
             CheckStdin(context, isRollout);
@@ -209,8 +212,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         new ClusterSelection(context, client, target).RequireReadableTarget(members);
         if (_keep.Value)
         {
-            target = target.With(
-                KeptRollout.Mark(KeepStep.Batch, client.Kept().Find(one => one.Name.ToString() == _name)));
+            target = target.With(KeptRollout.Mark(KeepStep.Batch, client, ByteString.FromText(_name)));
         }
 
         if (_files.IsSet)
@@ -330,12 +332,22 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     {
         ClusterSelection selection = new(context, client, target);
         EventRequest request = Request(target);
-        EventBatches batches = new(context, client, newer: null, request, default, _sign, isJson);
-        Rollout? rollout = _rollout.IsWanted()
-            ? new(context, ["event", .. Words], _rollout, expectation, selection, batches)
-            : null;
-        return new DryRun(context, isJson, request, _sign.Size) { Files = upload?.Manifest }.Print(selection, rollout);
+        EventBatches batches = new(context, client, request, default, _sign, isJson);
+        Rollout? rollout = _rollout.IsWanted() ? NewRollout(context, client, expectation, selection, batches) : null;
+        DryRun dryRun = new(context, isJson, request, _sign.Size) { Files = upload?.Manifest, Health = _health.Wait };
+        return dryRun.Print(selection, rollout);
     }
+
+    private Rollout NewRollout(
+        CliContext context, RpcClient client, Expectation expectation, ClusterSelection selection,
+        EventBatches batches) =>
+        new(context, client, ["event", .. Words], _rollout, expectation, selection, batches)
+        {
+            Health = _health.Wait,
+            Connect = () => Connect(context, Failure),
+            IsJson = IsJson(_format),
+            KeptExpectation = _keep.Value ? KeptRollout.GuardOf(_rollout, _expect) : null,
+        };
 
     private int SendAndWait(
         CliContext context, EventTarget target, FileUpload? upload, Expectation? expectation, TimeSpan timeout,
@@ -359,17 +371,15 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         if (isRollout)
         {
-            using NewerEvents newer = new(() => Connect(context, Failure), _name);
-            EventBatches batches = new(context, client, newer, Request(target), follow, _sign, isJson)
+            EventBatches batches = new(context, client, Request(target), follow, _sign, isJson)
             {
                 Upload = upload,
                 Output = output,
             };
-            Rollout rollout =
-                new(context, ["event", .. Words], _rollout, expectation ?? Expectation.All, selection, batches);
+            Rollout rollout = NewRollout(context, client, expectation ?? Expectation.All, selection, batches);
             int status = _keep.Value
                 ? new KeptRollout(context, client, _sign, follow).Run(rollout, selection, Request(target))
-                : rollout.Run(client);
+                : rollout.Run();
             return output?.Conclude(status) ?? status;
         }
 

@@ -154,7 +154,8 @@ internal sealed class KeptCommand(FlagSet flags) : ClientCommand(flags)
 
     private int Delete(CliContext context, RpcClient client, KeptStatus status, FollowRunsRequest follow)
     {
-        EventTarget target = new EventTarget([], Tags.Empty).With(KeptRollout.Mark(KeepStep.Deletion, status));
+        EventTarget target =
+            new EventTarget([], Tags.Empty).With(KeptRollout.Mark(KeepStep.Deletion, client, status.Name));
         new KeptRollout(context, client, _sign, follow).Send(
             new EventRequest(status.Name, null, Coalesce: false, 0) { Target = target },
             client.MembersOfCluster().FindAll(ClusterSelection.IsAlive).ConvertAll(static one => one.Name.ToString()));
@@ -181,15 +182,17 @@ internal sealed class KeptCommand(FlagSet flags) : ClientCommand(flags)
         string source = record.Files is null ? "" : ". If no node has its files any more, send them with event -keep";
         context.Error.Write(VisibleText.Of($"Rolling {status.Name} back to {LabelOf(record)}{source}") + "\n");
         EventTarget target = EventTarget.Of([], status.Record!.Target?.Filters ?? []);
-        target = target.With(KeptRollout.Mark(KeepStep.Batch, status));
+        target = target.With(KeptRollout.Mark(KeepStep.Batch, client, status.Name));
         target = record.Files is { } files ? target.With(files) : target;
         EventRequest request =
             new(status.Name, record.Payload is [] ? null : record.Payload, Coalesce: false, 0) { Target = target };
         ClusterSelection selection = new(context, client, target);
-        using NewerEvents newer = new(() => Connect(context, Failure), status.Name.ToString());
         Rollout rollout = new(
-            context, ["kept", .. Words], _rollout, ExpectFlag.Parse(_expect) ?? KeptRollout.Expectation, selection,
-            new EventBatches(context, client, newer, request, follow, _sign, IsJson(_format)));
+            context, client, ["kept", .. Words], _rollout, ExpectFlag.Parse(_expect) ?? KeptRollout.Expectation,
+            selection, new EventBatches(context, client, request, follow, _sign, IsJson(_format)))
+        {
+            KeptExpectation = KeptRollout.GuardOf(_rollout, _expect),
+        };
         return new KeptRollout(context, client, _sign, follow).Run(rollout, selection, request);
     }
 }

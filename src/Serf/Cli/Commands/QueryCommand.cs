@@ -154,7 +154,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         request.Timeout = timeout.Ticks * TimeSpan.NanosecondsPerTick;
         ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
         QueryBatches batches = new(context, client, request, _sign, _format.Value == "json");
-        return new Rollout(context, ["query", .. Words], _rollout, expected, selection, batches).Run(client);
+        return new Rollout(context, client, ["query", .. Words], _rollout, expected, selection, batches).Run();
     }
 
     // A share is a share of the cluster, so the members that are down count too.

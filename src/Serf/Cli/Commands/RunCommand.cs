@@ -35,7 +35,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly Flag<bool> _group = flags.AddBool("group");
-    private readonly HealthFlags _health = new(flags);
+    private readonly HealthFlags _health = new(flags, hasCheck: true);
     private readonly InputFlags _input = new(flags);
     private readonly TargetFlags _target = new(flags);
     private readonly RolloutFlags _rollout = new(flags);
@@ -192,39 +192,37 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         {
             AllowsLateStarts = _expires.IsSet,
         };
-        CheckSender checks = new(client, _sign, _health, request.Lifetime);
-        using NewerEvents? newer = _rollout.IsWanted()
-            ? new(() => Connect(context, SendFailure), request.Name.ToString(), isCommand: true)
-            : null;
-        EventBatches batches = new(context, client, newer, request, Follow(), _sign, isJson)
+        EventBatches batches = new(context, client, request, Follow(), _sign, isJson)
         {
             Upload = upload,
             Output = output,
             Commands = sender,
-            Check = _health.IsWanted
-                ? new(context, client, () => Connect(context, SendFailure), _health, checks, output, isJson)
-                : null,
+            Check = _health.Check,
         };
-        Rollout? rollout = _rollout.IsWanted()
-            ? new(context, ["run", .. input.ResumeFlags, .. Words], _rollout, expectation, selection, batches)
-            : null;
-        checks.RequireRoom();
+        string[] words = ["run", .. input.ResumeFlags, .. Words];
+        Rollout? rollout = !_rollout.IsWanted()
+            ? null
+            : new(context, client, words, _rollout, expectation, selection, batches)
+            {
+                Health = _health.Wait,
+                Connect = () => Connect(context, SendFailure),
+                IsJson = isJson,
+            };
         if (_dryRun.Value)
         {
             return new DryRun(context, isJson, request, _sign.Size)
             {
                 Files = upload?.Manifest,
                 Label = ("Command", "command"),
-                Health = _health,
+                Health = _health.Wait,
             }.Print(selection, rollout);
         }
 
         bool isCutShort = true;
         try
         {
-            checks.RequireOtherMachines(request.Target!);
             int status = rollout is not null
-                ? output.Conclude(rollout.Run(client))
+                ? output.Conclude(rollout.Run())
                 : RunEverywhere(context, selection, members, batches, expectation);
             isCutShort = false;
             return client.IsInterrupted ? 1 : status;

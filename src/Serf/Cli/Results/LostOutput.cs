@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cli.Formatting;
 using Serf.Cluster.Files;
 using Serf.Primitives.Text;
 

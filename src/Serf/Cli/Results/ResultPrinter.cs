@@ -191,6 +191,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         FailureText.KindOf(failure) switch
         {
             { IsRefusal: true } or FailureKind.Unwritable => failure,
+            FailureKind.Unchecked => failure,
             FailureKind.None => isFetchOnly ? "has fetched the files" : $"ok after {Shown(duration)}",
             _ when isFetchOnly => "failed to fetch: " + failure,
             FailureKind.NewAgent => "failed: " + failure,

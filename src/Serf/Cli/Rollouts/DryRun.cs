@@ -3,7 +3,7 @@ using System.Text;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
-using Serf.Cli.Run;
+using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -26,8 +26,8 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
     /// <summary>What the payload is, if the name of the event says nothing; otherwise null.</summary>
     public (string Text, string JsonKey)? Label { get; init; }
 
-    /// <summary>Null for an event.</summary>
-    public HealthFlags? Health { get; init; }
+    /// <summary>Null for none.</summary>
+    public HealthWait? Health { get; init; }
 
     private string Payload => ByteText.FromBytes(request.Payload);
 
@@ -74,9 +74,9 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
         }
 
         Files?.Files.ForEach(file => lines.Add($"File: {file.Name} ({FileManifest.SizeText(file.Size)})"));
-        if (Health is { IsWanted: true } health)
+        if (Health is { } health)
         {
-            lines.Add("After the command: " + health.Describe("wait", "each node"));
+            lines.Add($"After the {(Label is null ? "handler" : "command")}: wait {health.Describe("each node")}");
             lines.AddRange(health.Check.Length > 0 ? ["Check: " + health.Check] : []);
         }
 
@@ -103,10 +103,10 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
             json.Text("event"u8, request.Name.Span).Text("payload"u8, request.Payload);
         }
 
-        if (Health is { IsWanted: true } health)
+        if (Health is { } health)
         {
             json.Text("check"u8, health.Check).Key("restart"u8).Bool(health.AwaitsReturn);
-            json.Key("reboot"u8).Bool(health.AwaitsReboot);
+            json.Key("reboot"u8).Bool(health.Return == NodeReturn.Reboot);
         }
 
         json.Key("files"u8).BeginArray();

@@ -2,13 +2,15 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cli.Client;
-using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
@@ -25,9 +27,23 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
     /// <summary>The default of <c>-expect</c>. Nodes that are down get the record when they return.</summary>
     public static Expectation Expectation => Expectation.All with { IsOfLiving = true };
 
-    /// <summary>The mark of a step that is later than all that the agent has seen for the name.</summary>
-    public static KeepMark Mark(KeepStep step, KeptStatus? status) => new(
-        step, Math.Max((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), (status?.Serial ?? 0) + 1));
+    /// <summary>
+    /// The nodes that are down run the version together when they return, which <c>-batch</c> was to prevent.
+    /// </summary>
+    /// <returns>See <see cref="RolloutOptions.KeptExpectation"/>.</returns>
+    public static Expectation? GuardOf(RolloutFlags flags, Flag<string> expect) =>
+        flags.HasBatch ? ExpectFlag.Parse(expect) ?? Expectation.All : null;
+
+    /// <summary>
+    /// The mark of a step that is later than all that the live nodes have seen for the name. The clock only orders it
+    /// after steps that none of them knows.
+    /// </summary>
+    public static KeepMark Mark(KeepStep step, RpcClient client, ByteString name)
+    {
+        ulong known = client.Kept().Find(one => one.Name == name)?.Serial ?? 0;
+        known = NodeRecords.Read(client, name).Values.Select(static answer => answer.KeptSerial).Append(known).Max();
+        return new(step, Math.Max((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), known + 1));
+    }
 
     /// <summary>Sends the batches, and the record if they have succeeded.</summary>
     /// <param name="request">Its target has the mark of the batches.</param>
@@ -37,7 +53,7 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
         string label = KeptEntry.LabelOf(new UserEvent(0, request.Target!.AddTo(request.Name), request.Payload, false));
         List<RpcMember> selected = selection.All().FindAll(selection.Matches);
         CheckTagRoom(selected, request.Name, label);
-        if (rollout.Run(client) != 0)
+        if (rollout.Run() != 0)
         {
             return 1;
         }

@@ -6,7 +6,9 @@ using Serf.Cli.Signing;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rollouts;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Rollouts;
 
@@ -23,15 +25,25 @@ internal sealed class QueryBatches(
 
     private readonly SortedDictionary<string, (string Kind, string Text)> _ends = new(StringComparer.Ordinal);
 
-    // The nodes that newer rollouts have asked, with their senders.
-    private readonly List<(string Node, string Sender)> _overtaken = [];
     private bool _isSent;
 
-    public string Name => request.Name.ToString();
+    public RolloutOptions Options => new(request.Name, new([], Tags.Empty), request.Payload, BatchSize: default)
+    {
+        IsQuery = true,
+        NameRoom = QueryRoom - sign.Size - request.Name.Length - (request.Payload?.Length ?? 0),
+    };
 
-    public bool IsQuery => true;
-
-    public int NameRoom => QueryRoom - sign.Size - request.Name.Length - (request.Payload?.Length ?? 0);
+    public void Do(RolloutStep step, RolloutPlanner planner)
+    {
+        if (step is SendStep send)
+        {
+            Send(send.Members);
+        }
+        else
+        {
+            Follow((ReadStep)step, planner);
+        }
+    }
 
     /// <summary>What the end of a query on one node means for the result.</summary>
     private static EventReport ReportOf(string kind) => kind switch
@@ -44,7 +56,7 @@ internal sealed class QueryBatches(
         _ => new(RunState.Silent, []),
     };
 
-    public void Send(List<RpcMember> batch)
+    private void Send(List<RpcMember> batch)
     {
         // The agent sends no record for a node that fails while its handler is running.
         _ends.Clear();
@@ -58,14 +70,14 @@ internal sealed class QueryBatches(
         }
     }
 
-    public void Follow(EventOutcome outcome)
+    private void Follow(ReadStep read, RolloutPlanner planner)
     {
         QueryEnd end = !_isSent ? QueryEnd.Done : client.FollowQuery(record =>
         {
             string node = record.From.ToString();
             if (record.Kind == RpcNames.Overtaken)
             {
-                _overtaken.Add((node, ByteText.FromBytes(record.Payload)));
+                planner.RecordNewerQuery(node, ByteText.FromBytes(record.Payload));
             }
             else if (_ends.TryGetValue(node, out (string Kind, string) old) && old.Kind != RpcNames.Response)
             {
@@ -76,7 +88,7 @@ internal sealed class QueryBatches(
         foreach ((string node, (string Kind, string Text) result) in _ends)
         {
             context.Output.Write(result.Kind == RpcNames.Response ? "" : Line(node, result));
-            outcome.Add(node, ReportOf(result.Kind));
+            _ = read.Take(node, ReportOf(result.Kind));
         }
 
         if (end != QueryEnd.Done)
@@ -84,16 +96,6 @@ internal sealed class QueryBatches(
             throw new RpcClientException("the agent was lost before the query was over", true);
         }
     }
-
-    // A query is not stored, so nothing more can be learned about it.
-    public void Refresh(List<string> nodes, bool waits, EventOutcome outcome)
-    {
-    }
-
-    public string? FindConflict(HashSet<string> nodes) =>
-        _overtaken.Find(one => nodes.Contains(one.Node)).Sender is { } sender
-            ? $"stopped by a newer '{Name}' rollout from {sender}"
-            : null;
 
     private string Line(string node, (string Kind, string Text) end)
     {

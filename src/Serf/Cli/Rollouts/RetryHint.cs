@@ -1,10 +1,14 @@
+using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Rollouts;
 
@@ -19,14 +23,17 @@ internal static class RetryHint
         }
 
         ByteString name = ByteString.FromText(entry.Name);
-        RolloutHistory history = new(context, client, new(name, entry.Payload, Coalesce: false, 0), default);
         ClusterSelection selection = new(context, client, FiltersIn(entry.Target));
         List<string> nodes = selection.Select(name, isQuery: false)
             .FindAll(member => selection.MayHaveHandler(member) && selection.IsRequired(member))
             .ConvertAll(static member => member.Name.ToString());
-        history.Read(nodes, []);
-        history.Recognize(id);
-        nodes.RemoveAll(history.HasContent);
+        Dictionary<string, RecordAnswer> answers = NodeRecords.Read(client, name);
+        if (answers.Values.FirstOrDefault(answer => answer.Last?.Mark.Event == id)?.Last is not { } retried)
+        {
+            return;
+        }
+
+        nodes.RemoveAll(node => answers.GetValueOrDefault(node)?.Last?.Mark.Content == retried.Mark.Content);
         if (nodes.Count > 0)
         {
             Hint.Write(context, VisibleText.Of("this has retried one batch only. Its version is not on "
@@ -37,8 +44,17 @@ internal static class RetryHint
     private static HistoryEntry? Find(RpcClient client, EventId id)
     {
         HistoryEntry? found = null;
-        RolloutHistory.ReadEntries(
-            client, "", entry => found = entry.Id == id && entry.Kind == HistoryEntry.Event ? entry : found);
+        client.Call(RpcCommands.History, new HistoryRequest(Since: 1, Name: "", Follow: false));
+        client.EndRecordsWithin(TimeSpan.FromMinutes(5));
+        _ = client.Follow<HistoryRecord>(record =>
+        {
+            if (record.Entry is { Kind: HistoryEntry.Event } entry && entry.Id == id)
+            {
+                found = entry;
+            }
+
+            return !record.IsEnd;
+        });
         return found;
     }
 

@@ -1,95 +1,233 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
+using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Results;
+using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.Results;
-using Serf.Primitives;
+using Serf.Host;
+using Serf.Linux.Runtime;
 using Serf.Primitives.Text;
+using Serf.Rollouts;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Rollouts;
 
 /// <summary>
-/// Sends an event or a query to a few nodes at a time, in the order of their names and last results
-/// (<c>docs/commands.md#batches</c>).
-/// However it ends, it prints a summary, and the command for whatever remains.
+/// Does the steps of a <see cref="RolloutPlanner"/> through an agent (<c>docs/commands.md#batches</c>). However the
+/// rollout ends, it prints a summary, and the command for whatever remains.
 /// </summary>
 /// <param name="command">The command line, starting with the command name.</param>
-internal sealed partial class Rollout(
-    CliContext context, string[] command, RolloutFlags flags, Expectation expectation,
+internal sealed class Rollout(
+    CliContext context, RpcClient client, string[] command, RolloutFlags flags, Expectation expectation,
     ClusterSelection selection, IBatchSender sender)
+    : IRolloutReporter
 {
-    private readonly EventOutcome _outcome = new(expectation);
+    private RolloutOptions _options = sender.Options;
+    private RolloutPlanner _planner = null!;
+    private bool _isConnected = true;
 
-    // All nodes of the rollout, and those that were down at its start.
-    private readonly HashSet<string> _nodes = [];
-    private readonly HashSet<string> _downAtStart = [];
-    private readonly HashSet<string> _skipped = [];
+    /// <summary>Null if the end of a run decides.</summary>
+    public HealthWait? Health { get; init; }
 
-    // The nodes that may vanish, as they were listed at the start.
-    private readonly List<RpcMember> _ephemeral = [];
+    /// <summary>Opens another connection, after a batch has restarted the client's agent.</summary>
+    public Func<RpcClient>? Connect { get; init; }
 
-    // The members that have not begun, in their order.
-    private List<RpcMember> _rest = [];
-    private bool _hasConflict;
-    private int _size;
-    private int _failureCountMax;
+    public bool IsJson { get; init; }
 
-    public List<string> Succeeded => _outcome.Nodes(static outcome => outcome == NodeOutcome.Succeeded);
+    /// <inheritdoc cref="RolloutOptions.KeptExpectation"/>
+    public Expectation? KeptExpectation { get; init; }
 
-    /// <summary>No node runs a command when it is back.</summary>
-    private bool IsCommand => selection.Target.Command is not null;
+    public List<string> Succeeded => Outcome.Nodes(static outcome => outcome == NodeOutcome.Succeeded);
 
-    /// <summary>The nodes that are down get no batch, and run the record when they are back.</summary>
-    private bool Keeps => selection.Target.Keep is not null;
-
-    /// <summary>A node that is down runs it when it is back, and nothing can stop that.</summary>
-    private bool IsKeptForDown => !IsCommand && !sender.IsQuery && !Keeps;
+    private EventOutcome Outcome => _planner.Outcome;
 
     /// <returns>The exit code.</returns>
     /// <exception cref="CommandException">The rollout cannot start or go on.</exception>
     /// <exception cref="RpcClientException">The agent is gone, or has refused a batch.</exception>
-    public int Run(RpcClient client)
+    public int Run()
     {
-        Plan(selection.Select(ByteString.FromText(sender.Name), sender.IsQuery), waits: true);
-        string? error;
+        Begin(isDryRun: false);
         try
         {
-            error = AwaitAdopted() ?? SpreadFiles() ?? RunBatches(client);
+            DoSteps();
         }
-        catch (RpcClientException) when (client.IsInterrupted)
+        catch (RpcClientException) when (client.IsInterrupted && _planner.IsPlanned)
         {
-            error = "";
+            _planner.Abandon(mayHaveSent: true);
         }
-        catch (Exception exception) when (exception is RpcClientException or CommandException)
+        catch (Exception exception) when (exception is RpcClientException or CommandException && _planner.IsPlanned)
         {
+            _planner.Abandon(mayHaveSent: exception is RpcClientException { IsAway: true });
             PrintSummary();
             PrintResume();
-            if (sender.HasLostEntry)
-            {
-                return 1;
-            }
-
             throw;
         }
 
-        sender.AwaitStops(_outcome);
-        if (!client.IsInterrupted && (error is not null || _outcome.Verdict != OutcomeVerdict.Success))
+        return Conclude();
+    }
+
+    /// <summary>Plans the rollout as <see cref="Run"/> does, and sends nothing.</summary>
+    /// <returns>The batches.</returns>
+    public List<List<RpcMember>> Preview()
+    {
+        Begin(isDryRun: true);
+        DoSteps();
+        return _planner.Preview();
+    }
+
+    void IRolloutReporter.Progress(string text) => Print(text);
+
+    void IRolloutReporter.Hint(string text) => Hint.Write(context, VisibleText.Of(text));
+
+    void IRolloutReporter.Missing(List<string> nodes, bool hasRemedy)
+    {
+        string remedy = ExpectFlag.RemedyOf(KeptExpectation ?? expectation) + ", or leave them out with -tag";
+        selection.ExplainMissing(nodes, hasRemedy ? remedy : null);
+    }
+
+    void IRolloutReporter.Returned(string node) => sender.OnReturned(node);
+
+    void IRolloutReporter.Checked(string node, bool isCutOff)
+    {
+        if (IsJson)
         {
-            ExpectFlag.ExplainMissing(context, client, _outcome);
+            context.Output.Write(RunJson.Line(node, Outcome, isCutOff: isCutOff));
+            return;
+        }
+
+        if (Outcome.Reports[node] is { IsSuccess: false, Results: [.., HandlerResult verdict] })
+        {
+            Print($"{node}: failed: {verdict.Failure}");
+            foreach (string line in OutputText.Plain(verdict.Output).Split('\n', StringSplitOptions.RemoveEmptyEntries))
+            {
+                Print($"{node} | {line}");
+            }
+        }
+    }
+
+    private void Begin(bool isDryRun)
+    {
+        List<RpcMember> selected = selection.Select(_options.Name, _options.IsQuery);
+        selection.WarnOfPartialMatches(selected);
+        List<RpcMember> members = selection.All();
+        _options = flags.AddTo(_options, members) with
+        {
+            Expectation = expectation,
+            KeptExpectation = KeptExpectation,
+            Health = Health,
+            EntryNode = _options.IsQuery ? "" : client.OwnName() ?? "",
+            ClientBoot = Health is { Return: NodeReturn.Reboot } ? BootId.Read() : "",
+            IsDryRun = isDryRun,
+        };
+        ulong number = (ulong)Random.Shared.Next(1, RolloutMark.NumberMax + 1);
+        _planner = new RolloutPlanner(_options, selection, members, number, this);
+    }
+
+    private void DoSteps()
+    {
+        while (NextStep() is { } step)
+        {
+            try
+            {
+                Do(step);
+            }
+            catch (RpcClientException exception)
+                when (exception.IsAway && !client.IsInterrupted && _planner.MayLoseAgent)
+            {
+                _isConnected = false;
+                step.AgentError = exception.Message;
+            }
+        }
+    }
+
+    private RolloutStep? NextStep()
+    {
+        try
+        {
+            return _planner.Next(MonotonicClock.Now);
+        }
+        catch (RolloutRefusedException refusal)
+        {
+            string advice = refusal.IsOutdated
+                ? ". To accept that, remove -resume. To start from the first node:\n  " + RestartCommand()
+                : "";
+            throw new CommandException("Error: " + VisibleText.Of(refusal.Message) + advice);
+        }
+    }
+
+    private void Do(RolloutStep step)
+    {
+        if (step is SleepStep sleep)
+        {
+            client.Sleep(sleep.Time);
+            return;
+        }
+
+        if (!_isConnected)
+        {
+            Reconnect();
+        }
+
+        if (step is ListMembersStep list)
+        {
+            MembersFilteredRequest all = new(Tags.Empty, default, default, Release: true, Unseen: true);
+            list.Members = client.FilterMembers(all, out string? notReadyReason);
+            list.NotReadyReason = _planner.MayLoseAgent ? notReadyReason : null;
+            return;
+        }
+
+        sender.Do(step, _planner);
+    }
+
+    // An agent that is starting may refuse in any way, and a search for the agent may find another one.
+    private void Reconnect()
+    {
+        RpcClient? fresh = null;
+        try
+        {
+            fresh = Connect!();
+            if (fresh.OwnName() != _options.EntryNode)
+            {
+                throw new RpcClientException("another agent has answered");
+            }
+        }
+        catch (RpcClientException exception)
+        {
+            fresh?.Dispose();
+            throw new RpcClientException(exception.Message, isAway: true);
+        }
+
+        client.TakeOver(fresh);
+        _isConnected = true;
+    }
+
+    private int Conclude()
+    {
+        string? error = _planner.Error;
+        bool canAsk = _isConnected && !client.IsInterrupted;
+        sender.AwaitStops(_planner);
+        if (canAsk && (error is not null || Outcome.Verdict != OutcomeVerdict.Success))
+        {
+            ExpectFlag.ExplainMissing(context, client, Outcome);
         }
 
         PrintSummary();
-        context.Error.Write(error is { Length: > 0 } ? $"Error: {VisibleText.Of(error)}\n" : "");
-        int status = error is null ? ExpectFlag.Conclude(context, _outcome, sender.Name, sender.IsQuery) : 1;
-        if (status != 0 && !client.IsInterrupted && !Keeps)
+        if (error is { Length: > 0 })
         {
-            sender.ReportKept(_outcome.Verdict);
+            Print("Error: " + error);
         }
 
-        if (status != 0 || !Keeps)
+        int status = error is null ? ExpectFlag.Conclude(context, Outcome, $"{_options.Name}", _options.IsQuery) : 1;
+        if (status != 0 && canAsk && !_options.Keeps)
+        {
+            sender.ReportKept(_planner, Outcome.Verdict);
+        }
+
+        if (status != 0 || !_options.Keeps)
         {
             PrintResume();
         }
@@ -97,176 +235,45 @@ internal sealed partial class Rollout(
         return status;
     }
 
-    /// <summary>Plans the rollout as <see cref="Run"/> does, and sends nothing.</summary>
-    /// <returns>The batches.</returns>
-    public List<List<RpcMember>> Preview()
-    {
-        Plan(selection.Select(ByteString.FromText(sender.Name), sender.IsQuery), waits: false);
-        return _rest.Count == 0 ? [] : Divide(_size).ConvertAll(static batch => batch.Members);
-    }
-
-    private static string NameOf(RpcMember member) => member.Name.ToString();
-
-    /// <returns>Null if the batches may begin.</returns>
-    private string? SpreadFiles()
-    {
-        int failedBefore = FailureCount();
-        foreach ((string node, EventReport report) in _rest.Count > 0 ? sender.Prepare(_rest) : [])
-        {
-            // A node that has returned refuses this transfer, and fetches the files with its batch.
-            if (IsCommand && _downAtStart.Contains(node))
-            {
-                continue;
-            }
-
-            // It has not begun its handler, and is dropped before its batch if it has vanished.
-            if (report.State == RunState.Down && _ephemeral.Exists(member => NameOf(member) == node))
-            {
-                continue;
-            }
-
-            // No batch has named the node, so it cannot be among those that still run.
-            _outcome.Add(node, report.IsFinal ? report : new(RunState.NotRun, []));
-
-            // As between batches, a member that has gone down keeps its place, unless it would never run that.
-            bool keepsPlace = report.State == RunState.Down && IsKeptForDown;
-            _rest.RemoveAll(member => !keepsPlace && NameOf(member) == node);
-        }
-
-        bool hasFailed = FailureCount() > Math.Max(_failureCountMax, failedBefore);
-        return hasFailed ? "not all nodes have the files, so no handler was started" : null;
-    }
-
-    /// <returns>Null if all batches have run; else why not, or nothing if the summary shows that.</returns>
-    private string? RunBatches(RpcClient client)
-    {
-        // A command excludes the members that are down at its signing, which a transfer may have delayed.
-        List<RpcMember> current = Survey();
-        current = sender.IsQuery ? current : Update(current);
-        for (int number = 1; _rest.Count > 0; number++)
-        {
-            if (FailureCount() > _failureCountMax)
-            {
-                return "";
-            }
-
-            List<string> busy = AwaitRoom(current);
-            if (busy.Count >= _size)
-            {
-                return FindConflict()
-                    ?? $"the batch size allows no more nodes while these may still run: {NameList.Of(busy)}";
-            }
-
-            if (number > 1 && flags.Pause.Wait(context, client))
-            {
-                current = Update(Survey());
-                if (_rest.Count == 0 || FailureCount() > _failureCountMax)
-                {
-                    continue;
-                }
-            }
-
-            sender.AwaitOlder(Divide(_size - busy.Count)[0].Members);
-            if (FindConflict() is { } conflict)
-            {
-                return conflict;
-            }
-
-            if (IsKeptForDown && !ClusterSelection.IsAlive(_rest[0]) && !MayReachDown())
-            {
-                return "not all nodes have succeeded, so those that are down do not get the event";
-            }
-
-            List<(List<RpcMember> Members, bool)> batches = Divide(_size - busy.Count);
-            string names = VisibleText.Of(NameList.Of(batches[0].Members.ConvertAll(NameOf)));
-            context.Error.Write($"Batch {number} of {number + batches.Count - 1}: {names}\n");
-            RunBatch(batches[0].Members);
-            if (FindConflict() is { } newer)
-            {
-                return newer;
-            }
-
-            current = Survey();
-            current = _rest.Count > 0 && FailureCount() <= _failureCountMax ? Update(current) : current;
-        }
-
-        // A node that was slow or down in its batch may have finished since.
-        List<string> last = _outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down);
-        sender.Refresh(last, waits: false, _outcome);
-        return FindConflict();
-    }
-
-    private bool MayReachDown()
-    {
-        _downAtStart.UnionWith(_rest.ConvertAll(NameOf));
-        return FailureCount() == 0 || _outcome.Verdict == OutcomeVerdict.Success;
-    }
-
-    private string? FindConflict()
-    {
-        string? conflict = sender.FindConflict([.. _nodes, .. _finished]);
-        _hasConflict = conflict is not null;
-        return conflict;
-    }
-
-    private void RunBatch(List<RpcMember> batch)
-    {
-        bool mayHaveBegun = true;
-        try
-        {
-            try
-            {
-                sender.Send(batch);
-            }
-            catch (Exception exception) when (exception is CommandException or RpcClientException { IsAway: false })
-            {
-                mayHaveBegun = false;
-                throw;
-            }
-
-            batch.ForEach(member => _outcome.Remove(NameOf(member)));
-            sender.Follow(_outcome);
-        }
-        finally
-        {
-            foreach (RpcMember member in mayHaveBegun ? batch : [])
-            {
-                _rest.RemoveAt(0);
-                RecordBegun(member);
-                if (!_outcome.Reports.ContainsKey(NameOf(member)))
-                {
-                    bool isAlive = ClusterSelection.IsAlive(member);
-                    _outcome.Add(NameOf(member), new(isAlive ? RunState.Silent : RunState.Down, []));
-                }
-            }
-        }
-    }
-
-    /// <returns>The live nodes whose handlers may still run. They count toward the batch size.</returns>
-    private List<string> AwaitRoom(List<RpcMember> current)
-    {
-        HashSet<string> alive = [.. current.FindAll(ClusterSelection.IsAlive).ConvertAll(NameOf)];
-        List<string> Busy() => _outcome.Reports.Keys.Where(node => alive.Contains(node)
-            && _outcome.Reports[node].State is RunState.Waiting or RunState.Taken or RunState.Silent).ToList();
-
-        sender.Refresh(Busy(), waits: Busy().Count >= _size, _outcome);
-        return Busy();
-    }
-
-    // A member that was already down stops the rollout only if its handler fails.
-    private int FailureCount() => _outcome
-        .Nodes(static outcome => outcome is not (NodeOutcome.Succeeded or NodeOutcome.Excused))
-        .FindAll(node => !_skipped.Contains(node) && !(_downAtStart.Contains(node)
-            && _outcome.Reports[node].State is RunState.Down or RunState.Unknown))
-        .Count;
-
-    private void Warn(string text, List<string> nodes) =>
-        Hint.Write(context, VisibleText.Of($"{text}: {NameList.Of(nodes)}"));
+    private void Print(string text) => context.Error.Write(VisibleText.Of(text) + "\n");
 
     private void PrintSummary()
     {
-        int count = _rest.Count(member => !_outcome.Reports.ContainsKey(NameOf(member)));
-        string rest = count > 0 ? $", {count} not begun" : "";
-        context.Error.Write($"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded{rest}\n");
+        string rest = _planner.UnbegunCount is > 0 and int count ? $", {count} not begun" : "";
+        Print($"{Outcome.SucceededCount} of {Outcome.CountedCount} nodes succeeded{rest}");
+    }
+
+    private string RestartCommand() => flags.ResumeCommand(
+        command, _planner.Spared.ConvertAll(static node => "-skip=" + node), new EventOutcome(expectation));
+
+    private void PrintResume()
+    {
+        if (_options.Keeps)
+        {
+            // If the agent has refused the first batch, its error follows.
+            if (Outcome.Reports.Count > 0)
+            {
+                Print("This version is not kept. To resume, repeat the command; see also 'serf kept'");
+            }
+        }
+        else if (_planner.HasConflict)
+        {
+            // The newer event may have reached nodes that had finished.
+            string other = _options.ReachesDown ? "event" : "rollout";
+            context.Error.Write(
+                $"To resume from the first node, in spite of the newer {other}:\n  {RestartCommand()}\n");
+        }
+        else if (_planner.Place() is { } place)
+        {
+            if (_planner.MayRunTwice() is { Count: > 0 } open)
+            {
+                Hint.Write(context, VisibleText.Of($"these members have no result, and may run the {_options.RunName} "
+                    + $"twice if you resume with them: {NameList.Of(open)}"));
+            }
+
+            string retry = place.HasFailures ? " and retry the failed nodes" : "";
+            string line = flags.ResumeCommand(command, RolloutFlags.WordsOf(place), Outcome);
+            context.Error.Write($"To resume{retry}:\n  {line}\n");
+        }
     }
 }

@@ -1,11 +1,12 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
-using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rollouts;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Rollouts;
 
@@ -40,40 +41,27 @@ internal sealed class RolloutFlags(FlagSet flags, bool resumes = true)
     private readonly Flag<List<string>> _also = resumes ? flags.AddList("also") : new() { Value = [] };
     private readonly Flag<List<string>> _skip = resumes ? flags.AddList("skip") : new() { Value = [] };
     private readonly Flag<string> _resume = resumes ? flags.AddText("resume") : new() { Value = "" };
+    private readonly Flag<TimeSpan> _pause = flags.AddDuration("pause", TimeSpan.Zero);
 
-    public BatchPause Pause { get; } = new(flags);
+    /// <summary>The user has given <c>-batch</c> for a kept event, which otherwise implies it.</summary>
+    public bool HasBatch { get; private set; }
 
-    /// <summary>Empty at the first start of a rollout.</summary>
-    public ByteString After => ByteString.FromText(_after.Value);
+    /// <summary>The flags that say where a stopped rollout goes on.</summary>
+    public static List<string> WordsOf(ResumePlace place)
+    {
+        List<string> words = place.State is null ? [] : ["-resume=" + place.State];
+        if (!place.After.IsEmpty)
+        {
+            words.Add("-after=" + place.After.ToString());
+        }
 
-    public List<string> Also => _also.Value;
-
-    public List<string> Skip => _skip.Value;
-
-    /// <summary>The IDs in <c>-resume</c> (<c>docs/protocol/commands.md#resuming</c>); empty without it.</summary>
-    public string[] Resume => _resume.IsSet ? _resume.Value.Split(',') : [];
+        words.AddRange(place.Exceptions.ConvertAll(static one => (one.IsIncluded ? "-also=" : "-skip=") + one.Node));
+        return words;
+    }
 
     /// <summary>Whether the command works in batches.</summary>
     /// <exception cref="CommandException">The flags conflict.</exception>
-    public bool IsWanted()
-    {
-        if (_after.IsSet && _after.Value.Length == 0)
-        {
-            throw new CommandException("-after needs a node name. Is a variable empty?", isUsage: true);
-        }
-
-        Pause.Check(_batch.IsSet);
-        CheckResume();
-        bool needsBatch = _failures.IsSet || _after.IsSet || _also.IsSet;
-        string? error = !_batch.IsSet ? (needsBatch ? "-failures, -after and -also need -batch." : null)
-            : _also.IsSet && !_after.IsSet ? "-also needs -after."
-            : _failures.IsSet && CountOf(_failures.Value, 100) is null
-                ? $"Invalid value for -failures: '{_failures.Value}'. Examples: 0, 2, 10%"
-            : CountOf(_batch.Value, 100) is null or 0
-                ? $"Invalid value for -batch: '{_batch.Value}'. Examples: 3, 10%"
-            : null;
-        return error is null ? _batch.IsSet : throw new CommandException(error, isUsage: true);
-    }
+    public bool IsWanted() => Mistake() is { } error ? throw new CommandException(error, isUsage: true) : _batch.IsSet;
 
     /// <summary>A kept event is always a rollout, for all nodes that its tags select.</summary>
     /// <exception cref="CommandException">The flags conflict.</exception>
@@ -86,14 +74,36 @@ internal sealed class RolloutFlags(FlagSet flags, bool resumes = true)
                 isUsage: true);
         }
 
+        HasBatch = _batch.IsSet;
         (_batch.Value, _batch.IsSet) = (_batch.IsSet ? _batch.Value : "100%", true);
         _ = IsWanted();
     }
 
-    public int BatchSizeOf(int nodeCount) => Math.Max(CountOf(_batch.Value, nodeCount) ?? 0, 1);
+    /// <param name="members">All members.</param>
+    /// <exception cref="CommandException">A node of <c>-skip</c> does not exist.</exception>
+    public RolloutOptions AddTo(RolloutOptions options, List<RpcMember> members)
+    {
+        List<string> names = members.ConvertAll(MemberSelection.NameOf);
+        List<string> skip = TargetFlags.NamesIn(_skip.Value, members);
 
-    /// <returns>Null without the flag.</returns>
-    public int? FailureCountMaxOf(int nodeCount) => CountOf(_failures.Value, nodeCount);
+        // A resume command may name a node that has been removed since.
+        if (!_resume.IsSet && skip.Find(name => !names.Contains(name)) is { } unknown)
+        {
+            string meant = NearestName.Of(unknown, names) is { } near ? $"; did you mean '{near}'?" : "";
+            throw new CommandException(VisibleText.Of($"Error: -skip: no member is named '{unknown}'{meant}"));
+        }
+
+        return options with
+        {
+            BatchSize = NodeCount.Parse(_batch.Value)!.Value,
+            FailureCountMax = NodeCount.Parse(_failures.Value),
+            Pause = _pause.Value,
+            After = ByteString.FromText(_after.Value),
+            Also = _also.Value,
+            Skip = skip,
+            Resume = _resume.IsSet ? ResumeState.Parse(_resume.Value) : null,
+        };
+    }
 
     /// <summary>Rebuilds the command line for the rest of a rollout, ready for a shell.</summary>
     /// <param name="command">The command line, starting with the command name.</param>
@@ -131,32 +141,63 @@ internal sealed class RolloutFlags(FlagSet flags, bool resumes = true)
         return string.Join(' ', words.ConvertAll(ShellWord.Of));
     }
 
-    private void CheckResume()
+    private string? Mistake()
     {
-        if ((_skip.IsSet || _resume.IsSet) && !_batch.IsSet)
+        if (_after.IsSet && _after.Value.Length == 0)
         {
-            throw new CommandException("-skip and -resume need -batch.", isUsage: true);
+            return "-after needs a node name. Is a variable empty?";
         }
 
-        if (Skip.Contains(""))
+        if (!_batch.IsSet)
         {
-            throw new CommandException("-skip needs a node name. Is a variable empty?", isUsage: true);
+            return MistakeWithoutBatch();
         }
 
-        if (Resume.Length == 1 || !Array.TrueForAll(Resume, static part => EventId.TryParse(part, out _)))
+        if (_pause.Value < TimeSpan.Zero)
         {
-            throw new CommandException(
-                "Invalid value for -resume. Copy the command that the stopped rollout has printed.", isUsage: true);
+            return "-pause must not be negative.";
         }
+
+        if (_skip.Value.Contains(""))
+        {
+            return "-skip needs a node name. Is a variable empty?";
+        }
+
+        if (_resume.IsSet && ResumeState.Parse(_resume.Value) is null)
+        {
+            return "Invalid value for -resume. Copy the command that the stopped rollout has printed.";
+        }
+
+        if (_also.IsSet && !_after.IsSet)
+        {
+            return "-also needs -after.";
+        }
+
+        if (_failures.IsSet && NodeCount.Parse(_failures.Value) is null)
+        {
+            return $"Invalid value for -failures: '{_failures.Value}'. Examples: 0, 2, 10%";
+        }
+
+        if (NodeCount.Parse(_batch.Value) is null or { Number: 0 })
+        {
+            return $"Invalid value for -batch: '{_batch.Value}'. Examples: 3, 10%";
+        }
+
+        return null;
     }
 
-    /// <returns>The number, or the percentage rounded down; null for any other text.</returns>
-    private static int? CountOf(string text, int nodeCount)
+    private string? MistakeWithoutBatch()
     {
-        bool isShare = text.EndsWith('%');
-        return !int.TryParse(isShare ? text[..^1] : text, NumberStyles.None, null, out int number) ? null
-            : !isShare ? number
-            : number > 100 ? null
-            : nodeCount * number / 100;
+        if (_pause.IsSet)
+        {
+            return "-pause needs -batch.";
+        }
+
+        if (_skip.IsSet || _resume.IsSet)
+        {
+            return "-skip and -resume need -batch.";
+        }
+
+        return _failures.IsSet || _after.IsSet || _also.IsSet ? "-failures, -after and -also need -batch." : null;
     }
 }

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
-using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.History;

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 
-namespace Serf.Cli.Formatting;
+namespace Serf.Primitives.Text;
 
 /// <summary>Names of nodes in one line.</summary>
 internal static class NameList

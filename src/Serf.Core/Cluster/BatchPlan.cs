@@ -1,0 +1,65 @@
+using System;
+using System.Buffers.Text;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// What a batch tells the nodes about its rollout (<c>docs/protocol/rollouts.md#batches</c>). Like
+/// <see cref="RolloutMark"/> it is a filter that matches anything: a signature covers it, and earlier releases run the
+/// batch without it.
+/// </summary>
+/// <param name="NodeCount">The nodes that the rollout is for.</param>
+/// <param name="Health">Null if the end of the run decides.</param>
+internal sealed record BatchPlan(int NodeCount, HealthWait? Health)
+{
+    public static ByteString TagName { get; } = ByteString.FromText("\0plan");
+
+    public ByteString TagValue
+    {
+        get
+        {
+            using ByteBuffer fields = new();
+            Varint.Write((ulong)NodeCount, fields);
+            if (Health is { } health)
+            {
+                Varint.Write((ulong)health.Return, fields);
+                Varint.Write((ulong)Math.Ceiling(health.Timeout.TotalMilliseconds), fields);
+                Varint.WriteText(ByteText.ToBytes(health.Check), fields);
+            }
+
+            return ByteString.FromText("^|" + Base64Url.EncodeToString(fields.Written));
+        }
+    }
+
+    /// <summary>The bytes that it takes in an event. They do not count toward the event's size.</summary>
+    public int Size => TagName.Length + TagValue.Length + 3;
+
+    /// <returns>Null if the value is not valid.</returns>
+    public static BatchPlan? Parse(ByteString value)
+    {
+        if (!value.Span.StartsWith("^|"u8) || !Base64Url.IsValid(value.Span[2..]))
+        {
+            return null;
+        }
+
+        VarintReader fields = new(Base64Url.DecodeFromUtf8(value.Span[2..]));
+        BatchPlan plan = new((int)fields.Number(int.MaxValue), Health: null);
+        if (!fields.Rest.IsEmpty)
+        {
+            NodeReturn awaited = (NodeReturn)fields.Number((ulong)NodeReturn.Reboot);
+            ulong milliseconds = fields.Number((ulong)HealthWait.TimeoutMax.TotalMilliseconds);
+            ReadOnlySpan<byte> check = fields.Text();
+            if (check.Length > HealthWait.CheckSizeMax || check.Contains((byte)0))
+            {
+                return null;
+            }
+
+            TimeSpan timeout = TimeSpan.FromMilliseconds((long)milliseconds);
+            plan = plan with { Health = new HealthWait(ByteText.FromBytes(check), awaited, timeout) };
+        }
+
+        return !fields.IsDamaged && plan.TagValue == value ? plan : null;
+    }
+}

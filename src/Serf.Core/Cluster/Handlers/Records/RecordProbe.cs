@@ -1,0 +1,39 @@
+using Serf.Primitives;
+
+namespace Serf.Cluster.Handlers.Records;
+
+/// <summary>
+/// Asks the nodes for their <see cref="RecordAnswer"/> (<c>docs/protocol/rollouts.md#asking-for-records</c>). To
+/// earlier releases it is a <see cref="HandlerProbe"/> for a name that nobody has, so their agents pass on the answers.
+/// </summary>
+internal static class RecordProbe
+{
+    private const int KeyBits = 40;
+
+    // "REC" in ASCII.
+    private const ulong Prefix = 0x524543;
+
+    /// <summary>Stands for the name in the record of commands. No event's name has a target's separator.</summary>
+    public static ByteString Commands { get; } = ByteString.Copy(EventTarget.Separator);
+
+    /// <param name="key">The name of an event, or <see cref="Commands"/>.</param>
+    public static EventId For(ByteString key) =>
+        new(0, (Prefix << KeyBits) | (EventId.Of(0, key.Span, default).Hash >> (64 - KeyBits)));
+
+    public static bool IsProbe(EventId id) => HandlerProbe.IsProbe(id) && id.Hash >> KeyBits == Prefix;
+
+    /// <summary>The name under which a node records the event.</summary>
+    public static ByteString KeyOf(UserEvent userEvent) => userEvent.Command is null ? userEvent.Name : Commands;
+
+    /// <summary>Whether the event may change which version a node has.</summary>
+    public static bool Counts(UserEvent userEvent)
+    {
+        if (userEvent is { Files.IsFetchOnly: true } or { IsKeptRecord: true })
+        {
+            return false;
+        }
+
+        // Most single commands only look at a node.
+        return userEvent.Command is null || userEvent.Rollout != default;
+    }
+}

@@ -1,0 +1,185 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Persistence;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Handlers.Records;
+
+/// <summary>The records of one node by name, and their file (<c>docs/protocol/rollouts.md#file</c>).</summary>
+internal sealed class RecordTable
+{
+    public const string FileName = "rollouts";
+
+    /// <summary>Further names replace the one whose record matters least.</summary>
+    public const int SlotCountMax = 64;
+
+    private readonly Dictionary<ByteString, Slot> _byKey = new(ByteString.Comparer);
+    private readonly List<Slot> _slots = [];
+    private long _useCount;
+
+    // A name and an unchecked event have at most 9 kB each.
+    public static FileFormat Format { get; } = new ChecksumFormat(
+        version: 1, sizeMax: SlotCountMax * 32 * 1024, "The node has forgotten which rollouts it has run");
+
+    public IReadOnlyList<Slot> Slots => _slots;
+
+    /// <summary>The boot ID of the machine under which the records were made.</summary>
+    public string Boot { get; set; } = "";
+
+    /// <inheritdoc cref="RecordAnswer.HasUnrecordedPast"/>
+    public bool HasUnrecordedPast { get; set; } = true;
+
+    public static RecordTable Decode(ReadOnlySpan<byte> body)
+    {
+        VarintReader fields = new(body);
+        RecordTable table = new()
+        {
+            HasUnrecordedPast = fields.Number() != 0,
+            Boot = ByteText.FromBytes(fields.Text()),
+        };
+        while (!fields.Rest.IsEmpty)
+        {
+            ByteString key = ByteString.Copy(fields.Text());
+            RecordedRun run = ReadRun(ref fields);
+
+            // A check needs its event.
+            bool isWhole = run.State != RecordState.Unchecked
+                || (run.Event is { Plan.Health: not null } awaited && awaited.Id == run.Mark.Event);
+            if (!fields.IsDamaged && isWhole)
+            {
+                table.Use(key).Run = run;
+            }
+        }
+
+        table.HasUnrecordedPast |= fields.IsDamaged;
+        return table;
+    }
+
+    public byte[] Encode()
+    {
+        using ByteBuffer output = new();
+        Varint.Write(HasUnrecordedPast ? 1UL : 0, output);
+        Varint.WriteText(ByteText.ToBytes(Boot), output);
+        foreach (Slot slot in _slots)
+        {
+            if (slot.Run.Exists)
+            {
+                Varint.WriteText(slot.Key.Span, output);
+                WriteRun(slot.Run, output);
+            }
+        }
+
+        return output.Written.ToArray();
+    }
+
+    public Slot? Find(ByteString key) => _byKey.GetValueOrDefault(key);
+
+    public Slot? Find(EventId probe) => _slots.Find(slot => RecordProbe.For(slot.Key) == probe);
+
+    /// <summary>Finds or makes the place of a name.</summary>
+    public Slot Use(ByteString key)
+    {
+        if (!_byKey.TryGetValue(key, out Slot? slot))
+        {
+            if (_slots.Count == SlotCountMax)
+            {
+                DropOne();
+            }
+
+            slot = new Slot(key);
+            _byKey.Add(key, slot);
+            _slots.Add(slot);
+        }
+
+        slot.UsedAt = ++_useCount;
+        return slot;
+    }
+
+    public void Verify()
+    {
+        Invariant.Holds(_slots.Count <= SlotCountMax && _slots.Count == _byKey.Count);
+        foreach (Slot slot in _slots)
+        {
+            Invariant.Holds(_byKey[slot.Key] == slot);
+            if (slot.Run.State == RecordState.Unchecked)
+            {
+                Invariant.Holds(slot.Run.Event is { Plan.Health: not null }, "an unchecked run has its event");
+            }
+
+            if (slot.Run.State == RecordState.Ok)
+            {
+                Invariant.Holds(slot.Run.Failure is null, "a success has no failure");
+            }
+        }
+    }
+
+    private static RecordedRun ReadRun(ref VarintReader fields)
+    {
+        RunRecord record = RunRecord.Read(ref fields);
+        long deadline = (long)fields.Number(long.MaxValue / 2);
+        ByteString wireName = ByteString.Copy(fields.Text());
+        byte[] payload = fields.Text().ToArray();
+        return new RecordedRun
+        {
+            Event = wireName.IsEmpty ? null : new UserEvent(record.Mark.Event.Time, wireName, payload, coalesce: false),
+            KnownMark = record.Mark,
+            State = record.State,
+            Failure = record.State == RecordState.Ok || record.Failure.Length == 0 ? null : record.Failure,
+            Output = record.Output,
+            HasReturned = record.HasReturned,
+            IsCutOff = record.IsCutOff,
+            HasStarted = true,
+            Deadline = deadline,
+        };
+    }
+
+    private static void WriteRun(RecordedRun run, ByteBuffer output)
+    {
+        run.ToRecord().Write(output);
+        UserEvent? awaited = run.State == RecordState.Unchecked ? run.Event : null;
+        Varint.Write(awaited is null ? 0 : (ulong)run.Deadline, output);
+        Varint.WriteText((awaited?.WireName ?? default).Span, output);
+        Varint.WriteText(awaited?.Payload, output);
+    }
+
+    // Events with ever new names must not push out the records of rollouts.
+    private static int WorthOf(Slot slot)
+    {
+        if (!slot.Run.IsOfBatch)
+        {
+            return 0;
+        }
+
+        return slot.Run.State == RecordState.Ok ? 1 : 2;
+    }
+
+    private void DropOne()
+    {
+        Slot least = _slots[0];
+        foreach (Slot slot in _slots)
+        {
+            if ((WorthOf(slot), slot.UsedAt).CompareTo((WorthOf(least), least.UsedAt)) < 0)
+            {
+                least = slot;
+            }
+        }
+
+        _slots.Remove(least);
+        _byKey.Remove(least.Key);
+        HasUnrecordedPast = true;
+    }
+
+    /// <summary>The record of one name. The runs are fields, so that they can be changed in place.</summary>
+    internal sealed class Slot(ByteString key)
+    {
+        public RecordedRun Run;
+
+        /// <summary>The run before, which stands if the program of this one does not start after all.</summary>
+        public RecordedRun Before;
+
+        public ByteString Key => key;
+
+        public long UsedAt { get; set; }
+    }
+}

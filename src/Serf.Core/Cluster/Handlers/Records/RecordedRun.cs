@@ -1,0 +1,54 @@
+namespace Serf.Cluster.Handlers.Records;
+
+/// <summary>
+/// A <see cref="RunRecord"/> as its own node holds it. Every run of a handler changes one, so it is a value, and its
+/// mark is made only on demand.
+/// </summary>
+internal struct RecordedRun
+{
+    /// <summary>Null if an earlier agent has recorded the run, and no check needs the event.</summary>
+    public UserEvent? Event { get; init; }
+
+    /// <summary>Null until <see cref="Mark"/> is read.</summary>
+    public RunMark? KnownMark { get; set; }
+
+    public RecordState State { get; set; }
+
+    /// <summary>Null for none.</summary>
+    public string? Failure { get; set; }
+
+    /// <summary>Null for none.</summary>
+    public byte[]? Output { get; set; }
+
+    public bool HasReturned { get; set; }
+
+    public bool IsCutOff { get; set; }
+
+    /// <summary>A program was started. Otherwise the handlers had this version already.</summary>
+    public bool HasStarted { get; set; }
+
+    /// <summary>One of the handlers has ended.</summary>
+    public bool HasEnded { get; set; }
+
+    /// <summary>The end of the wait for the return and the check, by the machine's monotonic clock.</summary>
+    public long Deadline { get; set; }
+
+    public readonly bool Exists => Event is not null || KnownMark is not null;
+
+    public readonly bool IsOfBatch => (Event?.Rollout ?? KnownMark?.Rollout ?? default) != default;
+
+    public RunMark Mark => KnownMark ??= RunMark.Of(Event!);
+
+    public readonly bool IsOf(UserEvent userEvent)
+    {
+        if (Event is null)
+        {
+            return KnownMark?.Event == userEvent.Id;
+        }
+
+        return Event == userEvent || (Event.LamportTime == userEvent.LamportTime && Event.Id == userEvent.Id);
+    }
+
+    public RunRecord ToRecord() =>
+        new(Mark, State, Failure ?? "") { Output = Output ?? [], HasReturned = HasReturned, IsCutOff = IsCutOff };
+}

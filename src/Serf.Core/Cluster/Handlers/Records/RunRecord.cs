@@ -1,0 +1,65 @@
+using System;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Handlers.Records;
+
+/// <summary>How far a recorded run has come.</summary>
+internal enum RecordState : byte
+{
+    Running,
+
+    /// <summary>The run is over, and the node has yet to return or to pass its check.</summary>
+    Unchecked,
+    Ok,
+    Failed,
+}
+
+/// <summary>
+/// The last run that a node has begun for a name, or for a rollout of a command
+/// (<c>docs/protocol/rollouts.md#records</c>).
+/// </summary>
+/// <param name="Failure">Why the run has failed, or is still unchecked; empty for neither.</param>
+internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure = "")
+{
+    /// <summary>With these, the record and two more marks fit into a packet.</summary>
+    public const int OutputSizeMax = 400;
+
+    /// <inheritdoc cref="OutputSizeMax"/>
+    public const int FailureSizeMax = 160;
+
+    private const ulong ReturnedFlag = 1;
+    private const ulong CutOffFlag = 2;
+
+    /// <summary>The end of what the last failed check has printed.</summary>
+    public byte[] Output { get; init; } = [];
+
+    /// <summary>The agent or the machine has started anew, as the batch expects.</summary>
+    public bool HasReturned { get; init; }
+
+    /// <summary>That restart has ended the run, so its exit code is unknown.</summary>
+    public bool IsCutOff { get; init; }
+
+    public static RunRecord Read(ref VarintReader fields)
+    {
+        RunMark mark = RunMark.Read(ref fields);
+        RecordState state = (RecordState)fields.Number((ulong)RecordState.Failed);
+        ulong flags = fields.Number();
+        return new(mark, state, ByteText.FromBytes(fields.Text()))
+        {
+            Output = fields.Text().ToArray(),
+            HasReturned = (flags & ReturnedFlag) != 0,
+            IsCutOff = (flags & CutOffFlag) != 0,
+        };
+    }
+
+    public void Write(ByteBuffer output)
+    {
+        Mark.Write(output);
+        Varint.Write((ulong)State, output);
+        Varint.Write((HasReturned ? ReturnedFlag : 0) | (IsCutOff ? CutOffFlag : 0), output);
+        byte[] failure = ByteText.ToBytes(Failure);
+        Varint.WriteText(failure.AsSpan(0, Math.Min(failure.Length, FailureSizeMax)), output);
+        Varint.WriteText(Output.AsSpan(Math.Max(Output.Length - OutputSizeMax, 0)), output);
+    }
+}

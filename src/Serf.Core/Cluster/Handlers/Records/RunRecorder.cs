@@ -1,0 +1,339 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Persistence;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.Handlers.Records;
+
+/// <summary>
+/// Records the last run of each name, refuses batches that are older, and holds a run open until the node has returned
+/// and passed its check (<c>docs/protocol/rollouts.md#records</c>). On the handler thread.
+/// </summary>
+/// <param name="processes">Null if the host starts no commands.</param>
+internal sealed class RunRecorder(
+    IHandlerObserver observer, IHandlerHost host, CommandRunner commands, ICommandHost? processes)
+{
+    // Plain events may come by the thousand each second, so their records are written only this often.
+    private const long LazySaveMilliseconds = 10_000;
+
+    private readonly List<HealthCheck> _checks = [];
+    private RecordTable _table = new();
+    private StateFile? _file;
+    private IRecordHost? _node;
+    private long _saveAt = long.MaxValue;
+
+    /// <summary>Takes over the records of the earlier agent. Without this call, records stay in memory.</summary>
+    /// <param name="boot">The boot ID of the machine; empty if it is not known.</param>
+    public void Open(StateFile file, RecordTable table, string boot, IRecordHost node)
+    {
+        (_file, _table, _node) = (file, table, node);
+        bool hasRebooted = boot != table.Boot;
+        table.Boot = boot;
+        foreach (RecordTable.Slot slot in table.Slots)
+        {
+            if (slot.Run.State == RecordState.Running)
+            {
+                slot.Run.State = RecordState.Failed;
+                slot.Run.Failure =
+                    slot.Key == RecordProbe.Commands ? "it has crashed during the command" : FailureText.Interrupted;
+            }
+            else if (slot.Run.State == RecordState.Unchecked)
+            {
+                Resume(slot, hasRebooted);
+            }
+        }
+
+        _saveAt = host.Now + (_checks.Count > 0 ? 0 : LazySaveMilliseconds);
+    }
+
+    public RecordAnswer Answer(EventId probe) =>
+        new(_table.Find(probe) is { Run.Exists: true } slot ? slot.Run.ToRecord() : null)
+        {
+            Boot = _table.Boot,
+            HasUnrecordedPast = _table.HasUnrecordedPast && _file is not null,
+            IsDurable = _file is not null,
+        };
+
+    /// <returns>Null if the program may run. A batch must not undo something newer.</returns>
+    public RunOutcome? Check(UserEvent userEvent)
+    {
+        if (userEvent.Rollout == default || _table.Find(RecordProbe.KeyOf(userEvent)) is not { Run.Exists: true } slot)
+        {
+            return null;
+        }
+
+        RunMark last = slot.Run.Mark;
+        if (!last.IsNewerThan(userEvent.Rollout))
+        {
+            return null;
+        }
+
+        if (last.Origin == RunOrigin.Kept && userEvent.Keep is not null)
+        {
+            return null;
+        }
+
+        // The order of equal events makes no difference, but equal commands may each install something else.
+        if (userEvent.Command is null && last.Content == RunMark.ContentOf(userEvent.Files, userEvent.Payload))
+        {
+            return null;
+        }
+
+        string kind = last.Rollout == default ? "event" : "rollout";
+        return RunOutcome.Refused($"a newer {kind} has run here ({last.Event})") with { IsFinal = true };
+    }
+
+    /// <summary>The program is about to start.</summary>
+    /// <returns>Work for the disk's thread that must precede the start; null for none.</returns>
+    public Action? Begin(UserEvent userEvent, bool isRepeat)
+    {
+        if (!RecordProbe.Counts(userEvent) || Take(userEvent) is not { } slot)
+        {
+            return null;
+        }
+
+        slot.Run.State = RecordState.Running;
+        slot.Run.HasStarted = true;
+        if (isRepeat)
+        {
+            slot.Run.Failure = null;
+        }
+
+        return userEvent.Rollout == default ? null : Snapshot();
+    }
+
+    /// <summary>A run has ended, or will not take place.</summary>
+    /// <param name="isOver">The handler does not run for the event again.</param>
+    /// <param name="isLast">No other handler has yet to run for it.</param>
+    public void End(UserEvent userEvent, in RunOutcome outcome, bool isOver, bool isLast)
+    {
+        if (!RecordProbe.Counts(userEvent) || SlotOf(userEvent, outcome) is not { } slot)
+        {
+            return;
+        }
+
+        ref RecordedRun run = ref slot.Run;
+        bool hasNotStarted = !outcome.IsAttempt || outcome.Kind.IsRefusal;
+        if (hasNotStarted && run is { State: RecordState.Running, HasEnded: false })
+        {
+            run = slot.Before;
+            SaveSoon(isUrgent: userEvent.Rollout != default);
+            return;
+        }
+
+        if (!isOver)
+        {
+            return;
+        }
+
+        run.HasEnded = true;
+        HealthWait? health = userEvent.Plan?.Health;
+        if (health is { AwaitsReturn: true } && FailureText.IsCutOff(outcome.Kind, outcome.Duration))
+        {
+            run.IsCutOff = true;
+        }
+        else
+        {
+            run.Failure ??= outcome.Failure;
+        }
+
+        if (isLast)
+        {
+            Conclude(slot, userEvent);
+        }
+    }
+
+    /// <summary>Runs the checks and the write that are due.</summary>
+    /// <returns>When to call this again; <see cref="long.MaxValue"/> for never.</returns>
+    public long Advance()
+    {
+        long next = long.MaxValue;
+        for (int index = _checks.Count - 1; index >= 0; index--)
+        {
+            next = Math.Min(next, _checks[index].Advance());
+        }
+
+        if (_saveAt != long.MaxValue && _saveAt <= host.Now)
+        {
+            Save();
+        }
+
+        return Math.Min(next, _saveAt);
+    }
+
+    /// <summary>Writes what has changed. The agent calls this when its last run has ended.</summary>
+    public void Flush()
+    {
+        if (_saveAt != long.MaxValue)
+        {
+            Save();
+        }
+    }
+
+    /// <summary>Only the simulator and tests call this.</summary>
+    public void Verify()
+    {
+        _table.Verify();
+        foreach (RecordTable.Slot slot in _table.Slots)
+        {
+            int count = _checks.FindAll(check => check.Slot == slot).Count;
+            Invariant.Holds(count == (slot.Run.State == RecordState.Unchecked ? 1 : 0), "an unchecked run has a check");
+        }
+    }
+
+    /// <returns>Null if the event does not become the record.</returns>
+    private RecordTable.Slot? Take(UserEvent userEvent)
+    {
+        RecordTable.Slot slot = _table.Use(RecordProbe.KeyOf(userEvent));
+        bool isSame = slot.Run.Exists && slot.Run.IsOf(userEvent);
+
+        // One handler lags behind another, and will get the recorded event too.
+        if (!isSame && slot.Run is { Exists: true, State: RecordState.Running }
+            && userEvent.Rollout == default && slot.Run.Event?.LamportTime > userEvent.LamportTime)
+        {
+            return null;
+        }
+
+        if (slot.Run.State == RecordState.Unchecked)
+        {
+            Supersede(slot, isSame ? "the handler runs again" : $"the event {userEvent.Id} has replaced it");
+        }
+
+        SaveSoon(isUrgent: slot.Run.IsOfBatch);
+        slot.Before = slot.Run;
+        if (!isSame || slot.Run.Event is null)
+        {
+            slot.Run = new RecordedRun { Event = userEvent };
+        }
+
+        return slot;
+    }
+
+    private void Supersede(RecordTable.Slot slot, string reason) =>
+        _checks.Find(check => check.Slot == slot)!.End(reason);
+
+    private RecordTable.Slot? SlotOf(UserEvent userEvent, in RunOutcome outcome)
+    {
+        RecordTable.Slot? slot = _table.Find(RecordProbe.KeyOf(userEvent));
+        if (slot is { Run.Exists: true } && slot.Run.IsOf(userEvent))
+        {
+            return slot.Run.State == RecordState.Unchecked ? null : slot;
+        }
+
+        // A handler that has a kept version already succeeds without a start.
+        return outcome.IsUnchanged && userEvent.Rollout != default ? Take(userEvent) : null;
+    }
+
+    private void Conclude(RecordTable.Slot slot, UserEvent userEvent)
+    {
+        ref RecordedRun run = ref slot.Run;
+        if (run.Failure is not null || userEvent.Plan?.Health is not { } health || _node is null)
+        {
+            run.State = run.Failure is null ? RecordState.Ok : RecordState.Failed;
+            SaveSoon(isUrgent: userEvent.Rollout != default);
+            return;
+        }
+
+        run.State = RecordState.Unchecked;
+        run.Deadline = host.Now + (long)health.Timeout.TotalMilliseconds;
+
+        // Nothing has run that could restart the agent.
+        run.HasReturned = !run.HasStarted;
+        Watch(slot);
+        SaveBeforeReport(userEvent.Id);
+    }
+
+    // The monotonic clock outlives an agent, and only a reboot starts the timeout anew.
+    private void Resume(RecordTable.Slot slot, bool hasRebooted)
+    {
+        HealthWait health = slot.Run.Event!.Plan!.Health!;
+        bool isLate = !hasRebooted && host.Now > slot.Run.Deadline;
+        if (hasRebooted)
+        {
+            slot.Run.Deadline = host.Now + (long)health.Timeout.TotalMilliseconds;
+        }
+
+        if (health.Return == NodeReturn.Restart || (health.Return == NodeReturn.Reboot && hasRebooted))
+        {
+            slot.Run.HasReturned = true;
+        }
+
+        HealthCheck check = Watch(slot);
+        if (isLate)
+        {
+            check.End(health.AtTimeout(HealthWait.NotBack));
+        }
+    }
+
+    private HealthCheck Watch(RecordTable.Slot slot)
+    {
+        HealthCheck check = new(slot, host, commands, processes, _node!, OnChecked);
+        _checks.Add(check);
+        return check;
+    }
+
+    private void OnChecked(HealthCheck check)
+    {
+        _checks.Remove(check);
+        RecordedRun run = check.Slot.Run;
+        observer.Report(
+            run.Failure is null ? LogLevel.Info : LogLevel.Warn,
+            $"agent: Check after {run.Event!.Name} {run.Event.Id}: {run.Failure ?? "ok"}");
+        SaveSoon(isUrgent: true);
+    }
+
+    // A client that knows of the end may restart the agent at once.
+    private void SaveBeforeReport(EventId id)
+    {
+        Action write = Snapshot()!;
+        _node!.OnSaving(id);
+        observer.RunOnDisk(() =>
+        {
+            write();
+            host.Post(() => _node.OnSaved(id));
+        });
+    }
+
+    private void SaveSoon(bool isUrgent)
+    {
+        if (_file is not null && (isUrgent || _saveAt == long.MaxValue))
+        {
+            _saveAt = host.Now + (isUrgent ? 0 : LazySaveMilliseconds);
+        }
+    }
+
+    private void Save()
+    {
+        if (Snapshot() is { } write)
+        {
+            observer.RunOnDisk(write);
+        }
+    }
+
+    // A failed write stops no run, because a rollout may be what makes room on the disk.
+    private Action? Snapshot()
+    {
+        _saveAt = long.MaxValue;
+        if (_file is not { } file)
+        {
+            return null;
+        }
+
+        byte[] body = _table.Encode();
+        return () =>
+        {
+            if (file.Replace(body) is { } error)
+            {
+                host.Post(() => OnWriteFailed(error));
+            }
+        };
+    }
+
+    private void OnWriteFailed(string error)
+    {
+        observer.Report(LogLevel.Err, $"agent: Cannot save the records of rollouts: {error}");
+        SaveSoon(isUrgent: false);
+    }
+}

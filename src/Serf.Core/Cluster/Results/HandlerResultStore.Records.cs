@@ -1,0 +1,131 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Results;
+
+// What rollouts ask: the node's record, and the verdict of a check as a part of the run's result.
+internal sealed partial class HandlerResultStore
+{
+    // Runs that have ended, and whose records are on their way to the disk.
+    private readonly List<EventId> _saving = [];
+
+    /// <inheritdoc cref="IRecordHost.OnSaving"/>
+    public void OnRecordSaving(EventId id) => _saving.Add(id);
+
+    /// <inheritdoc cref="IRecordHost.OnSaved"/>
+    public void OnRecordSaved(EventId id)
+    {
+        _saving.Remove(id);
+        node.OnResultsChanged(id, clock.Now);
+    }
+
+    /// <inheritdoc cref="IRecordHost.OnVerdict"/>
+    public void OnVerdict(EventId id, HandlerResult verdict) => Find(id, static _ => { }, entry =>
+    {
+        entry.Verdict = verdict;
+        Announce(entry.Event);
+    });
+
+    // A batch that had to wait for an older rollout counts, because that is how the older one learns of it.
+    private static bool MayRunHere(EventRuns entry)
+    {
+        if (entry.Event.Delivery is not (DeliveryKind.Handlers or DeliveryKind.Command) || entry.RunCount == 0)
+        {
+            return false;
+        }
+
+        return entry.Results.Count == 0 || entry.Results.Exists(
+            static result => !result.Kind.IsRefusal || result.Kind == FailureKind.RefusedForOlderRollout);
+    }
+
+    private static UserEvent Later(UserEvent? one, UserEvent other)
+    {
+        if (one is null || one.IsBefore(other))
+        {
+            return other;
+        }
+
+        // The batches of one rollout have one place in the order.
+        return !other.IsBefore(one) && one.LamportTime < other.LamportTime ? other : one;
+    }
+
+    private void AnswerRecord(EventId probe, Action<EventReport> found) => handlers.FindRecord(probe, record =>
+    {
+        List<HandlerResult> results = record is null ? [] : [WithNewest(record, probe).ToResult()];
+        found(new EventReport(RunState.NotRun, results, IsDurable));
+    });
+
+    private RecordAnswer WithNewest(RecordAnswer record, EventId probe)
+    {
+        UserEvent? accepted = null;
+        UserEvent? seen = null;
+        (ByteString key, bool isAskedFor) = (default, false);
+        foreach (EventRuns entry in _entries.Values)
+        {
+            UserEvent one = entry.Event;
+            if (!RecordProbe.Counts(one) || one.Keep is { Step: KeepStep.Record })
+            {
+                continue;
+            }
+
+            // Most events have the name of the one before.
+            if (RecordProbe.KeyOf(one) != key)
+            {
+                key = RecordProbe.KeyOf(one);
+                isAskedFor = RecordProbe.For(key) == probe;
+            }
+
+            if (!isAskedFor || one.Admission is { Rejection: not null })
+            {
+                continue;
+            }
+
+            if (MayRunHere(entry))
+            {
+                accepted = Later(accepted, one);
+            }
+            else if (one.Delivery == DeliveryKind.NotSelected)
+            {
+                seen = Later(seen, one);
+            }
+        }
+
+        return record with
+        {
+            Accepted = accepted is null ? null : RunMark.Of(accepted),
+            Seen = seen is null ? null : RunMark.Of(seen),
+        };
+    }
+
+    // No report of such a batch is a success before the node has returned and passed its check.
+    private EventReport WithVerdict(EventRuns entry, EventReport report)
+    {
+        if (entry.Event.Plan?.Health is not { } health || report.State != RunState.Ended || report.IsJob)
+        {
+            return report;
+        }
+
+        bool IsExcused(HandlerResult result) => health.AwaitsReturn && result.IsCutOff;
+        if (report.LastResults.Exists(result => !result.IsSuccess && !IsExcused(result)))
+        {
+            return report;
+        }
+
+        if (_saving.Contains(entry.Event.Id))
+        {
+            return report with { State = RunState.Waiting };
+        }
+
+        List<HandlerResult> results = [.. report.Results];
+        if (entry.Verdict is { IsSuccess: true })
+        {
+            results.RemoveAll(IsExcused);
+        }
+
+        results.Add(entry.Verdict ?? new(HealthWait.VerdictName, 1, FailureText.Unchecked, default, 0, [], false));
+        return report with { Results = results };
+    }
+}

@@ -1,0 +1,284 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Rollouts;
+
+/// <summary>
+/// Keeps the nodes of a batch in it until they are back and healthy (<c>docs/protocol/rollouts.md#checks</c>). Only
+/// this class adds a success to the outcome of such a rollout.
+/// </summary>
+internal sealed class HeldNodes(
+    RolloutOptions options, HealthWait health, FleetSurvey survey, EventOutcome outcome, IRolloutReporter reporter)
+{
+    // A node's last try may outlast the timeout, and must be killed. Its verdict is better than the client's guess.
+    private static readonly TimeSpan _verdictTime = HealthWait.TryTimeMin + TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _reminderInterval = TimeSpan.FromSeconds(30);
+
+    // Each try on an earlier release is an event in the history.
+    private static readonly Backoff _tryBackoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10));
+
+    private readonly List<HeldNode> _held = [];
+    private Instant _begunAt;
+    private Instant _remindAt;
+    private Instant _tryAt;
+    private int _tryCount;
+
+    public int Count => _held.Count;
+
+    /// <summary>Only the member list shows the return of such a node, and only for a moment.</summary>
+    public bool WatchesEarlierRelease =>
+        health.AwaitsReturn && _held.Exists(static one => one is { IsCheckedByClient: true, ReturnedAt: null });
+
+    public bool Holds(string node) => _held.Exists(one => one.Name == node);
+
+    /// <summary>Holds the node if the report leaves its success open.</summary>
+    /// <param name="mayBeAway">The node was alive when it got its batch, which may have taken it down.</param>
+    /// <param name="release">The node's release at that time.</param>
+    public bool TryHold(string node, EventId batch, EventReport report, bool mayBeAway, string release)
+    {
+        _held.RemoveAll(one => one.Name == node);
+        bool hasVerdict = report.Results is [.., { IsVerdict: true }];
+        bool isAway = report.State is RunState.Down or RunState.Silent || LacksExitCode(report);
+        if (!report.IsSuccess && !hasVerdict && !(health.AwaitsReturn && mayBeAway && isAway))
+        {
+            return false;
+        }
+
+        bool keepsRecords = ProgramRelease.Parse(release).RecordsRollouts;
+        _held.Add(new HeldNode(node, batch, report, release)
+        {
+            IsCheckedByClient = !keepsRecords || (report.IsSuccess && !hasVerdict),
+        });
+        outcome.Add(node, new(RunState.Waiting, []));
+        return true;
+    }
+
+    public void BeginWait(Instant now)
+    {
+        _held.Sort(static (one, other) => string.CompareOrdinal(one.Name, other.Name));
+        reporter.Progress("Waiting " + health.Describe(NameList.Of(_held.ConvertAll(static one => one.Name))));
+        _begunAt = now;
+        _remindAt = now + _reminderInterval;
+        _tryAt = now;
+        _tryCount = 0;
+    }
+
+    /// <summary>Judges the nodes by the last survey.</summary>
+    public IEnumerable<RolloutStep> Review(Func<Instant> clock)
+    {
+        foreach (EventId batch in _held.Where(LacksReport).Select(static one => one.Batch).Distinct().ToList())
+        {
+            yield return new ReadStep(batch, ReadPurpose.Internal, waits: false, (node, report) =>
+            {
+                _held.Find(one => one.Name == node && one.Batch == batch && LacksReport(one))?.Report = report;
+                return false;
+            });
+        }
+
+        _held.ToList().ForEach(node => Review(node, clock()));
+        List<HeldNode> due = _held.FindAll(node => node.IsCheckedByClient && IsBack(node) && survey.IsAlive(node.Name));
+        if (due.Count > 0 && clock() >= Instant.Min(_tryAt, _begunAt + health.Timeout))
+        {
+            TimeSpan time = HealthWait.TryTimeOf(_begunAt + health.Timeout - clock());
+            CheckStep check = new(due.ConvertAll(static one => one.Name), time);
+            yield return check;
+            due.ForEach(node => TakeTry(node, check.Reports.GetValueOrDefault(node.Name), clock()));
+            _tryAt = clock() + _tryBackoff.DelayAfter(_tryCount++);
+        }
+
+        GiveUp(clock());
+        Remind(clock());
+    }
+
+    private static bool LacksExitCode(EventReport report) => report is
+    {
+        State: RunState.Ended, Results: [.., { Kind: FailureKind.Interrupted or FailureKind.Terminated }],
+    };
+
+    private static string Text(TimeSpan time) => GoDuration.ToText(TimeSpan.FromSeconds(Math.Round(time.TotalSeconds)));
+
+    // The node may have stored a result that it could not report before it went down.
+    private bool LacksReport(HeldNode node) => !node.Report.IsFinal && survey.IsAlive(node.Name);
+
+    private bool IsBack(HeldNode node) => node.ReturnedAt is not null || !health.AwaitsReturn;
+
+    private void Review(HeldNode node, Instant now)
+    {
+        node.IsJudging = false;
+        node.HasLeft |= survey.Find(node.Name)?.Status is "left" or "leaving";
+        if (!survey.IsAlive(node.Name))
+        {
+            node.Explain(HealthWait.NotBack, survey.Error ?? "");
+            return;
+        }
+
+        // The run may have installed an earlier release.
+        node.IsCheckedByClient |= !FleetSurvey.KeepsRecords(survey.Find(node.Name)!.Value);
+        if (node.IsCheckedByClient)
+        {
+            ReviewEarlierRelease(node, now);
+        }
+        else if (survey.LastOf(node.Name) is { } record && record.Mark.Event == node.Batch)
+        {
+            ReviewRecord(node, record, now);
+        }
+        else if (node.Report is { IsFinal: true, IsSuccess: false, IsUnchecked: false })
+        {
+            Fail(node, $"the {options.RunName} has not succeeded ({HeldNode.FailureOf(node.Report)})", now);
+        }
+        else
+        {
+            node.Explain(HealthWait.NotBack, survey.Records.ContainsKey(node.Name) ? "no record" : "no answer");
+        }
+    }
+
+    private void ReviewRecord(HeldNode node, RunRecord record, Instant now)
+    {
+        node.IsCutOff = record.IsCutOff;
+        node.Output = record.Output;
+        if (record.HasReturned && !IsBack(node))
+        {
+            Return(node, now);
+        }
+
+        if (record.State == RecordState.Ok)
+        {
+            Succeed(node, now);
+        }
+        else if (record.State == RecordState.Failed)
+        {
+            Fail(node, record.Failure, now);
+        }
+        else
+        {
+            node.IsJudging = record.State == RecordState.Unchecked;
+            node.Explain(record.Failure.Length > 0 ? record.Failure : "not finished");
+        }
+    }
+
+    private void ReviewEarlierRelease(HeldNode node, Instant now)
+    {
+        if (IsBack(node))
+        {
+            return;
+        }
+
+        if (health.Return == NodeReturn.Reboot)
+        {
+            Fail(node, "its release cannot tell a reboot", now);
+            return;
+        }
+
+        if (!node.HasLeft && survey.Find(node.Name)!.Value.Release == node.Release)
+        {
+            node.Explain(health.NotReturned, $"release {node.Release} shows that only by a leave or an upgrade");
+            return;
+        }
+
+        if (!node.Report.IsFinal)
+        {
+            node.Explain($"no result of the {options.RunName}");
+            return;
+        }
+
+        List<HandlerResult> failures = node.Report.LastResults.FindAll(static one => !one.IsSuccess && !one.IsVerdict);
+        if (node.Report.State != RunState.Ended || failures.Exists(static one => !one.IsCutOff))
+        {
+            Fail(node, $"the {options.RunName} has not succeeded ({HeldNode.FailureOf(node.Report)})", now);
+            return;
+        }
+
+        node.IsCutOff = failures.Count > 0;
+        Return(node, now);
+        if (health.Check.Length == 0)
+        {
+            Succeed(node, now);
+        }
+    }
+
+    private void TakeTry(HeldNode node, EventReport? report, Instant now)
+    {
+        if (report is { IsSuccess: true })
+        {
+            Succeed(node, now);
+            return;
+        }
+
+        node.Explain(HealthWait.NotPassed, HeldNode.FailureOf(report));
+        if (report is { Results: [.., { Kind.IsRefusal: false } last] })
+        {
+            node.Output = last.Output;
+        }
+    }
+
+    private void GiveUp(Instant now)
+    {
+        foreach (HeldNode node in _held.ToList())
+        {
+            if (now >= _begunAt + health.Timeout + (node.IsJudging ? _verdictTime : default))
+            {
+                Fail(node, health.AtTimeout(node.Status), now);
+            }
+        }
+    }
+
+    private void Remind(Instant now)
+    {
+        if (now < _remindAt)
+        {
+            return;
+        }
+
+        _remindAt = now + _reminderInterval;
+        foreach (IGrouping<string, HeldNode> same in _held.GroupBy(static one => one.Status))
+        {
+            reporter.Progress($"{NameList.Of(same.Select(static one => one.Name).ToList())}: waiting: {same.Key}");
+        }
+    }
+
+    private void Return(HeldNode node, Instant now)
+    {
+        node.ReturnedAt = now;
+        reporter.Returned(node.Name);
+        string verb = health.Return == NodeReturn.Reboot ? "rebooted" : "restarted";
+        string note = node.IsCutOff ? $"; the {options.RunName} was cut off, and its exit code is unknown" : "";
+        reporter.Progress($"{node.Name}: {verb} after {Text(now - _begunAt)}{note}");
+    }
+
+    private void Succeed(HeldNode node, Instant now)
+    {
+        if (health.Check.Length > 0)
+        {
+            reporter.Progress($"{node.Name}: check passed after {Text(now - (node.ReturnedAt ?? _begunAt))}");
+        }
+
+        End(node, [.. node.Report.Results.Where(static one => !one.IsVerdict && !one.IsCutOff)]);
+    }
+
+    private void Fail(HeldNode node, string failure, Instant now)
+    {
+        string step = health.Return == NodeReturn.Reboot ? "-reboot" : "-restart";
+        if (IsBack(node) && health.Check.Length > 0)
+        {
+            step = health.Check;
+        }
+
+        HandlerResult verdict = new(step, 1, failure, now - _begunAt, 0, node.Output, IsOver: true);
+        End(node, [.. node.Report.Results.Where(static one => !one.IsVerdict), verdict]);
+    }
+
+    private void End(HeldNode node, List<HandlerResult> results)
+    {
+        _held.Remove(node);
+        outcome.Add(node.Name, new(RunState.Ended, results) { Signer = node.Report.Signer });
+        reporter.Checked(node.Name, node.IsCutOff);
+    }
+}

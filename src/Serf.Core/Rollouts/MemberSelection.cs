@@ -1,0 +1,69 @@
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Rollouts;
+
+/// <summary>Decides which members of a list a target selects, and which of them must have a result.</summary>
+internal class MemberSelection(EventTarget target)
+{
+    private readonly HashSet<ByteString> _withoutHandler = new(ByteString.Comparer);
+
+    public EventTarget Target => target;
+
+    /// <summary>False if every selected node has a result, whatever handlers it has.</summary>
+    public bool NeedsHandlers { get; init; } = true;
+
+    /// <summary>The nodes that have answered the probe with a failure. Release 1.19 has no other record.</summary>
+    public HashSet<string> FailedLast { get; } = [];
+
+    public static bool IsAlive(RpcMember member) => member.Status == "alive";
+
+    public static string NameOf(RpcMember member) => member.Name.ToString();
+
+    /// <summary>Takes a node's answer to a <see cref="Cluster.Handlers.HandlerProbe"/>.</summary>
+    public void TakeProbe(string node, EventReport report)
+    {
+        if (report.State == RunState.NoHandler)
+        {
+            _withoutHandler.Add(ByteString.FromText(node));
+        }
+
+        if (report.Results.Count > 0)
+        {
+            FailedLast.Add(node);
+        }
+    }
+
+    /// <summary>A command is not for an embedded node, unless the user names it.</summary>
+    public bool Matches(RpcMember member) =>
+        (target.Command is null || !EmbeddedTag.IsIn(member.Tags) || target.Names(member.Name))
+        && (target.IsEverybody || target.Selects(member.Name, member.Tags)
+            || (member.HasUnknownTags && (target.Nodes.Count == 0 || target.Names(member.Name))));
+
+    /// <summary>False if the member has answered that it has no handler.</summary>
+    public bool MayHaveHandler(RpcMember member) => !NeedsHandlers || !_withoutHandler.Contains(member.Name);
+
+    /// <summary>A member that nobody expects back does not count, unless the user names it.</summary>
+    public bool IsRequired(RpcMember member) => IsAlive(member) || member.IsExpected || target.Names(member.Name);
+
+    /// <summary>It has retired or vanished. A server that is only told to leave may still refute that.</summary>
+    public bool IsGoneForGood(RpcMember member) => !IsRequired(member)
+        && member is { Lifetime: NodeLifetime.Ephemeral } or { Lifetime: NodeLifetime.Lasting, Status: "left" };
+
+    /// <summary>Its absence fails nothing, as the user has not named it.</summary>
+    public bool MayVanish(RpcMember member) => member.Lifetime == NodeLifetime.Ephemeral && !target.Names(member.Name);
+
+    /// <summary>Which of these members, as they were listed earlier, have retired or vanished since.</summary>
+    /// <param name="current">All members, as they are listed now.</param>
+    public List<RpcMember> GoneSince(List<RpcMember> earlier, List<RpcMember> current)
+    {
+        HashSet<ByteString> listed = new(ByteString.Comparer);
+        HashSet<ByteString> gone = new(ByteString.Comparer);
+        current.ForEach(member => (IsGoneForGood(member) ? gone : listed).Add(member.Name));
+        return earlier.FindAll(one => gone.Contains(one.Name) || (MayVanish(one) && !listed.Contains(one.Name)));
+    }
+}

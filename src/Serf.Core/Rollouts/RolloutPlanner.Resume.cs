@@ -1,0 +1,308 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using static Serf.Rollouts.MemberSelection;
+
+namespace Serf.Rollouts;
+
+/// <summary>The flags with which a stopped rollout goes on.</summary>
+/// <param name="State">Null if no batch was sent.</param>
+/// <param name="After">Empty for none.</param>
+/// <param name="Exceptions">By name: the nodes for <c>-also</c> if true, and for <c>-skip</c> if false.</param>
+/// <param name="HasFailures">The next part would retry some nodes.</param>
+internal sealed record ResumePlace(
+    ResumeState? State, ByteString After, List<(string Node, bool IsIncluded)> Exceptions, bool HasFailures);
+
+// Goes on from an earlier part, and tells where the next one begins (docs/protocol/rollouts.md#resuming).
+internal sealed partial class RolloutPlanner
+{
+    // The selected nodes that this part of the rollout leaves out.
+    private readonly HashSet<string> _done = [];
+
+    // Those of them that earlier parts have finished. They still belong to the rollout.
+    private readonly List<string> _finished = [];
+
+    // The batches that a later part must ask about.
+    private readonly List<EventId> _earlier = [];
+
+    // The batches since the stop that have had the same content, as when a resume command is run again.
+    private readonly List<EventId> _later = [];
+
+    // The Lamport time of the first batch of all parts; 0 if the user has left out nodes by hand, null before it.
+    private ulong? _since;
+
+    // The last name of the nodes that have begun in name order.
+    private ByteString _after;
+
+    /// <summary>The names of <c>-skip</c> that the user has left out, and not an earlier part.</summary>
+    public List<string> Spared =>
+        [.. _options.Skip.Where(node => _options.Resume?.Finished.Contains(ResumeState.KeyOf(node)) != true)];
+
+    /// <summary>The nodes that have no result, and would get another batch from the next part.</summary>
+    public List<string> MayRunTwice() => Unsuccessful().FindAll(MayRunTwice);
+
+    /// <returns>Null if nothing remains to be done.</returns>
+    public ResumePlace? Place()
+    {
+        List<string> failed = Unsuccessful();
+        if (failed.Count + _rest.Count == 0)
+        {
+            return null;
+        }
+
+        List<string> names = [.. _nodes.Union(_done).Order(StringComparer.Ordinal)];
+        ByteString after = AfterOf(names, failed);
+        HashSet<string> open = [.. failed, .. _rest.ConvertAll(NameOf)];
+        List<(string Node, bool IsIncluded)> exceptions = [];
+        foreach (string node in names)
+        {
+            bool isAfter = ByteString.FromText(node) > after;
+            bool isDone = !open.Contains(node) && (_done.Contains(node) || Outcome.Reports.ContainsKey(node));
+            if (isDone && (isAfter || _options.Skip.Contains(node)))
+            {
+                exceptions.Add((node, false));
+            }
+            else if (open.Contains(node) && !after.IsEmpty && (!isAfter || failed.Contains(node)))
+            {
+                exceptions.Add((node, true));
+            }
+        }
+
+        List<string> finished = [.. exceptions.Where(static one => !one.IsIncluded).Select(static one => one.Node)];
+        return new(StateOf(failed, [.. finished.Except(Spared)]), after, exceptions, failed.Count > 0);
+    }
+
+    private static void RefuseResume(string reason, List<string> nodes)
+    {
+        if (nodes.Count > 0)
+        {
+            nodes.Sort(StringComparer.Ordinal);
+            throw new RolloutRefusedException($"{reason} {NameList.Of(nodes)}. Nothing was sent", isOutdated: true);
+        }
+    }
+
+    private bool IsLeftOut(RpcMember member) => member.Name <= _options.After && !IsNamed(member);
+
+    private void CheckPlace(List<RpcMember> members)
+    {
+        HashSet<string> names = [.. members.ConvertAll(NameOf)];
+        if (_options.Also.FirstOrDefault(name => !names.Contains(name)) is { } unknown)
+        {
+            throw new RolloutRefusedException(
+                $"'{unknown}' is not among the selected members; to skip it, remove it from -also");
+        }
+
+        if (!_after.IsEmpty && !names.Contains(_after.ToString()))
+        {
+            _reporter.Hint(
+                $"'{_after}' is not among the selected members; the rollout takes the names that sort after it");
+        }
+
+        Warn("these names of -skip are not among the selected members", [.. _options.Skip.Except(names)]);
+    }
+
+    /// <summary>Makes sure that the finished nodes have what this part sends, and that no node has newer.</summary>
+    private IEnumerable<RolloutStep> CheckEarlierPart(List<RpcMember> members)
+    {
+        List<string> nodes = members.FindAll(_selection.MayHaveHandler).ConvertAll(NameOf);
+        _since = nodes.Exists(_done.Contains) ? 0 : null;
+        if (_options.IsQuery || _options.Resume is not { } state)
+        {
+            yield break;
+        }
+
+        nodes.RemoveAll(Spared.Contains);
+        List<string> done = nodes.FindAll(_done.Contains);
+        bool isChanged = state.Content != _options.Content;
+        RefuseResume(
+            "the files, the command or the payload have changed since the rollout began on", isChanged ? done : []);
+
+        ulong last = state.Batches[^1].Time;
+        bool IsForeign(RunMark mark) => mark.Content != _options.Content && mark.Event.Time > last;
+        yield return Do(_rivals.AskAbout(nodes, IsForeign));
+        RefuseResume(
+            "something newer has run since on",
+            nodes.FindAll(node => _rivals.MarksOf(node).Any(IsForeign) || IsUndone(node, state)));
+
+        List<RunMark> marks = [.. nodes.SelectMany(_rivals.MarksOf)];
+        _rivals.Resume(marks.Select(static mark => mark.Event.Time).Append(last).Max());
+        _finished.AddRange(done);
+        _later.AddRange(nodes.Except(done).SelectMany(_rivals.MarksOf)
+            .Select(static mark => mark.Event).Where(id => id.Time > last).Distinct());
+        if (isChanged)
+        {
+            _since ??= _later.Count > 0 ? 0 : null;
+            yield break;
+        }
+
+        _since = state.Since;
+        _earlier.AddRange(state.Batches);
+        List<string> joined = done.FindAll(node => !_options.Skip.Contains(node) && HasMissed(node, state));
+        Warn(JoinedText, joined);
+        _done.ExceptWith(joined);
+    }
+
+    // Something else has reached a finished node while the earlier parts ran.
+    private bool IsUndone(string node, ResumeState state) => state.Since > 0 && _done.Contains(node)
+        && _rivals.MarksOf(node).MaxBy(static mark => mark.Event.Time) is { } newest
+        && newest.Content != _options.Content && newest.Event.Time > state.Since;
+
+    private bool HasMissed(string node, ResumeState state)
+    {
+        if (state.Since == 0 || !_survey.Records.TryGetValue(node, out RecordAnswer? record))
+        {
+            return false;
+        }
+
+        // An earlier part may have upgraded the node to its first release with records.
+        if (record is { Last: null, HasUnrecordedPast: true })
+        {
+            return false;
+        }
+
+        return !_rivals.MarksOf(node).Any(mark => mark.Event.Time >= state.Since);
+    }
+
+    /// <summary>Gives no second batch to nodes that have succeeded since, or still have the first one to run.</summary>
+    private IEnumerable<RolloutStep> TakeLateResults()
+    {
+        foreach (EventId id in _earlier.Concat(_later).ToList())
+        {
+            Dictionary<string, EventReport> reports = [];
+            bool Note(string node, EventReport report)
+            {
+                reports[node] = report;
+                return false;
+            }
+
+            yield return new ReadStep(id, ReadPurpose.Internal, waits: false, Note);
+            List<RpcMember> open = _rest.FindAll(member => reports.ContainsKey(NameOf(member))
+                && !_rivals.MarksOf(NameOf(member)).Any(mark => mark.Event.Time > id.Time));
+            List<string> running = open.ConvertAll(NameOf).FindAll(node => reports[node].State == RunState.Waiting);
+            if (running.Count > 0 && !_options.IsDryRun)
+            {
+                Warn("waiting for these members, which still run their earlier batch", running);
+                yield return new ReadStep(id, ReadPurpose.Internal, waits: true, Note);
+            }
+
+            List<RpcMember> taken = open.FindAll(member => TryAdopt(member, id, reports[NameOf(member)]));
+            _rest.RemoveAll(taken.Contains);
+            Warn("these members have had their batch, and its result counts", taken.ConvertAll(NameOf));
+        }
+    }
+
+    /// <returns>False if the node needs a new batch.</returns>
+    private bool TryAdopt(RpcMember member, EventId batch, EventReport report)
+    {
+        string node = NameOf(member);
+        if (report is { State: RunState.Waiting } or { State: RunState.Down, KeepsEvents: true })
+        {
+            _sent[node] = (batch, member);
+            Outcome.Add(node, report);
+            return true;
+        }
+
+        if (_held is not null)
+        {
+            return AwaitsVerdict(member, batch, report)
+                && _held.TryHold(node, batch, report, mayBeAway: true, member.Release);
+        }
+
+        if (report is not { IsSuccess: true, ReplacedBy: null })
+        {
+            return false;
+        }
+
+        Outcome.Add(node, report);
+        return true;
+    }
+
+    private bool AwaitsVerdict(RpcMember member, EventId batch, EventReport report)
+    {
+        if (_survey.LastOf(NameOf(member)) is { } record && record.Mark.Event == batch
+            && report.Results is [.., { IsVerdict: true }])
+        {
+            return record.State != RecordState.Failed;
+        }
+
+        // It may be in the restart that its batch has begun. A restart that no record shows cannot be told.
+        if (_options.Health!.AwaitsReturn)
+        {
+            return report.State is RunState.Down or RunState.Silent;
+        }
+
+        return report.IsSuccess;
+    }
+
+    private void RecordBegun(RpcMember member)
+    {
+        if (member.Name > _after && !GoesFirst(member))
+        {
+            _after = member.Name;
+        }
+
+        if (_sent.TryGetValue(NameOf(member), out (EventId Id, RpcMember) sent))
+        {
+            _since ??= sent.Id.Time;
+        }
+    }
+
+    private bool MayRunTwice(string node)
+    {
+        EventReport report = Outcome.Reports[node];
+        if (_options.IsQuery || report.IsFromNewAgent)
+        {
+            return !_options.IsQuery;
+        }
+
+        if (Outcome.Of(node) == NodeOutcome.Failed || report.State == RunState.NotRun)
+        {
+            return false;
+        }
+
+        // A command has excluded the nodes that were down.
+        if ((_options.IsCommand && _downAtStart.Contains(node)) || _rest.Exists(one => NameOf(one) == node))
+        {
+            return false;
+        }
+
+        // The next part only waits for such a node again.
+        return _held?.Holds(node) != true || _options.Health!.AwaitsReturn;
+    }
+
+    // With -also, a node would count even if it has left or vanished. So such a node must sort after -after.
+    private ByteString AfterOf(List<string> names, List<string> failed)
+    {
+        ByteString after = _after;
+        foreach (RpcMember member in _rest)
+        {
+            bool isOptional = !_selection.IsRequired(member) || MayVanish(member);
+            if (member.Name <= after && isOptional && !failed.Contains(NameOf(member)) && !IsNamed(member))
+            {
+                after = names.Select(ByteString.FromText).Where(name => name < member.Name).DefaultIfEmpty().Max();
+            }
+        }
+
+        return after;
+    }
+
+    private ResumeState? StateOf(List<string> failed, List<string> finished)
+    {
+        List<EventId> batches = [.. _earlier];
+        batches.AddRange(failed.Where(node => _sent.ContainsKey(node) && IsOpen(node)).Select(node => _sent[node].Id));
+        batches.AddRange(Batches.TakeLast(1));
+        return batches.Count == 0
+            ? null
+            : new(_since ?? 0, _options.Content, finished.ConvertAll(ResumeState.KeyOf),
+                [.. batches.Distinct().OrderBy(static id => id.Time)]);
+
+        // A node that has missed the timeout of its wait may still be away.
+        bool IsOpen(string node) => !Outcome.Reports[node].IsFinal || _options.Health is { AwaitsReturn: true };
+    }
+}

@@ -1,0 +1,481 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using static Serf.Rollouts.MemberSelection;
+
+namespace Serf.Rollouts;
+
+/// <summary>
+/// Sends an event, a command or a query to a few nodes at a time (<c>docs/protocol/rollouts.md</c>). It is a state
+/// machine: the host does each step that <see cref="Next"/> returns, and brings back reports and the time. The command
+/// line and the simulator are such hosts.
+/// </summary>
+internal sealed partial class RolloutPlanner
+{
+    private static readonly Backoff _pollBackoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(1));
+
+    private readonly RolloutOptions _options;
+    private readonly MemberSelection _selection;
+    private readonly IRolloutReporter _reporter;
+    private readonly FleetSurvey _survey;
+    private readonly Rivals _rivals;
+    private readonly HeldNodes? _held;
+    private readonly Stack<IEnumerator<RolloutStep>> _steps = new();
+
+    // The last batch of each node, and the node as it was listed then.
+    private readonly Dictionary<string, (EventId Id, RpcMember Member)> _sent = [];
+
+    // The nodes that have refused their batch because the command of an older rollout still runs.
+    private readonly HashSet<string> _blocked = [];
+
+    // The batch that is being sent or followed.
+    private List<RpcMember> _open = [];
+    private bool _isSending;
+    private Instant _now;
+
+    /// <param name="selection">It has the answers to the probe for handlers.</param>
+    /// <param name="members">All members, whatever their status.</param>
+    /// <param name="number">A random number from 1 to <see cref="RolloutMark.NumberMax"/>.</param>
+    public RolloutPlanner(
+        RolloutOptions options, MemberSelection selection, List<RpcMember> members, ulong number,
+        IRolloutReporter reporter)
+    {
+        (_options, _selection, _reporter) = (options, selection, reporter);
+        Outcome = new EventOutcome(options.Expectation);
+        _survey = new FleetSurvey(options, members);
+        _rivals = new Rivals(options, _survey, number);
+        _held = options.Health is { } health ? new HeldNodes(options, health, _survey, Outcome, reporter) : null;
+        _after = options.After;
+        _steps.Push(Run().GetEnumerator());
+    }
+
+    public EventOutcome Outcome { get; }
+
+    /// <summary>The rollout's ID in the marks of its batches. Its time is 0 if nothing was sent.</summary>
+    public EventId Id => _rivals.Rollout;
+
+    /// <summary>The nodes and their order are decided. Before that, nothing was sent.</summary>
+    public bool IsPlanned { get; private set; }
+
+    /// <summary>Null unless the rollout has stopped early. Empty if the outcome shows why.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>It has stopped because of what somebody else has sent.</summary>
+    public bool HasConflict { get; private set; }
+
+    /// <summary>The batches that were sent, in their order.</summary>
+    public List<EventId> Batches { get; } = [];
+
+    /// <summary>The nodes that have had no batch, and no result for another reason.</summary>
+    public int UnbegunCount => _rest.Count(member => !Outcome.Reports.ContainsKey(NameOf(member)));
+
+    /// <summary>The client's own node is in a batch that may restart its agent.</summary>
+    public bool MayLoseAgent => _held is not null && (_held.Holds(_options.EntryNode)
+        || (_options.Health!.AwaitsReturn && !_isSending && _open.Exists(IsEntry)));
+
+    /// <returns>Null if the rollout is over.</returns>
+    /// <exception cref="RolloutRefusedException">The rollout cannot start.</exception>
+    public RolloutStep? Next(Instant now)
+    {
+        _now = now;
+        while (Error is null && _steps.TryPeek(out IEnumerator<RolloutStep>? steps))
+        {
+            if (!steps.MoveNext())
+            {
+                _steps.Pop().Dispose();
+            }
+            else if (steps.Current is NestedSteps nested)
+            {
+                _steps.Push(nested.Steps.GetEnumerator());
+            }
+            else
+            {
+                return steps.Current;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>The host could not finish a step, and does no further one.</summary>
+    /// <param name="mayHaveSent">False if the agent has refused the step.</param>
+    public void Abandon(bool mayHaveSent)
+    {
+        Error = "";
+        if (mayHaveSent || !_isSending)
+        {
+            CloseBatch();
+        }
+    }
+
+    /// <summary>The node's result is still open, although its run has ended.</summary>
+    public bool IsHeld(string node) => _held?.Holds(node) == true || _blocked.Contains(node);
+
+    /// <summary>Takes a node's last report after the user has stopped its command.</summary>
+    public void TakeStopped(string node, EventReport report)
+    {
+        bool lacksResult = Outcome.Reports.GetValueOrDefault(node) is { IsFinal: false } && !IsHeld(node);
+        bool lacksCheck = _held is not null && (report.IsSuccess || report.IsUnchecked);
+        if (report.State == RunState.Ended && lacksResult && !lacksCheck)
+        {
+            Outcome.Add(node, report);
+        }
+    }
+
+    /// <summary>A newer rollout of the query has asked this node.</summary>
+    public void RecordNewerQuery(string node, string sender) => _rivals.RecordNewerQuery(node, sender);
+
+    private static NestedSteps Do(IEnumerable<RolloutStep> steps) => new(steps);
+
+    private IEnumerable<RolloutStep> Run()
+    {
+        yield return Do(Plan());
+        IsPlanned = true;
+        if (_options.IsDryRun)
+        {
+            yield break;
+        }
+
+        // The nodes of an earlier part may still owe their checks.
+        yield return Do(AwaitHealth());
+        if (_rest.Count > 0 && FailureCount() > _failureCountMax)
+        {
+            Error = "";
+            yield break;
+        }
+
+        yield return Do(SpreadFiles());
+
+        // A command excludes the members that are down at its signing, which a transfer may have delayed.
+        yield return Do(Review(updates: !_options.IsQuery));
+        for (int number = 1; _rest.Count > 0; number++)
+        {
+            yield return Do(RunNextBatch(number));
+        }
+
+        // A node that was slow or down in its batch may have finished since.
+        List<string> open = Outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down);
+        if (open.Count > 0)
+        {
+            yield return Do(ReadLateResults(open, waits: false));
+            yield return Do(Survey());
+        }
+    }
+
+    private IEnumerable<RolloutStep> SpreadFiles()
+    {
+        if (_options.Target.Files is null || _rest.Count == 0)
+        {
+            yield break;
+        }
+
+        int failedBefore = FailureCount();
+        SpreadStep spread = new([.. _rest]);
+        yield return spread;
+        _rivals.RecordSent(spread.Id);
+        spread.Failures.ForEach(failure => TakeFailedFetch(failure.Key, failure.Value));
+        if (FailureCount() > Math.Max(_failureCountMax, failedBefore))
+        {
+            Error = "not all nodes have the files, so no handler was started";
+        }
+    }
+
+    private void TakeFailedFetch(string node, EventReport report)
+    {
+        // A node that has returned refuses this transfer, and fetches the files with its batch.
+        if (_options.IsCommand && _downAtStart.Contains(node))
+        {
+            return;
+        }
+
+        // It has not begun its handler, and is dropped before its batch if it has vanished.
+        if (report.State == RunState.Down && _ephemeral.Exists(member => NameOf(member) == node))
+        {
+            return;
+        }
+
+        // No batch has named the node, so it cannot be among those that still run.
+        Outcome.Add(node, report.IsFinal ? report : new(RunState.NotRun, []));
+
+        // As between batches, a member that has gone down keeps its place, unless it would never run that.
+        if (report.State != RunState.Down || !_options.ReachesDown)
+        {
+            _rest.RemoveAll(member => NameOf(member) == node);
+        }
+    }
+
+    private IEnumerable<RolloutStep> RunNextBatch(int number)
+    {
+        if (FailureCount() <= _failureCountMax && Busy() is { Count: > 0 } earlier)
+        {
+            yield return Do(ReadLateResults(earlier, waits: earlier.Count >= _size));
+            yield return Do(Review(updates: true));
+        }
+
+        if (FailureCount() <= _failureCountMax && Busy() is { } busy && busy.Count >= _size)
+        {
+            Error = $"the batch size allows no more nodes while these may still run: {NameList.Of(busy)}";
+            yield break;
+        }
+
+        if (FailureCount() <= _failureCountMax && _blocked.Count > 0)
+        {
+            yield return Do(AwaitOlderCommand());
+        }
+        else if (FailureCount() <= _failureCountMax && number > 1 && _options.Pause > TimeSpan.Zero)
+        {
+            _reporter.Progress($"Pausing for {GoDuration.ToText(_options.Pause)} before the next batch");
+            yield return new SleepStep(_options.Pause);
+            yield return Do(Review(updates: true));
+        }
+
+        // A node of an earlier batch may be back, and still run.
+        int room = _size - Busy().Count;
+        if (_rest.Count == 0 || (room <= 0 && FailureCount() <= _failureCountMax))
+        {
+            yield break;
+        }
+
+        Error = ReasonToStop();
+        if (Error is null)
+        {
+            List<PlannedBatch> batches = Divide(room);
+            List<RpcMember> batch = batches[0].Members;
+            string names = NameList.Of(batch.ConvertAll(NameOf));
+            _reporter.Progress($"Batch {number} of {number + batches.Count - 1}: {names}");
+            yield return Do(RunBatch(batch));
+            yield return Do(Review(updates: FailureCount() <= _failureCountMax));
+        }
+    }
+
+    /// <returns>Null if the next batch may start.</returns>
+    private string? ReasonToStop()
+    {
+        if (FailureCount() > _failureCountMax)
+        {
+            return "";
+        }
+
+        if (!_options.ReachesDown || IsAlive(_rest[0]))
+        {
+            return null;
+        }
+
+        _downAtStart.UnionWith(_rest.ConvertAll(NameOf));
+        if (FailureCount() > 0 && Outcome.Verdict != OutcomeVerdict.Success)
+        {
+            return "not all nodes have succeeded, so those that are down do not get the event";
+        }
+
+        return null;
+    }
+
+    private IEnumerable<RolloutStep> RunBatch(List<RpcMember> batch)
+    {
+        SendStep send = new(batch, TargetOf(batch));
+        _open = batch;
+        _isSending = true;
+        yield return send;
+        _isSending = false;
+        if (!_options.IsQuery)
+        {
+            _rivals.RecordSent(send.Id);
+            Batches.Add(send.Id);
+            batch.ForEach(member => _sent[NameOf(member)] = (send.Id, member));
+        }
+
+        batch.ForEach(member => Outcome.Remove(NameOf(member)));
+        ReadStep follow = new(send.Id, ReadPurpose.Batch, waits: true, Take);
+        yield return follow;
+
+        // The connection may end before the first report.
+        if (follow.AgentError is not null && !IsHeld(_options.EntryNode)
+            && Outcome.Reports.GetValueOrDefault(_options.EntryNode) is not { IsFinal: true })
+        {
+            _ = Take(_options.EntryNode, new(RunState.Down, []));
+        }
+
+        CloseBatch();
+        yield return Do(AwaitHealth());
+    }
+
+    private EventTarget TargetOf(List<RpcMember> batch)
+    {
+        // An earlier release ignores the plan. Its agent counts it toward the size, and as a filter of a kept event.
+        bool isReadable = _survey.Find(_options.EntryNode) is not { } entry || FleetSurvey.KeepsRecords(entry);
+        bool hasPlan = batch.Exists(FleetSurvey.KeepsRecords) && (isReadable || _options.Health is not null);
+        int count = _nodes.Count(node => _survey.Find(node) is not { } member || _selection.MayHaveHandler(member));
+        return _options.Target.ForBatch(
+            batch.ConvertAll(static member => member.Name), Id, hasPlan ? new(count, _options.Health) : null);
+    }
+
+    private bool Take(string node, EventReport report)
+    {
+        if (report.Results is [{ Kind: FailureKind.RefusedForOlderRollout }]
+            && _open.Exists(one => NameOf(one) == node))
+        {
+            Outcome.Remove(node);
+            _blocked.Add(node);
+            return false;
+        }
+
+        _rivals.RecordRun(node, report);
+        bool isHeld = _sent.TryGetValue(node, out (EventId Id, RpcMember Member) sent)
+            && _held?.TryHold(node, sent.Id, report, IsAlive(sent.Member), sent.Member.Release) == true;
+        if (!isHeld)
+        {
+            Outcome.Add(node, report);
+        }
+
+        return true;
+    }
+
+    private void CloseBatch()
+    {
+        foreach (RpcMember member in _open.Where(one => !_blocked.Contains(NameOf(one))))
+        {
+            _rest.RemoveAll(one => one.Name == member.Name);
+            RecordBegun(member);
+            if (!Outcome.Reports.ContainsKey(NameOf(member)))
+            {
+                Outcome.Add(NameOf(member), new(IsAlive(member) ? RunState.Silent : RunState.Down, []));
+            }
+        }
+
+        _open = [];
+    }
+
+    /// <summary>Asks nodes of earlier batches again. A query is not stored, so it cannot be asked for.</summary>
+    /// <param name="waits">Gives their handlers the time of another batch.</param>
+    private IEnumerable<RolloutStep> ReadLateResults(List<string> nodes, bool waits)
+    {
+        List<string> open = nodes.FindAll(_sent.ContainsKey);
+        if (waits && open.Count > 0)
+        {
+            _reporter.Progress("Waiting for nodes of earlier batches to finish: " + NameList.Of(open));
+        }
+
+        foreach (EventId id in open.Select(node => _sent[node].Id).Distinct().ToList())
+        {
+            yield return new ReadStep(
+                id, ReadPurpose.LateResults, waits,
+                (node, report) => report.IsFinal && open.Contains(node) && _sent[node].Id == id && open.Remove(node)
+                    && Take(node, report));
+        }
+
+        yield return Do(AwaitHealth());
+    }
+
+    private IEnumerable<RolloutStep> AwaitHealth()
+    {
+        if (_held is not { Count: > 0 })
+        {
+            yield break;
+        }
+
+        _held.BeginWait(_now);
+        for (int round = 0; _held.Count > 0; round++)
+        {
+            if (round > 0)
+            {
+                yield return new SleepStep(PollDelay(_held.WatchesEarlierRelease ? 1 : round - 1));
+            }
+
+            yield return Do(Survey());
+            yield return Do(_held.Review(() => _now));
+        }
+
+        // Without its agent, the rollout cannot go on.
+        if (_survey.Error is not null)
+        {
+            Error = "";
+        }
+    }
+
+    // The refused batch has told the older rollout of this one, so that one starts no further command.
+    private IEnumerable<RolloutStep> AwaitOlderCommand()
+    {
+        Instant end = _now + _options.BatchTimeout;
+        EventId awaited = default;
+        for (int round = 0; round == 0 || _blocked.Any(IsRunning); round++)
+        {
+            if (_blocked.Where(IsRunning).Order(StringComparer.Ordinal).ToList() is [{ } first, ..] nodes)
+            {
+                EventId older = _survey.LastOf(first)!.Mark.Event;
+                string what = $"an older rollout's command on {NameList.Of(nodes)}; to end it: serf run -stop={older}";
+                if (_now > end)
+                {
+                    Error = "timed out waiting for " + what;
+                    yield break;
+                }
+
+                if (older != awaited)
+                {
+                    awaited = older;
+                    _reporter.Progress("Waiting for " + what);
+                }
+            }
+
+            yield return new SleepStep(PollDelay(round));
+            yield return Do(Review(updates: true));
+        }
+
+        _blocked.Clear();
+
+        bool IsRunning(string node) => _survey.LastOf(node) is { State: RecordState.Running };
+    }
+
+    // Each survey asks all members.
+    private TimeSpan PollDelay(int round) =>
+        _pollBackoff.DelayAfter(round) + TimeSpan.FromMilliseconds(_survey.Members.Count);
+
+    /// <summary>Looks at the members and their records, and stops the rollout at a conflict.</summary>
+    private IEnumerable<RolloutStep> Survey()
+    {
+        yield return Do(_survey.Renew());
+        List<string> nodes = [.. _nodes.Concat(_finished).Order(StringComparer.Ordinal)];
+        yield return Do(_rivals.AskAbout(nodes, _rivals.IsNewer));
+        Error = _rivals.Find(nodes);
+        HasConflict = Error is not null;
+    }
+
+    /// <param name="updates">Also decides anew about the members that have not begun.</param>
+    private IEnumerable<RolloutStep> Review(bool updates)
+    {
+        yield return Do(Survey());
+        DropGoneAndAddJoined();
+        if (updates)
+        {
+            UpdateRest();
+        }
+    }
+
+    /// <returns>The live nodes whose handlers may still run. They count toward the batch size.</returns>
+    private List<string> Busy() =>
+    [
+        .. Outcome.Reports.Keys.Where(node => _survey.IsAlive(node)
+            && Outcome.Reports[node].State is RunState.Waiting or RunState.Taken or RunState.Silent),
+    ];
+
+    // A member that was already down stops the rollout only if its handler fails.
+    private int FailureCount() => Unsuccessful().Count(node => !_skipped.Contains(node)
+        && !(_downAtStart.Contains(node) && Outcome.Reports[node].State is RunState.Down or RunState.Unknown));
+
+    private List<string> Unsuccessful() =>
+        Outcome.Nodes(static outcome => outcome is not (NodeOutcome.Succeeded or NodeOutcome.Excused));
+
+    private void Warn(string text, List<string> nodes)
+    {
+        if (nodes.Count > 0)
+        {
+            _reporter.Hint($"{text}: {NameList.Of(nodes)}");
+        }
+    }
+}

@@ -1,0 +1,10 @@
+using System;
+
+namespace Serf.Rollouts;
+
+/// <summary>The rollout cannot start. Nothing was sent.</summary>
+/// <param name="isOutdated">It cannot be resumed, but could start again from its first node.</param>
+internal sealed class RolloutRefusedException(string text, bool isOutdated = false) : Exception(text)
+{
+    public bool IsOutdated => isOutdated;
+}

@@ -1,0 +1,102 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Results;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Rollouts;
+
+/// <summary>
+/// Something that <see cref="RolloutPlanner"/> asks its host to do. The host fills in the answer, and then asks for the
+/// next step.
+/// </summary>
+internal abstract class RolloutStep
+{
+    /// <summary>
+    /// Why the step could not be done. A host may set this instead of ending the rollout, but only while
+    /// <see cref="RolloutPlanner.MayLoseAgent"/> holds.
+    /// </summary>
+    public string? AgentError { get; set; }
+}
+
+/// <summary>Gets the members from the client's agent.</summary>
+internal sealed class ListMembersStep : RolloutStep
+{
+    public List<RpcMember> Members { get; set; } = [];
+
+    /// <summary>Null, or why the agent does not know its cluster yet.</summary>
+    public string? NotReadyReason { get; set; }
+}
+
+/// <summary>Has the nodes fetch the files.</summary>
+internal sealed class SpreadStep(List<RpcMember> members) : RolloutStep
+{
+    public List<RpcMember> Members => members;
+
+    /// <summary>The event that has only fetched.</summary>
+    public EventId Id { get; set; }
+
+    /// <summary>The reports of the nodes that could not fetch, except those that were down before.</summary>
+    public List<KeyValuePair<string, EventReport>> Failures { get; set; } = [];
+}
+
+/// <summary>Signs and sends a batch.</summary>
+internal sealed class SendStep(List<RpcMember> members, EventTarget target) : RolloutStep
+{
+    public List<RpcMember> Members => members;
+
+    public EventTarget Target => target;
+
+    /// <summary>The default for a query.</summary>
+    public EventId Id { get; set; }
+}
+
+/// <summary>Why the reports on an event are read, and so what the user sees of them.</summary>
+internal enum ReadPurpose : byte
+{
+    /// <summary>Only the planner needs them.</summary>
+    Internal,
+
+    /// <summary>The event is the batch that was sent last.</summary>
+    Batch,
+
+    /// <summary>The event is an earlier batch. The user sees the reports that the planner takes.</summary>
+    LateResults,
+}
+
+/// <summary>Reads the nodes' reports on an event, a query or a probe.</summary>
+/// <param name="waits">Gives the nodes the time of a batch. Otherwise they tell their present state.</param>
+/// <param name="take">Receives each report, and returns whether it is news.</param>
+internal sealed class ReadStep(EventId id, ReadPurpose purpose, bool waits, Func<string, EventReport, bool> take)
+    : RolloutStep
+{
+    public EventId Id => id;
+
+    public ReadPurpose Purpose => purpose;
+
+    public bool Waits => waits;
+
+    public bool Take(string node, EventReport report) => take(node, report);
+}
+
+/// <summary>Runs the user's check once, as a command, on nodes whose release cannot do that by itself.</summary>
+internal sealed class CheckStep(List<string> nodes, TimeSpan timeout) : RolloutStep
+{
+    public List<string> Nodes => nodes;
+
+    public TimeSpan Timeout => timeout;
+
+    /// <summary>The last report of each node.</summary>
+    public Dictionary<string, EventReport> Reports { get; } = [];
+}
+
+internal sealed class SleepStep(TimeSpan time) : RolloutStep
+{
+    public TimeSpan Time => time;
+}
+
+/// <summary>Steps that run before the next one. No host sees this.</summary>
+internal sealed class NestedSteps(IEnumerable<RolloutStep> steps) : RolloutStep
+{
+    public IEnumerable<RolloutStep> Steps => steps;
+}
