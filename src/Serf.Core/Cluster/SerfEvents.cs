@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
@@ -111,6 +112,12 @@ internal sealed class UserEvent : SerfEvent
     public bool IsKeptRecord => Keep is { Step: not KeepStep.Batch } mark
         && (mark.Step == KeepStep.Deletion || Target is not { Nodes.Count: > 0 });
 
+    /// <summary>The event ends a rollout. Only the history receives it.</summary>
+    public bool IsClosing => _parts is not null && _parts.MergeName == ClosingEvent.MergeName;
+
+    /// <summary>The <see cref="EventTarget.Bytes"/> of a target that has options; otherwise empty.</summary>
+    public ByteString WholeTarget => _parts?.WholeTarget ?? default;
+
     /// <summary>The name with the filters of the target. Events are merged by it.</summary>
     public ByteString MergeName => _parts?.MergeName ?? WireName;
 
@@ -119,7 +126,7 @@ internal sealed class UserEvent : SerfEvent
 
     /// <summary>The signature of a record also holds for the node that sends it to itself.</summary>
     public SignedContent Content => Keep is { Step: not KeepStep.Batch }
-        ? new(SignedKind.Record, Name, EventTarget.Encode([], EventTarget.In(WireName).WireTags), Payload)
+        ? new(SignedKind.Record, Name, EventTarget.Encode([], EventTarget.In(_parts!.Signed).WireTags), Payload)
         : new(SignedKind.Event, Name, _parts is null ? default : ByteString.Copy(_parts.Signed.Span[Name.Length..]),
             Payload);
 
@@ -245,6 +252,7 @@ internal sealed class UserEvent : SerfEvent
                     || rest.IndexOf(RolloutMark.TagName.Span) >= 0 || rest.IndexOf(KeepMark.TagName.Span) >= 0)
                 && EventTarget.In(MergeName) is { HasOptions: true } target)
             {
+                WholeTarget = ByteString.Copy(rest);
                 (Files, Command, MergeName) = (target.Files, target.Command, target.AddFiltersTo(Name));
                 (MayCoalesce, Rollout) = (target.MayCoalesce, target.Rollout);
                 Keep = Command is null ? target.Keep : null;
@@ -258,6 +266,8 @@ internal sealed class UserEvent : SerfEvent
         public ByteString Name { get; }
 
         public ByteString MergeName { get; }
+
+        public ByteString WholeTarget { get; }
 
         public Signature? Signature { get; }
 

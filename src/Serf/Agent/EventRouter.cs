@@ -222,6 +222,17 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
         RecordEntry(entry);
     }
 
+    /// <summary>Records a closing event in this node's history, and sends it to nobody.</summary>
+    public EventId RecordClosing(ByteString wireName, byte[]? payload)
+    {
+        UserEvent closing = new(0, wireName, payload, coalesce: false) { Sender = Node.Name };
+        closing.Admission = _gate.IdentifyClosing(closing);
+        long now = WallTime;
+        Past.AddClosing(closing, now);
+        History.Follow(HistoryEntry.Of(closing, now));
+        return closing.Id;
+    }
+
     public void OnQueryOutput(QueryEvent query, byte[] output) =>
         _queryResponder.Respond(query, output, MonotonicClock.Now);
 

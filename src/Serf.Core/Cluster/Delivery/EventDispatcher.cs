@@ -49,9 +49,12 @@ internal sealed class EventDispatcher : NodePart
 
     /// <summary>Tells a client who has signed an event, and whether it could run. It records nothing.</summary>
     /// <returns>Null if the event needs no signature.</returns>
-    public static Admission? Review(SignatureGate gate, UserEvent userEvent, long wallTime) => userEvent.Command is null
-        ? gate.Review(userEvent, wallTime)
-        : userEvent.Admission ?? gate.IdentifyCommand(userEvent);
+    public static Admission? Review(SignatureGate gate, UserEvent userEvent, long wallTime) => userEvent switch
+    {
+        { IsClosing: true } => userEvent.Admission ?? gate.IdentifyClosing(userEvent),
+        { Command: null } => gate.Review(userEvent, wallTime),
+        _ => userEvent.Admission ?? gate.IdentifyCommand(userEvent),
+    };
 
     public void Emit(SerfEventKind kind, ClusterMember member, Instant now)
     {
@@ -112,7 +115,7 @@ internal sealed class EventDispatcher : NodePart
     public void ReviewStored(UserEvent userEvent)
     {
         Admission? admission = userEvent.Admission;
-        if (admission is null && userEvent.IsStored && Node.Effects.Gate is { } gate)
+        if (admission is null && userEvent is { IsStored: true, IsClosing: false } && Node.Effects.Gate is { } gate)
         {
             admission = userEvent.Command is null
                 ? gate.Admit(userEvent, Node.Effects.WallTime)
@@ -196,6 +199,7 @@ internal sealed class EventDispatcher : NodePart
     private Admission? AdmitArrival(UserEvent userEvent, Instant now) => Node.Effects.Gate switch
     {
         null => userEvent.Admission,
+        { } gate when userEvent.IsClosing => gate.IdentifyClosing(userEvent),
         { } gate when userEvent.Command is not null =>
             CommandAdmission.OnArrival(gate, userEvent, CutOff, _eventState.ContactedAt, Node.Effects.WallTime, now),
         { Signers.IsEmpty: true } => userEvent.Admission,

@@ -1,5 +1,6 @@
 using System;
 using System.Globalization;
+using Serf.Primitives;
 
 namespace Serf.Cluster.History;
 
@@ -7,8 +8,8 @@ namespace Serf.Cluster.History;
 /// change of a member.</summary>
 /// <param name="At">Milliseconds since 1970.</param>
 /// <param name="Kind"><c>event</c>, <c>run</c>, <c>query</c>, <c>query-run</c>, <c>done</c>, <c>gap</c>,
-/// <c>command</c>, <c>fetch</c>, <c>fetch-run</c>, <c>force-leave</c>, <c>once</c>, a change of keys such as
-/// <c>use-key</c>, or the type of a member event.</param>
+/// <c>command</c>, <c>fetch</c>, <c>fetch-run</c>, <c>force-leave</c>, <c>once</c>, <c>rollout</c>, a change of keys
+/// such as <c>use-key</c>, or the type of a member event.</param>
 /// <param name="Name">The name of the event or the member; empty for a run from the event store.</param>
 /// <param name="Id">The ID of the event; the default for a member.</param>
 /// <param name="Payload">Null for none.</param>
@@ -48,6 +49,9 @@ internal sealed record HistoryEntry(
     /// <inheritdoc cref="Fetch"/>
     public const string FetchRun = "fetch-run";
 
+    /// <summary>A <see cref="ClosingEvent"/>. It has the name and the payload of its rollout's batches.</summary>
+    public const string RolloutEnd = "rollout";
+
     /// <summary>The job of a <c>done</c> entry had run before.</summary>
     public bool IsAgain { get; init; }
 
@@ -56,6 +60,12 @@ internal sealed record HistoryEntry(
 
     /// <inheritdoc cref="UserEvent.Rollout"/>
     public EventId Rollout { get; init; }
+
+    /// <summary>Null unless the entry is a valid <see cref="RolloutEnd"/>.</summary>
+    public RolloutVerdict? Verdict { get; init; }
+
+    /// <inheritdoc cref="UserEvent.WholeTarget"/>
+    public ByteString WholeTarget { get; init; }
 
     /// <summary>The nodes that an event is for; empty for all.</summary>
     public string Target { get; init; } = "";
@@ -66,7 +76,7 @@ internal sealed record HistoryEntry(
     /// <summary>The signer of an event, of a query, or of the retry behind a run; empty for none.</summary>
     public string Signer { get; init; } = "";
 
-    /// <summary>A signed event whose <see cref="Signer"/> is still to be found; otherwise null.</summary>
+    /// <summary>A signed event, for the search for its <see cref="Signer"/>; otherwise null.</summary>
     public UserEvent? Unchecked { get; init; }
 
     /// <summary>The Lamport time of a query.</summary>
@@ -86,7 +96,29 @@ internal sealed record HistoryEntry(
             IsAgain = isAgain,
         };
 
-    public static HistoryEntry Of(UserEvent userEvent, long now) => new(
+    public static HistoryEntry Of(UserEvent userEvent, long now)
+    {
+        HistoryEntry entry = OfAnyEvent(userEvent, now);
+        if (!userEvent.IsClosing)
+        {
+            return entry;
+        }
+
+        ClosingEvent? end = ClosingEvent.Parse(userEvent.Payload);
+        return entry with
+        {
+            Kind = RolloutEnd,
+            Name = end?.Name.ToString() ?? "",
+            Payload = end is { Payload.Length: > 0 } ? end.Payload : null,
+            Detail = end?.Reason ?? "",
+            IsCommand = end?.IsCommand ?? false,
+            Rollout = end?.Rollout ?? default,
+            Target = "",
+            Verdict = end?.Verdict,
+        };
+    }
+
+    private static HistoryEntry OfAnyEvent(UserEvent userEvent, long now) => new(
         userEvent.AcceptedAt != 0 ? userEvent.AcceptedAt : now,
         userEvent switch
         {
@@ -103,6 +135,7 @@ internal sealed record HistoryEntry(
         IsCommand = userEvent.Command is not null,
         Rollout = userEvent.Rollout,
         Target = userEvent.Target?.ToString() ?? "",
+        WholeTarget = userEvent.WholeTarget,
         SenderName = userEvent.Sender.ToString(),
         Unchecked = userEvent.Signature is null ? null : userEvent,
     };

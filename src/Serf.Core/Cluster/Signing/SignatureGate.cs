@@ -79,6 +79,24 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// <summary>Checks who has signed a command. It records nothing, and allows no run.</summary>
     public Admission IdentifyCommand(UserEvent command) => VerifyCommand(command.Signature, command.Content);
 
+    /// <summary>Checks who has signed a closing event, by the keys for its rollout. It records nothing.</summary>
+    /// <returns>Null if this node has no such keys.</returns>
+    public Admission? IdentifyClosing(UserEvent closing) =>
+        ClosingEvent.Parse(closing.Payload) is { } end && SignersOf(end.Name, end.IsCommand) is { } signers
+            ? Verify(signers, closing.Signature, closing.Content)
+            : null;
+
+    /// <returns>Null if this node has no keys for such events or commands.</returns>
+    public List<Signer>? SignersOf(ByteString name, bool isCommand)
+    {
+        if (!isCommand)
+        {
+            return _signers.Of(name);
+        }
+
+        return _signers.OfCommands is { Count: > 0 } signers ? signers : null;
+    }
+
     /// <summary>Checks a request to stop a command. It does no harm when it is late or repeated.</summary>
     public Admission AdmitStop(EventId id, Signature signature) => VerifyCommand(signature, StopOf(id));
 

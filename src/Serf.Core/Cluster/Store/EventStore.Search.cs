@@ -8,7 +8,7 @@ using Serf.Primitives;
 
 namespace Serf.Cluster.Store;
 
-// Single events, and the history.
+// Single events.
 internal sealed partial class EventStore
 {
     /// <param name="results">Receives the runs of handlers for the event, in their order.</param>
@@ -169,42 +169,4 @@ internal sealed partial class EventStore
         });
         return withdrawn;
     }
-
-    /// <summary>Reads the history piece by piece, so that other work can come in between.</summary>
-    /// <param name="place">Pass the default to start. Advanced past the piece that was read.</param>
-    /// <param name="since">Milliseconds since 1970. Earlier entries are left out.</param>
-    /// <returns>False if there was no piece left.</returns>
-    public bool ReadNext(ref HistoryCursor place, long since, List<HistoryEntry> entries)
-    {
-        foreach (StoreSegment segment in _segments)
-        {
-            // No file can be skipped based on the age of its events or of later events. Fetched events are
-            // old, but recent handler results and member changes may be stored next to them and before them.
-            int chunk = segment.First == place.Segment ? place.Chunk : 0;
-            if (segment.First < place.Segment || chunk >= segment.Chunks.Length)
-            {
-                continue;
-            }
-
-            ReadOnlySpan<byte> records = _chunks.Read(segment, chunk);
-            while (StoreRecord.TryRead(ref records, out StoreRecord record))
-            {
-                // An old event is not copied first: most events are old.
-                bool isOldEvent = EventRecord.TryRead(record, out EventRecord eventRecord)
-                    && eventRecord.AcceptedAt < since;
-                if (!isOldEvent && AuxiliaryRecords.ReadEntry(record) is { } entry && entry.At >= since)
-                {
-                    entries.Add(entry);
-                }
-            }
-
-            place = new HistoryCursor(segment.First, chunk + 1);
-            return true;
-        }
-
-        return false;
-    }
 }
-
-/// <summary>How far the history of a store was read.</summary>
-internal readonly record struct HistoryCursor(ulong Segment, int Chunk);

@@ -37,7 +37,8 @@ internal sealed class JobClassifier(
     public ulong LostCount { get; set; }
 
     /// <summary>A command runs on every node that it selects, whatever queue has its name.</summary>
-    public static bool CanBeJob(UserEvent userEvent) => userEvent is { Command: null, Keep: null, Origin.FirstTime: 0 };
+    public static bool CanBeJob(UserEvent userEvent) =>
+        userEvent is { Command: null, Keep: null, Origin.FirstTime: 0, IsClosing: false };
 
     /// <summary>Sets the queues for which this node has a <c>one:</c> handler.</summary>
     public void Configure(List<ByteString> names, Instant now)

@@ -534,6 +534,7 @@ internal record struct HistoryRecord(HistoryEntry Entry) : IRecord
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         HistoryEntry entry = Entry ?? _end;
+        bool isSent = entry.IsOfEvent || entry.Verdict is not null;
         Entry = entry with
         {
             IsAgain = fields.Flag(9, "Again"u8, entry.IsAgain, isOptional: true),
@@ -542,7 +543,7 @@ internal record struct HistoryRecord(HistoryEntry Entry) : IRecord
             Detail = fields.Text(6, "Detail"u8, entry.Detail),
             Duration = fields.Duration(8, "Duration"u8, entry.Duration),
             Id = IdOf(fields.Text(3, "ID"u8, entry.Id == default ? "" : entry.Id.ToString())),
-            IsCommand = fields.Flag(14, "IsCommand"u8, entry.IsCommand && entry.IsOfEvent, isOptional: true),
+            IsCommand = fields.Flag(14, "IsCommand"u8, entry.IsCommand && isSent, isOptional: true),
             Kind = fields.Text(1, "Kind"u8, entry.Kind),
             QueryTime =
                 fields.Includes(entry.QueryTime > 0) ? fields.Number(12, "LTime"u8, entry.QueryTime) : 0,
@@ -559,7 +560,23 @@ internal record struct HistoryRecord(HistoryEntry Entry) : IRecord
                 fields.Includes(entry.Signer.Length > 0) ? fields.Text(13, "Signer"u8, entry.Signer) : "",
             Target =
                 fields.Includes(entry.Target.Length > 0) ? fields.Text(10, "Target"u8, entry.Target) : "",
+            WholeTarget = fields.Includes(!entry.WholeTarget.IsEmpty)
+                ? fields.Text(16, "WholeTarget"u8, entry.WholeTarget)
+                : default,
         };
+        if (fields.Includes(entry.Verdict is not null))
+        {
+            RolloutVerdict known = entry.Verdict ?? RolloutVerdict.None;
+            RolloutVerdict verdict = new(
+                fields.Text(17, "Verdict"u8, known.State),
+                fields.Number(18, "Succeeded"u8, known.SucceededCount),
+                fields.Number(19, "Counted"u8, known.CountedCount),
+                fields.Number(20, "NotBegun"u8, known.UnbegunCount),
+                fields.Texts(21, "Failed"u8, known.FailedNodes) ?? [],
+                fields.Bytes(22, "Output"u8, known.Output) ?? []);
+            Entry = Entry with { Verdict = verdict.IsNone ? null : verdict };
+        }
+
         if (RolloutMark.InText(Entry.Target, Entry.Id.Time) is { Hash: > 0 } rollout)
         {
             Entry = Entry with { Rollout = rollout };

@@ -345,11 +345,13 @@ internal record struct FollowRunsRequest(
 /// <param name="Name">Only events of this name; empty for everything.</param>
 /// <param name="Follow">Later entries follow until the client ends the connection.</param>
 /// <param name="Node">The runs of this member are added to the past; empty for none.</param>
-internal record struct HistoryRequest(long Since, string Name, bool Follow, string Node = "") : IRecord
+/// <param name="Time">Unless it is 0, only the events with this Lamport time are read, however old.</param>
+internal record struct HistoryRequest(long Since, string Name, bool Follow, string Node = "", ulong Time = 0) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Follow = fields.Flag(2, "Follow"u8, Follow);
+        Time = fields.Includes(Time > 0) ? fields.Number(4, "LTime"u8, Time) : 0;
         Name = fields.Text(1, "Name"u8, Name);
         Node = fields.Includes(Node is { Length: > 0 }) ? fields.Text(3, "Node"u8, Node) : "";
         Since = fields.Number(0, "Since"u8, Since);

@@ -234,6 +234,12 @@ internal sealed class ClientApi(
 
     void IClientAgent.Publish(EventRequest request, Action<EventId, EventRejection?> sent)
     {
+        if (request.Target?.Bytes == ClosingEvent.Target.Bytes)
+        {
+            PublishClosing(request with { Name = ClosingEvent.Target.AddTo(request.Name) }, sent);
+            return;
+        }
+
         if (request.Target is { } target)
         {
             EventRejection? invalid = router.Joins.NotReadyReason is { } notReadyReason
@@ -251,6 +257,28 @@ internal sealed class ClientApi(
 
         Send(request, sent);
     }
+
+    private void PublishClosing(EventRequest request, Action<EventId, EventRejection?> sent)
+    {
+        bool isValid = new UserEvent(0, request.Name, null, coalesce: false).IsClosing
+            && request.Payload?.Length <= Limits.UserEventSizeMax && ClosingEvent.Parse(request.Payload) is not null;
+        if (!isValid)
+        {
+            sent(default, EventRejection.Invalid("the closing event of the rollout is not valid"));
+        }
+        else if (_node.MembersOfCluster(MonotonicClock.Now).Any(MayMistakeClosing))
+        {
+            sent(router.RecordClosing(request.Name, request.Payload), null);
+        }
+        else
+        {
+            Send(request, sent);
+        }
+    }
+
+    // An earlier release would show it in HTTP streams, and keep it as an event that no handler has received.
+    private static bool MayMistakeClosing(MemberInfo member) => !member.Release.RecordsRollouts
+        && member.Versions != default && (member.Status != MemberStatus.Left || member.IsExpected);
 
     string? IClientAgent.FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink)
     {

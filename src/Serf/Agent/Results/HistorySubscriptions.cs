@@ -39,7 +39,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
         // A reader may end during the call.
         foreach (Reader reader in _isFollowed ? _readers.ToArray() : [])
         {
-            reader.Follow(WithSigner(entry));
+            reader.Follow(entry);
             if (reader.IsWaiting && _nextAt == Instant.Never)
             {
                 _nextAt = MonotonicClock.Now + _delay;
@@ -62,7 +62,12 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
     /// <param name="added">Entries that are merged into the past, in chronological order.</param>
     public void Read(HistoryRequest request, IHistorySink sink, List<HistoryEntry>? added = null)
     {
-        Reader reader = new(request, sink, new(added ?? []));
+        if (request.Time > 0)
+        {
+            request = request with { Since = 0, Follow = false };
+        }
+
+        Reader reader = new(request, sink, new(added ?? []), gate);
         _readers.Add(reader);
         _isFollowed |= request.Follow;
         ReadNext(reader);
@@ -106,7 +111,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
 
     private void ReadNext(Reader reader) => past.ReadHistory(
         reader.Place,
-        reader.Request.Since,
+        reader.Filter,
         (entries, place, now) =>
         {
             if (!_readers.Contains(reader))
@@ -114,8 +119,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
                 return;
             }
 
-            entries?.ForEach(entry =>
-                reader.HandlePast(reader.Shows(entry) ? WithSigner(entry) : entry));
+            entries?.ForEach(reader.HandlePast);
             reader.Place = place;
             if (entries is null)
             {
@@ -132,14 +136,6 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
             }
         });
 
-    private HistoryEntry WithSigner(HistoryEntry entry) => entry.Unchecked is { } userEvent
-        ? entry with
-        {
-            Unchecked = null,
-            Signer = gate is null ? "" : EventDispatcher.Review(gate, userEvent, entry.At)?.Signer?.Name ?? "",
-        }
-        : entry;
-
     private void EndPast(Reader reader)
     {
         reader.EndPast();
@@ -151,8 +147,11 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
     }
 
     /// <summary>One client that reads the history.</summary>
-    private sealed class Reader(HistoryRequest request, IHistorySink sink, Queue<HistoryEntry> added)
+    private sealed class Reader(
+        HistoryRequest request, IHistorySink sink, Queue<HistoryEntry> added, SignatureGate? gate)
     {
+        private readonly RolloutAuthors _authors = new(gate);
+
         // The store may have an earlier time for an event than its delivery.
         private readonly long _startedAt = DateTimeOffset.UtcNow.AddMinutes(-1).ToUnixTimeMilliseconds();
 
@@ -169,6 +168,8 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
 
         public IHistorySink Sink { get; } = sink;
 
+        public HistoryFilter Filter { get; } = new(request.Since, ByteString.FromText(request.Name), request.Time);
+
         public HistoryCursor Place { get; set; }
 
         public bool IsPaused { get; set; }
@@ -176,12 +177,9 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
         /// <summary>More is sent as soon as the client has read the pending output.</summary>
         public bool IsWaiting => IsPaused || _missedCount > 0;
 
-        /// <summary>Only entries that the client will receive are worth a signature check.</summary>
-        public bool Shows(HistoryEntry entry) => entry.At >= Request.Since && IsNamed(entry);
-
         public void HandlePast(HistoryEntry entry)
         {
-            if (!IsNamed(entry))
+            if (!IsNamed(entry) || (Request.Time > 0 && (entry.IsOfRun || entry.Id.Time != Request.Time)))
             {
                 return;
             }
@@ -191,7 +189,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
                 || _events.Add(entry.Id);
             if (isNew && entry.At >= Request.Since)
             {
-                Sink.Add(entry);
+                Send(entry);
                 _ = Request.Follow && entry.At >= _startedAt && _past!.Seen.Add(KeyOf(entry));
             }
         }
@@ -267,7 +265,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
             _ = entry.IsOfEvent && Request.Name.Length > 0 && _events.Add(entry.Id);
             if (TryReport())
             {
-                Sink.Add(entry);
+                Send(entry);
             }
             else
             {
@@ -275,9 +273,23 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
             }
         }
 
+        // Only entries that the client receives are worth a signature check. The store knows most signers.
+        private void Send(HistoryEntry entry)
+        {
+            if (entry is { Unchecked: { } userEvent, Signer: "" } && gate is not null)
+            {
+                entry = entry with { Signer = EventDispatcher.Review(gate, userEvent, entry.At)?.Signer?.Name ?? "" };
+            }
+
+            if (_authors.Admits(entry))
+            {
+                Sink.Add(entry);
+            }
+        }
+
         // Completions, and runs in the store, name their event by its ID only.
         private bool IsNamed(HistoryEntry entry) => Request.Name.Length == 0
-            || ((entry.IsOfQuery || entry.IsOfEvent || entry.IsOfRun)
+            || ((entry.IsOfQuery || entry.IsOfEvent || entry.IsOfRun || entry.Kind == HistoryEntry.RolloutEnd)
                 && entry.Name == Request.Name)
             || (entry.Kind == HistoryEntry.Once
                 && (entry.Name + "@").StartsWith(Request.Name + "@", StringComparison.Ordinal))
@@ -287,7 +299,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
         // event.
         private static (EventId, long, string, string) KeyOf(HistoryEntry entry) => entry.Kind switch
         {
-            _ when entry.IsOfEvent => (entry.Id, 0, entry.Kind, ""),
+            _ when entry.IsOfEvent || entry.Kind == HistoryEntry.RolloutEnd => (entry.Id, 0, entry.Kind, ""),
             HistoryEntry.Run or HistoryEntry.FetchRun => (entry.Id, entry.At, entry.Kind, entry.Command),
             HistoryEntry.Query or HistoryEntry.QueryRun =>
                 (new EventId(entry.QueryTime, 0), entry.At, entry.SenderName, entry.Command),

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cluster;
 using Serf.Cluster.History;
@@ -57,6 +58,7 @@ internal sealed class HistoryView
             HistoryEntry.Gap => true,
             HistoryEntry.Run or HistoryEntry.FetchRun => _isOwn || entry.SenderName == _node,
             HistoryEntry.QueryRun => _isOwn,
+            HistoryEntry.RolloutEnd => NodeOf(entry) == _node,
             _ when entry.IsOfEvent || entry.Kind is HistoryEntry.Query or HistoryEntry.Done => NodeOf(entry) == _node,
             HistoryEntry.Once => PartsOfRun(entry).Node == _node,
             _ => entry.Name == _node,
@@ -87,6 +89,11 @@ internal sealed class HistoryView
             json.Text("id"u8, entry.Id.ToString());
         }
 
+        if (entry.Rollout != default)
+        {
+            json.Text("rollout"u8, entry.Rollout.ToString());
+        }
+
         if (entry.IsOfQuery)
         {
             json.Number("ltime"u8, entry.QueryTime);
@@ -105,12 +112,23 @@ internal sealed class HistoryView
                 HistoryText.WriteSubject(entry, json);
                 json.Text("sender"u8, NodeOf(entry));
                 _ = entry.Target.Length > 0 ? json.Text("target"u8, entry.Target) : json;
+                WritePlan(entry, json);
+                break;
+            case HistoryEntry.RolloutEnd:
+                HistoryText.WriteSubject(entry, json);
+                json.Text("sender"u8, NodeOf(entry));
+                WriteVerdict(entry.Verdict ?? RolloutVerdict.None, entry.Detail, json);
                 break;
             case HistoryEntry.Run or HistoryEntry.FetchRun or HistoryEntry.QueryRun:
                 json.Text("command"u8, entry.Command);
                 json.Text("failure"u8, entry.Detail);
                 json.Number("milliseconds"u8, (long)entry.Duration.TotalMilliseconds);
                 RunJson.AddExitStatus(json, entry.Detail, entry.Kind == HistoryEntry.FetchRun);
+                if (entry.Command == HealthWait.VerdictName)
+                {
+                    json.Key("is_check"u8).Bool(true);
+                }
+
                 break;
             case HistoryEntry.Done:
                 json.Text("node"u8, NodeOf(entry));
@@ -128,6 +146,23 @@ internal sealed class HistoryView
 
         json.EndObject();
         return json.Take() + "\n";
+    }
+
+    private static void WritePlan(HistoryEntry entry, JsonWriter json)
+    {
+        if (!entry.WholeTarget.IsEmpty && EventTarget.In(entry.WholeTarget).Plan is { } plan)
+        {
+            json.Number("node_count"u8, plan.NodeCount);
+        }
+    }
+
+    private static void WriteVerdict(RolloutVerdict verdict, string reason, JsonWriter json)
+    {
+        json.Text("verdict"u8, verdict.State).Text("reason"u8, reason);
+        json.Number("succeeded"u8, verdict.SucceededCount).Number("counted"u8, verdict.CountedCount);
+        json.Number("not_begun"u8, verdict.UnbegunCount);
+        json.Key("failed"u8).Texts(verdict.FailedNodes.Select(static node => node.ToString()));
+        json.Text("output"u8, verdict.Output);
     }
 
     // Such as "ended on web1: exit status 0".

@@ -119,7 +119,21 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     public void Run(StoreWork work) => _thread.Add(work);
 
     /// <summary>The node has written the event before it delivers it.</summary>
-    public ulong Add(UserEvent userEvent, long now) => userEvent.Position;
+    public ulong Add(UserEvent userEvent, long now)
+    {
+        if (userEvent.Signature is not null)
+        {
+            RecordSigner(userEvent);
+        }
+
+        return userEvent.Position;
+    }
+
+    public void AddClosing(UserEvent closing, long now)
+    {
+        Record(record => EventRecord.Write(closing, now, record, StoreRecord.ClosingKind));
+        _ = Add(closing, now);
+    }
 
     public void Add(HistoryEntry entry)
     {
@@ -160,12 +174,12 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     });
 
     public void ReadHistory(
-        HistoryCursor place, long since, Action<List<HistoryEntry>?, HistoryCursor, Instant> read) =>
+        HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor, Instant> read) =>
         Run((store, _) =>
         {
             List<HistoryEntry> entries = [];
             HistoryCursor next = place;
-            bool isThere = store.ReadNext(ref next, since, entries);
+            bool isThere = store.ReadNext(ref next, filter, entries);
             return now => read(isThere ? entries : null, next, now);
         });
 
@@ -201,6 +215,9 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
 
     // A method of its own, so that the other entries allocate no closure.
     private void Record(HistoryEntry entry) => Record(record => AuxiliaryRecords.Write(entry, record));
+
+    private void RecordSigner(UserEvent signed) =>
+        Record(record => AuxiliaryRecords.WriteSigner(signed.Id, signed.Admission?.Signer?.Name ?? "", record));
 
     private void Record(Action<ByteBuffer> write)
     {

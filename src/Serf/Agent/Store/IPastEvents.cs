@@ -18,6 +18,9 @@ internal interface IPastEvents
     /// <returns>The position of the event.</returns>
     ulong Add(UserEvent userEvent, long now);
 
+    /// <summary>Records a closing event that only this node has.</summary>
+    void AddClosing(UserEvent closing, long now);
+
     /// <summary>Records the run of a handler, or the change of a member.</summary>
     void Add(HistoryEntry entry);
 
@@ -34,8 +37,8 @@ internal interface IPastEvents
     void FindPosition(EventId id, Action<ulong?> found);
 
     /// <param name="place">The default to begin with.</param>
-    /// <param name="since">Milliseconds since 1970. Earlier entries may be left out.</param>
+    /// <param name="filter">The entries that it does not admit may be left out.</param>
     /// <param name="read">Receives the next entries, or null at the end, and the place behind them.</param>
     void ReadHistory(
-        HistoryCursor place, long since, Action<List<HistoryEntry>?, HistoryCursor, Instant> read);
+        HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor, Instant> read);
 }

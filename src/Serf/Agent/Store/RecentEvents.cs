@@ -29,6 +29,8 @@ internal sealed class RecentEvents : IPastEvents
         return _end++;
     }
 
+    public void AddClosing(UserEvent closing, long now) => Keep(_history, (closing, now, null));
+
     public void Add(HistoryEntry entry)
     {
         if (entry.IsOfQuery)
@@ -81,7 +83,7 @@ internal sealed class RecentEvents : IPastEvents
     }
 
     public void ReadHistory(
-        HistoryCursor place, long since, Action<List<HistoryEntry>?, HistoryCursor, Instant> read)
+        HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor, Instant> read)
     {
         List<HistoryEntry>? entries = null;
         if (place == default)

@@ -1,9 +1,11 @@
 using System;
+using System.Collections.Generic;
 using System.Globalization;
 using Serf.Agent.Json;
 using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Cli.History;
 using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cluster;
@@ -40,9 +42,10 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         Usage: serf history [options]
 
           Prints the user events and queries that the agent received, who sent them, the
-          results of its handlers, and membership changes. With an event store, the
-          history goes back as far as the store does. Without one, the agent keeps the
-          last 1,000 entries since it started, plus 1,000 for queries.
+          results of its handlers, and membership changes. A rollout is one entry, with
+          its verdict. With an event store, the history goes back as far as the store
+          does. Without one, the agent keeps the last 1,000 entries since it started,
+          plus 1,000 for queries.
 
         Options:
 
@@ -51,8 +54,8 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
                                     "serf event -wait" does. Default: false.
           -format=text|json         Output format; json prints one object per line.
                                     Default: text.
-          -id=ID                    Show this event's handler results and output from
-                                    every node. Default: none.
+          -id=ID                    Show the results and output of this event, or of its
+                                    whole rollout, from every node. Default: none.
           -name=NAME                Show only events and queries with this name.
                                     Default: all.
           -node=NODE                Show only entries about this node: its membership
@@ -89,6 +92,12 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             return FollowEvent(client, context);
         }
 
+        if (!_isJson && EventId.TryParse(_id.Value, out EventId id) && HistorySearch.RolloutOf(client, id) is { } found)
+        {
+            ShowRollout(found, client, context);
+            return 0;
+        }
+
         if (_id.IsSet)
         {
             FollowRunsRequest request = new() { Id = _id.Value, OutputSize = Limits.RunOutputSizeMax };
@@ -107,10 +116,54 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         if (!_follow.Value || view.Error is null)
         {
             client.Call(RpcCommands.History, view.Request(_since.Value, _name.Value, _follow.Value));
-            client.Follow<HistoryRecord>(record => HandleEntry(record, view, context));
+            RolloutFolder folder = new(
+                entry => context.Output.Write(Text(entry, view) + "\n"),
+                (rollout, isNew) => context.Output.Write(Text(rollout, view.NodeOf(rollout.First), isNew)))
+            {
+                IsLive = _follow.Value,
+                ShowsRuns = _node.IsSet,
+            };
+            try
+            {
+                client.Follow<HistoryRecord>(record => HandleEntry(record, view, folder, context));
+            }
+            finally
+            {
+                folder.Flush();
+            }
         }
 
         return view.Error is { } error ? throw new CommandException(Failure + VisibleText.Of(error)) : 0;
+    }
+
+    private void ShowRollout(FoldedRollout rollout, RpcClient client, CliContext context)
+    {
+        context.Output.Write(Text(rollout, rollout.First.SenderName, isNew: false));
+
+        // A node that has refused a batch gets another one. Of a transfer, only the failures are of interest.
+        SortedDictionary<string, EventReport> reports = new(StringComparer.Ordinal);
+        if (rollout.Transfer is { } transfer)
+        {
+            Read(transfer.Id, static report => report.Outcome == NodeOutcome.Failed);
+        }
+
+        rollout.Batches.ForEach(batch => Read(batch, static _ => true));
+        foreach ((string node, EventReport report) in reports)
+        {
+            PrintReport(node, report, rollout.WaitName, context);
+        }
+
+        void Read(EventId id, Predicate<EventReport> isShown)
+        {
+            FollowRunsRequest request = new() { Id = id.ToString(), OutputSize = Limits.RunOutputSizeMax };
+            client.ReadReports(request, (node, report) =>
+            {
+                if (isShown(report))
+                {
+                    reports[node] = report;
+                }
+            });
+        }
     }
 
     private int FollowEvent(RpcClient client, CliContext context)
@@ -160,13 +213,19 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             return true;
         }
 
+        PrintReport(node, report, ResultPrinter.WaitName, context);
+        return true;
+    }
+
+    private static void PrintReport(string node, EventReport report, string waitName, CliContext context)
+    {
         if (report.State is RunState.Queued or RunState.Elsewhere)
         {
             string state = report.State == RunState.Queued ? "the job is waiting" : "has not run the job";
             context.Output.Write(VisibleText.Of($"{node}: {state}") + "\n");
         }
 
-        foreach (string line in ResultPrinter.Lines(node, report))
+        foreach (string line in ResultPrinter.Lines(node, report, waitName: waitName))
         {
             context.Output.Write(VisibleText.Of(line) + "\n");
         }
@@ -185,11 +244,9 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         {
             Hint.Write(context, VisibleText.Of($"the output of {node} may be cut; -follow shows all that it has kept"));
         }
-
-        return true;
     }
 
-    private bool HandleEntry(HistoryRecord record, HistoryView view, CliContext context)
+    private bool HandleEntry(HistoryRecord record, HistoryView view, RolloutFolder folder, CliContext context)
     {
         if (record.IsEnd)
         {
@@ -197,18 +254,39 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         _jobs.Record(record.Entry);
-        if (view.Takes(record.Entry))
+        if (!view.Takes(record.Entry))
         {
-            context.Output.Write(_isJson ? view.Json(record.Entry) : Text(record.Entry, view) + "\n");
+            return true;
+        }
+
+        if (_isJson)
+        {
+            context.Output.Write(view.Json(record.Entry));
+        }
+        else
+        {
+            folder.Add(record.Entry);
         }
 
         return true;
     }
 
+    private static string Line(long time, string kind, string text)
+    {
+        string at = Timestamps.TimeOf(time).ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+        return $"{at}  {kind,-13}  {VisibleText.Of(text)}";
+    }
+
+    private string Text(FoldedRollout rollout, string sender, bool isNew)
+    {
+        List<string> lines = rollout.Describe(sender, isNew);
+        long time = _follow.Value && rollout.Closing is { } closing ? closing.At : rollout.StartedAt;
+        return Line(time, HistoryEntry.RolloutEnd, lines[0]) + "\n"
+            + string.Concat(lines[1..].ConvertAll(static line => $"    {VisibleText.Of(line)}\n"));
+    }
+
     private string Text(HistoryEntry entry, HistoryView view)
     {
-        string at = Timestamps.TimeOf(entry.At).ToString(
-            "yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
         string subject = HistoryText.Subject(entry);
         string name = view.NodeOf(entry);
         string sender = name.Length > 0 ? $", from {name}" : "";
@@ -218,6 +296,8 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         string text = entry.Kind switch
         {
             _ when entry.IsOfEvent => $"{subject}{sender}{target} ({entry.Id})",
+            HistoryEntry.Run when entry.Command == HealthWait.VerdictName =>
+                $"{ResultPrinter.WaitName}: {ResultPrinter.VerdictStatus(entry.Detail, entry.Duration)} ({entry.Id})",
             HistoryEntry.Run or HistoryEntry.FetchRun => $"{entry.Command}: {status}"
                 + $"{(entry.Signer.Length > 0 ? ", retry signed by " + entry.Signer : "")} ({entry.Id})",
             HistoryEntry.Query =>
@@ -228,6 +308,6 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
                 + $"{(entry.IsAgain ? ", done twice" : "")} ({entry.Id})",
             _ => entry.Detail.Length == 0 ? entry.Name : $"{entry.Name}: {entry.Detail}",
         };
-        return $"{at}  {entry.Kind,-13}  {VisibleText.Of(text)}";
+        return Line(entry.At, entry.Kind, text);
     }
 }

@@ -191,6 +191,7 @@ internal sealed class KeptCommand(FlagSet flags) : ClientCommand(flags)
             context, client, ["kept", .. Words], _rollout, ExpectFlag.Parse(_expect) ?? KeptRollout.Expectation,
             selection, new EventBatches(context, client, request, follow, _sign, IsJson(_format)))
         {
+            Connect = () => Connect(context, Failure),
             KeptExpectation = KeptRollout.GuardOf(_rollout, _expect),
         };
         return new KeptRollout(context, client, _sign, follow).Run(rollout, selection, request);

@@ -22,6 +22,8 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <summary>Bytes of handler output to request: enough for the last line.</summary>
     public const int OutputSizeMax = 1024;
 
+    public const string WaitName = "the check or wait";
+
     // With more nodes than this, a terminal summarizes the successful ones.
     private const int UnfoldedCountMax = 20;
 
@@ -134,7 +136,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     }
 
     /// <summary>A line for each run of a handler, or one for a node without any.</summary>
-    public static IEnumerable<string> Lines(string node, EventReport report, bool isRetry = false)
+    /// <param name="waitName">Stands for the command in the result of a wait for a check or a return.</param>
+    public static IEnumerable<string> Lines(
+        string node, EventReport report, bool isRetry = false, string waitName = WaitName)
     {
         if (report.ReplacedBy is { } newer)
         {
@@ -150,6 +154,12 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             string last = ByteText.FromBytes(HandlerText.LastLine(ByteText.ToBytes(OutputText.Plain(result.Output))));
             string text = last.Length > 0 ? $": {last}" : "";
             string command = result.Command.Length > 0 ? $" ({result.Command})" : "";
+            if (result.IsVerdict)
+            {
+                command = $" ({waitName})";
+                status = VerdictStatus(result.Failure, result.Duration);
+            }
+
             yield return $"{node}: {status}{attempt}{signer}{command}{text}";
         }
 
@@ -197,6 +207,10 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             FailureKind.NewAgent => "failed: " + failure,
             _ => $"failed: {failure} after {Shown(duration)}",
         };
+
+    /// <summary>As <see cref="Status"/>, for a wait. Its failure has the time already.</summary>
+    public static string VerdictStatus(string failure, TimeSpan duration) =>
+        failure.Length == 0 || failure == FailureText.Unchecked ? Status(failure, duration) : "failed: " + failure;
 
     public static string Shown(TimeSpan duration) =>
         GoDuration.ToText(TimeSpan.FromMilliseconds(Math.Round(duration.TotalMilliseconds)));

@@ -48,6 +48,8 @@ internal sealed class EventBatches(
         }
     }
 
+    public SignFlag Sign => sign;
+
     /// <summary>The files of the event; null for none, and for those of a rollback, which the nodes have.</summary>
     public FileUpload? Upload { get; init; }
 

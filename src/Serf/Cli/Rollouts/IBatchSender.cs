@@ -1,3 +1,4 @@
+using Serf.Cli.Signing;
 using Serf.Cluster.Results;
 using Serf.Rollouts;
 
@@ -17,6 +18,9 @@ internal interface IBatchSender
     void OnReturned(string node)
     {
     }
+
+    /// <summary>Signs the closing event; null if the rollout has none.</summary>
+    SignFlag? Sign => null;
 
     /// <summary>After a signal: waits for what it has stopped, and updates the outcome.</summary>
     void AwaitStops(RolloutPlanner planner)

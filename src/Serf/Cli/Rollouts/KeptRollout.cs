@@ -53,17 +53,18 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
         string label = KeptEntry.LabelOf(new UserEvent(0, request.Target!.AddTo(request.Name), request.Payload, false));
         List<RpcMember> selected = selection.All().FindAll(selection.Matches);
         CheckTagRoom(selected, request.Name, label);
-        if (rollout.Run() != 0)
-        {
-            return 1;
-        }
+        return rollout.Run(() => Keep(rollout.Succeeded, selection, selected, request, label));
+    }
 
-        if (rollout.Succeeded is not { Count: > 0 } nodes)
+    private void Keep(
+        List<string> nodes, ClusterSelection selection, List<RpcMember> selected, EventRequest request, string label)
+    {
+        if (nodes.Count == 0)
         {
             throw new CommandException("Error: no node has succeeded, so this version is not kept");
         }
 
-        EventTarget target = request.Target.With(request.Target.Keep! with { Step = KeepStep.Record });
+        EventTarget target = request.Target!.With(request.Target.Keep! with { Step = KeepStep.Record });
         Send(request with { Target = target }, nodes, () => selection.GoneSince(selected, selection.All()));
         for (int count = 0; count < TagPollCount && LacksTag(request.Name, nodes); count++)
         {
@@ -75,7 +76,6 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
         string rest = down.Count > 0 ? " Down: " + NameList.Of(down.ConvertAll(static one => one.Name)) : "";
         string text = $"Kept {request.Name} {label}. New nodes run it when they join.{rest}";
         context.Error.Write(VisibleText.Of(text) + "\n");
-        return 0;
     }
 
     /// <summary>Sends a record or a deletion, and waits until these nodes have synced it.</summary>

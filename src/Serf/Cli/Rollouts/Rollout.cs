@@ -33,7 +33,7 @@ internal sealed class Rollout(
     /// <summary>Null if the end of a run decides.</summary>
     public HealthWait? Health { get; init; }
 
-    /// <summary>Opens another connection, after a batch has restarted the client's agent.</summary>
+    /// <summary>Opens another connection, after a signal, or after a batch has restarted the client's agent.</summary>
     public Func<RpcClient>? Connect { get; init; }
 
     public bool IsJson { get; init; }
@@ -45,12 +45,61 @@ internal sealed class Rollout(
 
     private EventOutcome Outcome => _planner.Outcome;
 
+    /// <param name="keep">The last step of a kept rollout whose batches have succeeded.</param>
     /// <returns>The exit code.</returns>
     /// <exception cref="CommandException">The rollout cannot start or go on.</exception>
     /// <exception cref="RpcClientException">The agent is gone, or has refused a batch.</exception>
-    public int Run()
+    public int Run(Action? keep = null)
     {
         Begin(isDryRun: false);
+        try
+        {
+            int status = RunBatches();
+            if (status == 0)
+            {
+                keep?.Invoke();
+            }
+
+            Close(status == 0, _planner.Error ?? "");
+            return status;
+        }
+        catch (Exception exception) when (exception is RpcClientException or CommandException)
+        {
+            if (client.IsInterrupted || exception is not RpcClientException { IsAway: true })
+            {
+                Close(isSuccess: false, exception.Message.Replace("Error: ", "", StringComparison.Ordinal));
+            }
+
+            throw;
+        }
+    }
+
+    private void Close(bool isSuccess, string reason)
+    {
+        if (sender.Sign is not { } sign || _planner.Id.Time == 0 || !_isConnected)
+        {
+            return;
+        }
+
+        string state = RolloutVerdict.Failed;
+        if (isSuccess)
+        {
+            state = RolloutVerdict.Ok;
+        }
+        else if (client.IsInterrupted)
+        {
+            (state, reason) = (RolloutVerdict.Stopped, "interrupted");
+        }
+        else if (_planner.HasConflict)
+        {
+            state = RolloutVerdict.Stopped;
+        }
+
+        new RolloutClosing(_options, _planner, sign).Send(state, reason, client, Connect);
+    }
+
+    private int RunBatches()
+    {
         try
         {
             DoSteps();

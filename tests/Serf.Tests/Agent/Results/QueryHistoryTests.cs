@@ -76,7 +76,7 @@ public sealed class QueryHistoryTests : ILog
             past.Add(at == 2500 ? new HistoryEntry(at, "member-join", "b") : new HistoryEntry(at, HistoryEntry.Query, "up"));
         }
 
-        past.ReadHistory(default, 0, (entries, _, _) => _entries.AddRange(entries!));
+        past.ReadHistory(default, new(since: 0), (entries, _, _) => _entries.AddRange(entries!));
 
         Assert.Equal([1, .. Enumerable.Range(1999, 1001)], _entries.Select(entry => (int)entry.At));
     }

@@ -48,6 +48,35 @@ internal static class AuxiliaryRecords
         StoreRecord.End(start, output);
     }
 
+    /// <param name="signer">Empty if the node does not know the key.</param>
+    public static void WriteSigner(EventId id, string signer, ByteBuffer output)
+    {
+        int start = StoreRecord.Begin(StoreRecord.SignerKind, output);
+        Varint.Write(id.Time, output);
+        Varint.Write(id.Hash, output);
+        Varint.WriteText(ByteText.ToBytes(signer), output);
+        StoreRecord.End(start, output);
+    }
+
+    /// <returns>Null for a record of another kind.</returns>
+    internal static string? ReadSigner(in StoreRecord record, out EventId id)
+    {
+        VarintReader parts = new(record.Kind == StoreRecord.SignerKind ? record.Body : default);
+        id = new EventId(parts.Number(), parts.Number());
+        ReadOnlySpan<byte> signer = parts.Text();
+        return parts.IsDamaged ? null : ByteText.FromBytes(signer);
+    }
+
+    /// <returns>The name in the record of a member's change or of a query; otherwise empty.</returns>
+    internal static ReadOnlySpan<byte> NameIn(in StoreRecord record)
+    {
+        bool hasName = record.Kind is StoreRecord.MemberKind or StoreRecord.QueryKind;
+        VarintReader parts = new(hasName ? record.Body : default);
+        _ = parts.Number();
+        _ = parts.Text();
+        return parts.Text();
+    }
+
     /// <summary>Adds the record of a completion.</summary>
     /// <param name="isAgain">The job has a completion of an earlier run.</param>
     internal static void Write(JobCompletion completion, bool isAgain, ByteBuffer output)
@@ -79,7 +108,8 @@ internal static class AuxiliaryRecords
     /// <returns>Null for a record of another kind.</returns>
     internal static HistoryEntry? ReadEntry(in StoreRecord record)
     {
-        if (EventRecord.TryRead(record, out EventRecord eventRecord))
+        if (EventRecord.TryRead(record, out EventRecord eventRecord)
+            || EventRecord.TryRead(record, out eventRecord, StoreRecord.ClosingKind))
         {
             return HistoryEntry.Of(eventRecord.ToEvent(0), eventRecord.AcceptedAt);
         }

@@ -52,6 +52,12 @@ internal readonly ref struct StoreRecord
     /// <summary>The <see cref="EventOrigin.FirstTime"/> of the previous event. It follows the sender's name.</summary>
     public const byte CopyKind = 12;
 
+    /// <summary>Who has signed an earlier event, by the keys that this node had at its arrival.</summary>
+    public const byte SignerKind = 13;
+
+    /// <summary>A <see cref="History.ClosingEvent"/> that only this node has. It occupies no position.</summary>
+    public const byte ClosingKind = 14;
+
     /// <summary>
     /// The maximum size of kind and body together. It limits the harm that a damaged size field can do.
     /// </summary>

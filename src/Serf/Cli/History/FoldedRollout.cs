@@ -1,0 +1,153 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Agent.Results;
+using Serf.Cli.Results;
+using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.History;
+
+/// <summary>The entries of one rollout, which the history shows to people as one.</summary>
+/// <param name="first">Its first batch, or its closing event if no batch is known.</param>
+internal sealed class FoldedRollout(HistoryEntry first)
+{
+    private readonly List<string> _nodes = [];
+    private EventTarget? _target;
+    private BatchPlan? _plan;
+    private string _check = "";
+
+    public HistoryEntry First => first;
+
+    public List<EventId> Batches { get; } = [];
+
+    /// <summary>The event that has spread the files; null for none.</summary>
+    public HistoryEntry? Transfer { get; set; }
+
+    /// <summary>The event that has kept the version; null for none.</summary>
+    public EventId? Record { get; set; }
+
+    /// <summary>Null while there is no verdict.</summary>
+    public HistoryEntry? Closing { get; set; }
+
+    /// <summary>The last run on the agent's own node; null for none.</summary>
+    public HistoryEntry? OwnRun { get; set; }
+
+    public long StartedAt => (Transfer ?? first).At;
+
+    /// <summary>What to call the result with which a node ends its wait.</summary>
+    public string WaitName => _plan?.Health is { Check: "" } ? "the wait for the node" : "the check";
+
+    /// <summary>An entry that differs in sender or content must stay visible, whatever mark it has.</summary>
+    public bool IsLike(HistoryEntry entry) => HasAuthorOf(entry) && entry.Name == first.Name
+        && (first.Verdict is null
+            ? entry.Payload.AsSpan().SequenceEqual(first.Payload)
+            : entry.Payload.AsSpan().StartsWith(first.Payload));
+
+    public bool TryAddBatch(HistoryEntry batch, EventTarget target)
+    {
+        if (!IsLike(batch) || (_target is not null && _target.Files != target.Files))
+        {
+            return false;
+        }
+
+        if (target.Plan?.Health is { Check.Length: > 0 } health && !TryAddCheck(health.Check))
+        {
+            return false;
+        }
+
+        _target ??= target;
+        _plan = target.Plan ?? _plan;
+        _nodes.AddRange(target.Nodes.Select(static node => node.ToString()));
+        Batches.Add(batch.Id);
+        return true;
+    }
+
+    /// <summary>Takes a check that the client has run on nodes with an earlier release.</summary>
+    public bool TryAddCheck(HistoryEntry command, EventTarget target) => HasAuthorOf(command)
+        && target.Nodes.Count > 0 && target.Nodes.All(node => _nodes.Contains(node.ToString()))
+        && TryAddCheck(ByteText.FromBytes(command.Payload ?? []));
+
+    public bool IsKeptBy(HistoryEntry record, EventTarget target) =>
+        IsLike(record) && target.Nodes.Count == 0 && target.Keep?.Serial == _target?.Keep?.Serial;
+
+    /// <summary>Whether the rollout may have printed this ID. The first one in <c>-resume</c> is no event's.</summary>
+    public bool Has(EventId id) => id == first.Rollout || Batches.Contains(id) || id == Transfer?.Id || id == Record
+        || id == Closing?.Id
+        || (Batches.Exists(batch => batch.Time == id.Time)
+            && id.Hash == RunMark.ContentOf(_target?.Files, first.Payload));
+
+    /// <summary>The first line says who, what, where and the verdict. Further ones explain a failure.</summary>
+    /// <param name="sender">Empty if it is not known.</param>
+    /// <param name="isNew">The reader follows the history, and gets another entry at the end.</param>
+    public List<string> Describe(string sender, bool isNew = false)
+    {
+        string payload = ByteText.FromBytes(first.Payload ?? []);
+        string text = first.IsCommand ? "command " + payload : $"{first.Name} {payload}".TrimEnd();
+        text += _check.Length > 0 ? $", with the check {_check}" : "";
+        text += sender.Length > 0 ? $", from {sender}" : "";
+        text += HistoryText.SignerOf(first);
+        text += _nodes.Count > 0 && !isNew ? ", on " + NameList.Of(_nodes.Distinct().ToList()) : "";
+        if (_target is { Filters.Count: > 0 })
+        {
+            text += ", for " + _target.WithNodes([]);
+        }
+
+        // The last batch is the one to follow or to stop.
+        EventId id = Batches.Count > 0 ? Batches[^1] : Transfer?.Id ?? first.Rollout;
+        return [$"{text}: {(isNew ? "begun" : State())} ({id})", .. Details()];
+    }
+
+    private bool HasAuthorOf(HistoryEntry entry) =>
+        entry.Signer == first.Signer && entry.Sender == first.Sender && entry.IsCommand == first.IsCommand;
+
+    private bool TryAddCheck(string check)
+    {
+        if (_check.Length == 0)
+        {
+            _check = check;
+        }
+
+        return check == _check;
+    }
+
+    private string State()
+    {
+        if (Closing?.Verdict is not { } verdict)
+        {
+            int begunCount = _nodes.Distinct().Count();
+            string progress = _plan is null ? "" : $" after {begunCount} of {_plan.NodeCount} nodes began";
+            return $"no verdict{progress}; it is running, or its client has died or has not told this node";
+        }
+
+        string state = verdict.State + (Record is null ? "" : ", kept");
+        string rest = verdict.UnbegunCount > 0 ? $", {verdict.UnbegunCount} not begun" : "";
+        return $"{state}, {verdict.SucceededCount} of {verdict.CountedCount} nodes succeeded{rest}";
+    }
+
+    private List<string> Details()
+    {
+        if (Closing is not { Verdict: { } verdict })
+        {
+            return OwnRun is { Detail.Length: > 0 } ? ["on this node: " + OwnRun.Detail] : [];
+        }
+
+        List<string> lines = Closing.Detail.Length > 0 ? [Closing.Detail] : [];
+        if (verdict.FailedNodes is [{ } node, ..])
+        {
+            string[] output = OutputText.Plain(verdict.Output).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+            lines.AddRange(output.Select(line => $"{node} | {line}"));
+        }
+
+        if (verdict.FailedNodes.Count > 1)
+        {
+            int unnamed = verdict.CountedCount - verdict.SucceededCount - verdict.FailedNodes.Count;
+            string more = unnamed > 0 ? $" and {unnamed} more" : "";
+            lines.Add($"not succeeded: {string.Join(", ", verdict.FailedNodes)}{more}");
+        }
+
+        return lines;
+    }
+}
