@@ -14,7 +14,8 @@ namespace Serf.Cli.History;
 /// <param name="printRollout">Receives each rollout, and whether it will be passed again at its end.</param>
 internal sealed class RolloutFolder(Action<HistoryEntry> print, Action<FoldedRollout, bool> printRollout)
 {
-    private const int HeldCountMax = 20_000;
+    // Fewer than JobNames remembers, so that the end of a job still finds its name.
+    private const int HeldCountMax = 6000;
     private const int OpenCountMax = 1000;
 
     private readonly List<(HistoryEntry Entry, FoldedRollout? Rollout)> _held = [];

@@ -28,7 +28,8 @@ internal static class RetryHint
         }
 
         ByteString name = ByteString.FromText(entry.Name);
-        ClusterSelection selection = new(context, client, EventTarget.Of([], EventTarget.In(entry.WholeTarget).Filters));
+        EventTarget filters = EventTarget.Of([], EventTarget.In(entry.WholeTarget).Filters);
+        ClusterSelection selection = new(context, client, filters);
         List<string> nodes = selection.Select(name, isQuery: false)
             .FindAll(member => selection.MayHaveHandler(member) && selection.IsRequired(member))
             .ConvertAll(static member => member.Name.ToString());
