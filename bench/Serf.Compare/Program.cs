@@ -28,6 +28,7 @@ internal static class Program
         new LibraryRate(),
         new FileSpread(7, megabits: 40), new FileSpread(30, megabits: 40), new SmallFile(), new LargeFile(),
         new AwaitedEvent(), new ThirtyNodes(), new FiveNodes(), new DistantWorkers(), new ShellEvents(),
+        new RolloutWithFullStore(), new RolloutThroughSsh(),
     ];
 
     private static int Main(string[] words)

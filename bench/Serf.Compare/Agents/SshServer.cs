@@ -21,7 +21,8 @@ internal sealed class SshServer : IDisposable
     private readonly string _plainSettings;
     private readonly string _keepingSettings;
 
-    public SshServer()
+    /// <param name="variables">More of the sessions' environment, as words of the form <c>NAME=VALUE</c>.</param>
+    public SshServer(string variables = "")
     {
         if (Environment.GetEnvironmentVariable("SERF_COMPARE_ISOLATED") != "1")
         {
@@ -49,11 +50,10 @@ internal sealed class SshServer : IDisposable
             PermitUserRC no
             MaxStartups 1000
             Subsystem sftp internal-sftp
-            SetEnv HOME={Folder}
+            SetEnv HOME={Folder} {variables}
             """);
 
-        // The default key exchange takes several times as long, and the default cipher is slower too.
-        string client = $"""
+        string login = $"""
             Port {Port}
             IdentityFile {PathOf("user")}
             IdentitiesOnly yes
@@ -61,6 +61,12 @@ internal sealed class SshServer : IDisposable
             UserKnownHostsFile {PathOf("known_hosts")}
             UpdateHostKeys no
             BatchMode yes
+            """;
+        DefaultSettings = Write("ssh_config_default", login);
+
+        // The default key exchange takes several times as long, and the default cipher is slower too.
+        string client = $"""
+            {login}
             KexAlgorithms curve25519-sha256
             Ciphers aes128-gcm@openssh.com
             """;
@@ -96,6 +102,9 @@ internal sealed class SshServer : IDisposable
 
     /// <summary>The file for <c>ssh -F</c>.</summary>
     public string ClientSettings => KeepsConnections ? _keepingSettings : _plainSettings;
+
+    /// <summary>The same for new connections with the algorithms that ssh chooses by default.</summary>
+    public string DefaultSettings { get; }
 
     /// <summary>The command that starts such a server in another network namespace.</summary>
     public string[] Words { get; }

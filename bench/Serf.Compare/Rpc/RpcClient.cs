@@ -58,6 +58,9 @@ internal sealed class RpcClient : IDisposable
         return isBehind ? 0 : NumberOf(entries, "fetched_events");
     }
 
+    /// <summary>The Lamport time before which the agent's store keeps no events.</summary>
+    public int OldestTime() => NumberOf(Stats("event_store"), "oldest_time");
+
     /// <summary>
     /// Opens a stream. All further bytes from the socket are records of the events that pass the filter.
     /// </summary>

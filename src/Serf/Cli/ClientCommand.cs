@@ -39,6 +39,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     private bool _hasReadFile;
     private AgentSearch? _search;
     private SshDialer? _ssh;
+    private RpcClient? _shared;
 
     /// <summary>The agent's address that other flags of the command imply; null for none.</summary>
     protected virtual string? DefaultAddress => null;
@@ -56,6 +57,18 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
 
     public static AgentSearch NewSearch(CliContext context) => new(NodePlace.Defaults(context), DefaultPort);
 
+    public override int Run(ReadOnlySpan<string> arguments, CliContext context)
+    {
+        try
+        {
+            return base.Run(arguments, context);
+        }
+        finally
+        {
+            CloseSharedClient();
+        }
+    }
+
     /// <summary>For a command that changes the agent's own node, which the user may take for this machine.</summary>
     protected static void NameRemoteNode(CliContext context, RpcClient client)
     {
@@ -71,6 +84,23 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
         : GoDuration.TryParse(wait.Value, out TimeSpan timeout, out _) && timeout > TimeSpan.Zero ? timeout
         : throw new CommandException($"Invalid time for -wait: '{wait.Value}'. Example: -wait=10m");
 
+    /// <summary>The one connection of a command with several steps. It stays open until the command ends.</summary>
+    /// <param name="failure">The next <see cref="Command.Failure"/>.</param>
+    protected RpcClient SharedClient(CliContext context, string failure)
+    {
+        _shared ??= Connect(context, failure);
+        Failure = failure;
+        return _shared;
+    }
+
+    /// <summary>Makes the next call of <see cref="SharedClient"/> connect again.</summary>
+    protected void CloseSharedClient()
+    {
+        _shared?.Dispose();
+        _shared = null;
+    }
+
+    /// <summary>Opens a new connection, which the caller disposes of. Through ssh, each one is a login.</summary>
     /// <param name="failure">The next <see cref="Command.Failure"/>.</param>
     /// <param name="responseTimeout">Null for the default.</param>
     protected RpcClient Connect(CliContext context, string failure, TimeSpan? responseTimeout = null)

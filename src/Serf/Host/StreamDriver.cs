@@ -207,7 +207,7 @@ internal sealed class StreamDriver
             int error = Libc.WriteAll(Descriptor, _written.Written[_sentSize..], out long size);
             if (error is not (0 or Libc.ErrorTryAgain))
             {
-                Fail("write", error);
+                Fail("write", error, ReadRest());
                 return;
             }
 
@@ -363,12 +363,24 @@ internal sealed class StreamDriver
         Fail($"dial tcp {Remote}: connect: {Errno.Text(error)}");
     }
 
+    // The last request of a peer that has gone still counts. It may be the one that stops a command.
+    private byte[]? ReadRest()
+    {
+        if (!_isReading || _isClosing)
+        {
+            return null;
+        }
+
+        byte[] rest = new byte[ReadSize];
+        return Libc.Read(Descriptor, rest, out int size) == 0 && size > 0 ? rest[..size] : null;
+    }
+
     // read tcp 10.0.0.2:4711->10.0.0.1:7946: read: connection reset by peer
-    private void Fail(string operation, int error) =>
-        Fail($"{operation} tcp {Local}->{Remote}: {operation}: {Errno.Text(error)}");
+    private void Fail(string operation, int error, byte[]? rest = null) =>
+        Fail($"{operation} tcp {Local}->{Remote}: {operation}: {Errno.Text(error)}", rest);
 
     // The caller may be the owner, which must not be called now.
-    private void Fail(string reason)
+    private void Fail(string reason, byte[]? rest = null)
     {
         bool isWanted = !_isClosing;
         Abort();
@@ -377,6 +389,11 @@ internal sealed class StreamDriver
         {
             _mailbox.PostAtOnce(now =>
             {
+                if (!_isClosing && rest is not null)
+                {
+                    _ = _owner.Received(this, rest, now);
+                }
+
                 if (!_isClosing)
                 {
                     _isClosing = true;

@@ -48,8 +48,68 @@ public sealed partial class FakeSshTests : CommandCluster
 
         Assert.All(commands, command =>
             Assert.Equal(Comparable(_web.Cli(command.Split(' '))), Comparable(Remote(command.Split(' ')))));
-        Assert.InRange(Recorded("logins").Length, commands.Length, 2 * commands.Length);
+        Assert.Equal(commands.Length, Recorded("logins").Length);
         Assert.All(Recorded("sessions"), process => Assert.False(Directory.Exists($"/proc/{process}")));
+    }
+
+    [Fact]
+    public void Commands_of_several_steps_log_in_once()
+    {
+        string sign = $"-sign={PathOf("anna")}";
+        string[] commands =
+        [
+            $"event {Archive()} deploy v1", "event -batch=1 deploy v2", $"event -keep {Archive()} deploy v3",
+            "event -keep deploy v4", "kept -rollback deploy", "kept", "kept -delete deploy", "query -batch=1 load",
+            $"run {sign} -batch=1 -check=true {Archive()} -- true", "history", "top", "handlers", "info",
+        ];
+
+        Assert.All(commands, command => AssertLogsInOnce(() => Remote(command.Split(' '))));
+    }
+
+    [Fact]
+    public void The_choice_among_the_keys_of_the_ssh_agent_needs_no_further_login()
+    {
+        Require.Tool("ssh-agent");
+        Write("session", $"""
+            cd {Folder}
+            export PATH={PathOf("bin")}:$PATH SERF_RPC_ADDR=ssh://web1
+            ssh-add -q carl dora && serf "$@"
+            """);
+        Assert.All(["carl", "dora"], name => Assert.Equal(
+            0, CliResult.Of("ssh-keygen", "-q", "-N", "", "-t", "ed25519", "-f", PathOf(name)).ExitCode));
+        string signers = $"[\"dora:{CliResult.Of(Binaries.Ours, "keygen", $"-public={PathOf("dora.pub")}").Output.Trim()}\"]";
+        Agent other = Node("other", null, Handler(), Setting($$"""  "run_signers": {{signers}}, "signers": { "*": {{signers}} }"""));
+        Write("login", $"SERF_RPC_ADDR={other.Rpc}");
+
+        Assert.All(["run -- true", "event -sign=ssh-agent -wait deploy v1"], command => AssertLogsInOnce(
+            () => CliResult.Of("ssh-agent", ["-a", PathOf($"{command[0]}.sock"), "sh", PathOf("session"), .. command.Split(' ')])));
+    }
+
+    [Fact]
+    public void A_stop_passes_unread_output_and_needs_no_further_login()
+    {
+        SerfProcess run = BeginBlockedRun();
+
+        run.Send(Signal.Terminate);
+
+        AssertEnds(1, "Stopped on 1 node: web1", ResultOf(run));
+        AwaitNoChildren();
+        Assert.Single(Recorded("logins"));
+    }
+
+    [Fact]
+    public void A_stalled_agent_reads_the_stop_although_it_cannot_send_its_output()
+    {
+        SerfProcess run = BeginBlockedRun();
+        _web.Process.Send(Signal.Stop);
+
+        run.Send(Signal.Interrupt);
+        AwaitText(() => run.Error, "Stopping ");
+        run.Send(Signal.Kill);
+        run.WaitForExit();
+        _web.Process.Send(Signal.Continue);
+
+        AwaitNoChildren();
     }
 
     [Fact]
@@ -187,10 +247,30 @@ public sealed partial class FakeSshTests : CommandCluster
     [GeneratedRegex(@"[\d.]+[mµ]?s\b|\b\d+-[0-9a-f]{16}\b")]
     private static partial Regex TimeOrId();
 
+    private void AssertLogsInOnce(Func<CliResult> run)
+    {
+        int before = Recorded("logins").Length;
+        CliResult result = run();
+        Assert.True(result.ExitCode == 0, result.Output + result.Error);
+        Assert.Equal(before + 1, Recorded("logins").Length);
+    }
+
+    /// <summary>Starts a command that prints more than all buffers hold, for a client whose output nobody reads.</summary>
+    private SerfProcess BeginBlockedRun()
+    {
+        string client = $"serf run -sign={PathOf("anna")} 'yes | head -c 8000000; {Sleep}'";
+        SerfProcess run = BeginWithSsh("sh", ["-c", $"mkfifo {PathOf("pipe")}; exec {client} 1<> {PathOf("pipe")}"]);
+        AwaitRecorded("children", 1, Patience);
+        AwaitText(() => File.ReadAllText($"/proc/{run.Id}/wchan"), "pipe_write");
+        return run;
+    }
+
     private CliResult Remote(params string[] words) => ResultOf(BeginRemote(words));
 
-    private SerfProcess BeginRemote(params string[] words) => Keep(new SerfProcess(
-        Binaries.Ours,
+    private SerfProcess BeginRemote(params string[] words) => BeginWithSsh(Binaries.Ours, words);
+
+    private SerfProcess BeginWithSsh(string program, string[] words) => Keep(new SerfProcess(
+        program,
         words,
         new Dictionary<string, string>
         {

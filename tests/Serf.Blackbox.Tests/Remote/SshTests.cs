@@ -21,7 +21,7 @@ public sealed class SshTests : BlackboxTest
     [Fact]
     public void A_rollout_takes_its_files_and_its_key_from_the_workstation()
     {
-        Expect(@"web1 \| 3000000\n.*web2 \| 3000000\n2 of 2 nodes succeeded\nlogins: 3\n\z", """
+        Expect(@"web1 \| 3000000\n.*web2 \| 3000000\n2 of 2 nodes succeeded\nlogins: 1\n\z", """
             echo 'ForwardAgent yes' >>anna/.ssh/config
             printf 'printf Welcome; echo "agent=$SSH_AUTH_SOCK" >>seen\n' >admin/.bashrc
             head -c 3000000 /dev/urandom >anna/app.tar

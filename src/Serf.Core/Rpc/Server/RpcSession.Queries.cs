@@ -107,6 +107,15 @@ internal sealed partial class RpcSession
         Open(stream, _agent.FollowRuns(id, request, limit, stream));
     }
 
+    private void StopRuns(ulong sequence)
+    {
+        if (_recordStreams.Find(open => open.Sequence == sequence && !open.IsHistory) is { } stream)
+        {
+            _agent.AbandonRecords(stream);
+            ((IResultSink)stream).Ended();
+        }
+    }
+
     private void ReadHistory(HistoryRequest request)
     {
         if (CountOpen(isHistory: true) >= HistoryStreamCountMax)
@@ -202,6 +211,8 @@ internal sealed partial class RpcSession
     {
         // Bytes of output in one record. Larger arrays would burden the garbage collector of both sides.
         private const int OutputSizeMax = 32 * 1024;
+
+        public ulong Sequence => sequence;
 
         public bool IsHistory { get; init; }
 

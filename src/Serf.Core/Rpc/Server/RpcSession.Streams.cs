@@ -317,6 +317,7 @@ internal sealed partial class RpcSession
         }
 
         StopWork(stream);
+        StopRuns(stream);
         int index = _streams.FindIndex(open => open.Sequence == stream);
         if (index >= 0)
         {

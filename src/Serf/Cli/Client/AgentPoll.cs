@@ -10,7 +10,8 @@ namespace Serf.Cli.Client;
 internal sealed class AgentPoll<TResponse>(Func<RpcClient> connect, Func<RpcClient, TResponse> ask) : IDisposable
     where TResponse : class
 {
-    private RpcClient? _client;
+    /// <summary>The connection of the last poll; null if that has failed.</summary>
+    public RpcClient? Client { get; private set; }
 
     /// <summary>Why the last poll failed; null if it succeeded.</summary>
     public string? Error { get; private set; }
@@ -21,9 +22,9 @@ internal sealed class AgentPoll<TResponse>(Func<RpcClient> connect, Func<RpcClie
     {
         try
         {
-            _client ??= connect();
+            Client ??= connect();
             Error = null;
-            return ask(_client);
+            return ask(Client);
         }
         catch (RpcClientException exception) when (exception.IsAway)
         {
@@ -38,7 +39,7 @@ internal sealed class AgentPoll<TResponse>(Func<RpcClient> connect, Func<RpcClie
 
     public void Dispose()
     {
-        _client?.Dispose();
-        _client = null;
+        Client?.Dispose();
+        Client = null;
     }
 }

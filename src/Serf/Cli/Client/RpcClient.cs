@@ -61,6 +61,9 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
 
     private const int InterruptCheckMilliseconds = 100;
 
+    // A wait notices a handover at the agent's next byte, and after this time if the agent is stalled.
+    private const int HandOverCheckMilliseconds = 500;
+
     private static readonly TimeSpan _responseTimeoutDefault = TimeSpan.FromSeconds(30);
 
     // For commands that wait for other nodes. The agent's own timeouts for them are shorter.
@@ -75,15 +78,22 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     private readonly Queue<RpcResponse> _records = new();
     private readonly byte[] _buffer = new byte[64 * 1024];
 
+    // Held for each use of the connection, but not during a wait for the agent; see HandOver.
+    private readonly Lock _lock = new();
+
     private RpcClientProtocol _calls = new();
     private volatile bool _isInterrupted;
+    private volatile bool _isHandedOver;
+
+    // The number of the last request for reports; 0 for none.
+    private ulong _reportsSequence;
     private long _recordsEnd = long.MaxValue;
     private TimeSpan _reminderDelay;
     private Action? _reminder;
 
     private delegate ReadStatus BodyReader<T>(ReadOnlySpan<byte> body, out T value);
 
-    /// <summary>Whether <see cref="Interrupt"/> closed the connection.</summary>
+    /// <summary>Whether <see cref="Interrupt"/> or <see cref="HandOver"/> was called.</summary>
     public bool IsInterrupted => _isInterrupted;
 
     /// <summary>Carries the connection; null for a direct one.</summary>
@@ -124,22 +134,59 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
 
     public void Dispose()
     {
-        socket.Dispose();
-        Ssh?.Dispose();
-        _calls.Dispose();
+        lock (_lock)
+        {
+            if (!_isHandedOver)
+            {
+                socket.Dispose();
+                Ssh?.Dispose();
+                _calls.Dispose();
+            }
+        }
     }
 
     /// <summary>Goes on with the connection of another client, which is not used again. Ends all streams.</summary>
     public void TakeOver(RpcClient other)
     {
-        Dispose();
-        (socket, Ssh, _calls) = other.Connection;
-        (_reminder, _recordsEnd) = (null, long.MaxValue);
-        _records.Clear();
+        lock (_lock)
+        {
+            if (_isHandedOver)
+            {
+                other.Dispose();
+                return;
+            }
+
+            Dispose();
+            (socket, Ssh, _calls) = other.Connection;
+            (_reminder, _recordsEnd, _reportsSequence) = (null, long.MaxValue, 0);
+            _records.Clear();
+        }
+
         Interlocked.MemoryBarrier();
         if (_isInterrupted)
         {
             Interrupt();
+        }
+    }
+
+    /// <summary>
+    /// Interrupts this client, and moves its connection to a new one, which the caller disposes of. Safe on any thread.
+    /// </summary>
+    /// <remarks>The new client still receives responses to the requests of this one, and must skip them.</remarks>
+    public RpcClient HandOver()
+    {
+        lock (_lock)
+        {
+            _isInterrupted = true;
+            _isHandedOver = true;
+
+            // Live output would delay all further responses. An agent before 1.20 sends it all the same.
+            if (_reportsSequence != 0)
+            {
+                _calls.Send(RpcCommands.Stop, new(_reportsSequence));
+            }
+
+            return new RpcClient(socket, responseTimeout) { Ssh = Ssh, _calls = _calls };
         }
     }
 
@@ -182,11 +229,11 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     /// Sends a command and waits for the reply. Use <see cref="TryTakeRecord"/> to read any records that
     /// follow.
     /// </summary>
-    public RpcResponse Call(RpcCommand command) => Accepted(RespondTo(command, _calls.Send(command)));
+    public RpcResponse Call(RpcCommand command) => Accepted(RespondTo(command, Write(command)));
 
     /// <inheritdoc cref="Call(RpcCommand)"/>
     public RpcResponse Call<TRequest>(RpcCommand<TRequest> command, in TRequest request)
-        where TRequest : struct, IRecord => Accepted(RespondTo(command, _calls.Send(command, request)));
+        where TRequest : struct, IRecord => Accepted(RespondTo(command, Write(command, request)));
 
     /// <returns>The number of nodes that were reached.</returns>
     public int Join(JoinRequest request) => Read<JoinReply>(Call(RpcCommands.Join, request)).Count;
@@ -221,7 +268,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public string? RotateKeys(RotateKeysRequest request, out List<string> lines)
     {
         RpcResponse response = RespondTo(
-            RpcCommands.RotateKeys, _calls.Send(RpcCommands.RotateKeys, request));
+            RpcCommands.RotateKeys, Write(RpcCommands.RotateKeys, request));
         lines = [];
         foreach (ByteString line in response.Body.Length > 0 ? Read<RotateKeysReply>(response).Lines : [])
         {
@@ -243,18 +290,23 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     /// <summary>Writes an event, which <see cref="AwaitReply"/> sends together with the others.</summary>
     /// <returns>The number of the request.</returns>
     public ulong Enqueue(in EventRequest request) => request.Target is { } target
-        ? _calls.Send(RpcCommands.PublishTo, Targeted(request, target))
-        : _calls.Send(RpcCommands.Event, request);
+        ? Write(RpcCommands.PublishTo, Targeted(request, target))
+        : Write(RpcCommands.Event, request);
 
     /// <summary>Sends what is written, and waits for the reply to any request. It may be an error.</summary>
-    public RpcResponse AwaitReply()
+    /// <param name="delay">How long the agent itself may wait before it responds.</param>
+    public RpcResponse AwaitReply(TimeSpan delay = default)
     {
         Send();
-        return Take(Environment.TickCount64 + (long)responseTimeout.TotalMilliseconds);
+        return Take(Environment.TickCount64 + (long)(delay + responseTimeout).TotalMilliseconds);
     }
 
     /// <returns>A further reply that has been received already; null for none.</returns>
-    public RpcResponse? TakeReceived() => _calls.TryTake(out RpcResponse? response) ? response : null;
+    public RpcResponse? TakeReceived()
+    {
+        using Lock.Scope use = Use();
+        return _calls.TryTake(out RpcResponse? response) ? response : null;
+    }
 
     /// <inheritdoc cref="UploadReply" path="/param"/>
     public byte[] Upload(byte[] manifest, EventTarget target) =>
@@ -267,7 +319,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public ulong Post<TRequest>(RpcCommand<TRequest> command, in TRequest request)
         where TRequest : struct, IRecord
     {
-        ulong sequence = _calls.Send(command, request);
+        ulong sequence = Write(command, request);
         Send();
         return sequence;
     }
@@ -330,7 +382,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     /// <param name="error">Null, or the first reason why a job was not retried.</param>
     public QueueChange RetryJobs(List<NamedJob> jobs, out string? error)
     {
-        RpcResponse response = RespondTo(RpcCommands.RetryJobs, _calls.Send(RpcCommands.RetryJobs, new(jobs)));
+        RpcResponse response = RespondTo(RpcCommands.RetryJobs, Write(RpcCommands.RetryJobs, new(jobs)));
         error = response.Error.Length == 0 ? null : response.Error;
         return Read<QueueChange>(response.Body.Length > 0 ? response : Accepted(response));
     }
@@ -339,7 +391,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     /// <param name="responds">Called after each timeout. Checks the agent over another connection.</param>
     public void Leave(Func<bool> responds)
     {
-        ulong sequence = _calls.Send(RpcCommands.Leave);
+        ulong sequence = Write(RpcCommands.Leave);
         Send();
         for (int missCount = 0; !socket.Poll(responseTimeout, SelectMode.SelectRead);)
         {
@@ -370,8 +422,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
             _ => null,
         };
         RpcResponse response = change is null
-            ? RespondTo(RpcCommands.ListKeys, _calls.Send(RpcCommands.ListKeys))
-            : RespondTo(change, _calls.Send(change, new(ByteString.FromText(key))));
+            ? RespondTo(RpcCommands.ListKeys, Write(RpcCommands.ListKeys))
+            : RespondTo(change, Write(change, new(ByteString.FromText(key))));
         report = response.Body.Length > 0 ? Read<KeyReport>(response, RpcCodec.ReadKeys) : new KeyReport();
         return response.Error.Length == 0 ? null : response.Error;
     }
@@ -421,14 +473,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public void ReadReports(
         FollowRunsRequest request, Action<string, EventReport> take, Action<string, long, byte[]>? print = null)
     {
-        Call(RpcCommands.Runs, request);
-        TakeReports(request, take, print);
-    }
-
-    /// <summary>As <see cref="ReadReports"/>, for a request that was sent already.</summary>
-    public void TakeReports(
-        FollowRunsRequest request, Action<string, EventReport> take, Action<string, long, byte[]>? print = null)
-    {
+        _reportsSequence = Write(RpcCommands.Runs, request);
+        Confirm(RpcCommands.Runs, _reportsSequence);
         EndRecordsWithin(TimeSpan.FromTicks(request.Timeout / TimeSpan.NanosecondsPerTick));
         bool isOver = Follow<RunsRecord>(record =>
         {
@@ -490,21 +536,47 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         }
     }
 
+    public static TRecord Read<TRecord>(RpcResponse response)
+        where TRecord : struct, IRecord =>
+        Read<TRecord>(response, static (body, out record) => WireCodec.Read(body, out record));
+
+    /// <exception cref="RpcClientException">The response is an error.</exception>
+    public static RpcResponse Accepted(RpcResponse response) =>
+        response.Error.Length == 0 ? response : throw new RpcClientException(response.Error);
+
     private static PublishToRequest Targeted(in EventRequest request, EventTarget target) => new(
         request.Name, request.Payload, request.Coalesce, request.Lifetime, target.WireNodes, target.WireTags,
         request.IsAwaited, request.IsChained);
-
-    private static TRecord Read<TRecord>(RpcResponse response)
-        where TRecord : struct, IRecord =>
-        Read<TRecord>(response, static (body, out record) => WireCodec.Read(body, out record));
 
     private static T Read<T>(RpcResponse response, BodyReader<T> read) =>
         read(response.Body, out T value) == ReadStatus.Ok
             ? value
             : throw new RpcClientException("invalid response body");
 
-    private static RpcResponse Accepted(RpcResponse response) =>
-        response.Error.Length == 0 ? response : throw new RpcClientException(response.Error);
+    private Lock.Scope Use()
+    {
+        Lock.Scope scope = _lock.EnterScope();
+        if (_isHandedOver)
+        {
+            scope.Dispose();
+            throw new RpcClientException(ConnectionEnded, isAway: true);
+        }
+
+        return scope;
+    }
+
+    private ulong Write(RpcCommand command)
+    {
+        using Lock.Scope use = Use();
+        return _calls.Send(command);
+    }
+
+    private ulong Write<TRequest>(RpcCommand<TRequest> command, in TRequest request)
+        where TRequest : struct, IRecord
+    {
+        using Lock.Scope use = Use();
+        return _calls.Send(command, request);
+    }
 
     private RpcResponse RespondTo(RpcCommand command, ulong sequence)
     {
@@ -533,6 +605,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
 
     private void Send()
     {
+        using Lock.Scope use = Use();
         try
         {
             StreamSocket.SendAll(socket, _calls.Outgoing);
@@ -552,52 +625,71 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     private RpcResponse Take(long deadline)
     {
         RpcResponse? response;
-        while (!_calls.TryTake(out response))
+        while ((response = TakeReceived()) is null)
         {
             if (_calls.Error is { } error)
             {
                 throw new RpcClientException(error);
             }
 
-            int size;
             try
             {
-                AwaitReminder();
-
-                // Zero means no time limit.
-                long left = Math.Max(deadline - Environment.TickCount64, 1);
-                socket.ReceiveTimeout = left > int.MaxValue ? 0 : (int)left;
-                size = socket.Receive(_buffer);
+                AwaitInput(deadline);
+                Receive();
             }
             catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
             {
                 // As in HashiCorp Serf, only a timeout has its own message.
                 throw IsTimeout(exception) ? Timeout("read") : Ended();
             }
-
-            if (size == 0)
-            {
-                throw Ended();
-            }
-
-            _calls.Receive(_buffer.AsSpan(0, size));
         }
 
-        return response!;
+        return response;
     }
 
-    // What the agent has sent already is read first.
-    private void AwaitReminder()
+    private void Receive()
     {
-        long start = Environment.TickCount64;
-        TimeSpan left = TimeSpan.FromMilliseconds(Math.Max(_reminderDelay.TotalMilliseconds, 1));
-        if (_reminder is { } action && !socket.Poll(left, SelectMode.SelectRead))
+        using Lock.Scope use = Use();
+        int size = socket.Receive(_buffer);
+        if (size == 0)
         {
-            _reminder = null;
-            action();
+            throw Ended();
         }
 
-        _reminderDelay = left - TimeSpan.FromMilliseconds(Environment.TickCount64 - start);
+        _calls.Receive(_buffer.AsSpan(0, size));
+    }
+
+    // What the agent has sent already comes before the reminder and the deadline.
+    private void AwaitInput(long deadline)
+    {
+        while (true)
+        {
+            long start = Environment.TickCount64;
+            long wait = Math.Clamp(deadline - start, 1, HandOverCheckMilliseconds);
+            if (_reminder is not null)
+            {
+                wait = Math.Clamp((long)_reminderDelay.TotalMilliseconds, 1, wait);
+            }
+
+            bool isReadable = socket.Poll(TimeSpan.FromMilliseconds(wait), SelectMode.SelectRead);
+            long now = Environment.TickCount64;
+            _reminderDelay -= TimeSpan.FromMilliseconds(now - start);
+            if (isReadable || _isHandedOver)
+            {
+                return;
+            }
+
+            if (_reminder is { } action && _reminderDelay <= TimeSpan.Zero)
+            {
+                _reminder = null;
+                action();
+            }
+
+            if (now >= deadline)
+            {
+                throw Timeout("read");
+            }
+        }
     }
 
     private static bool IsTimeout(Exception exception) =>

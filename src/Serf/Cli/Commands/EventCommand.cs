@@ -186,7 +186,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-print-id cannot be used with -wait, -retry or -batch, which print the ID anyway.");
         }
 
-        using SigningKey? key = _dryRun.Value ? null : _sign.Open(context, () => Connect(context, Failure));
+        using SigningKey? key = _dryRun.Value ? null : _sign.Open(context, () => SharedClient(context, Failure));
         bool waits = isRetry || isRollout || _wait.IsSet || _follow.Value;
         if (!waits && expectation is not null)
         {
@@ -205,7 +205,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private int Prepare(CliContext context, EventTarget target, Expectation? expectation, TimeSpan timeout, bool waits)
     {
         bool isJson = IsJson(_format);
-        using RpcClient client = Connect(context, "Error sending event: ");
+        RpcClient client = SharedClient(context, "Error sending event: ");
         ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
         List<RpcMember> members = new ClusterSelection(context, client, target).All();
         target = _target.Read(members);
@@ -354,8 +354,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         bool isJson)
     {
         (bool isRetry, bool isRollout) = (_retry.IsSet, _rollout.IsWanted());
-        using RpcClient client =
-            Connect(context, isRetry ? "Error retrying event: " : "Error sending event: ");
+        RpcClient client = SharedClient(context, isRetry ? "Error retrying event: " : "Error sending event: ");
         using Interrupt interrupt = new(client.Interrupt, onAnySignal: true);
         ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
         ClusterSelection selection = new(context, client, target);
@@ -411,7 +410,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
     private int SendLines(CliContext context, EventTarget target)
     {
-        using RpcClient client = Connect(context, "Error sending event: ");
+        RpcClient client = SharedClient(context, "Error sending event: ");
         List<RpcMember> members = client.MembersOfCluster();
         new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
         WarnOfNoSignature(context, client);
@@ -447,7 +446,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     /// <returns>The hint with the ID for a terminal; null for none.</returns>
     private string? Send(CliContext context, EventRequest request, bool wantsId)
     {
-        using RpcClient client = Connect(context, "Error sending event: ");
+        RpcClient client = SharedClient(context, "Error sending event: ");
         if (!wantsId && request.Target is null)
         {
             client.Call(RpcCommands.Event, _sign.Sign(request));
@@ -473,6 +472,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             when (exception.Message == RpcNames.UnsupportedCommand && request.Target is null)
         {
             // An agent of HashiCorp Serf has sent nothing, and has closed the connection.
+            CloseSharedClient();
             return _printsId.Value
                 ? throw new RpcClientException("-print-id needs an agent of Serf.Native")
                 : Send(context, request, wantsId: false);

@@ -66,8 +66,8 @@ internal sealed class KeptCommand(FlagSet flags) : ClientCommand(flags)
         bool isJson = IsJson(_format);
         string? name = ReadName();
         TimeSpan timeout = TimeoutOf(_wait);
-        using SigningKey? key = _sign.Open(context, () => Connect(context, Failure));
-        using RpcClient client = Connect(context, "Error reading kept events: ");
+        using SigningKey? key = _sign.Open(context, () => SharedClient(context, Failure));
+        RpcClient client = SharedClient(context, "Error reading kept events: ");
         bool isChange = _rollback.Value || _delete.Value;
         ClusterSelection.AwaitJoin(context, client, isChange || _wait.IsSet ? timeout : _joinTimeout, PollInterval);
         List<KeptStatus> statuses = client.Kept().FindAll(static one => !one.IsDeleted);

@@ -76,8 +76,8 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
         string failure = Failure;
         try
         {
-            using RpcClient client = Connect(context, failure);
-            int count = client.Queues().HeldCount;
+            // The connection of the leave answers nothing else.
+            int count = SharedClient(context, failure).Queues().HeldCount;
             if (count > 0 && !_hasHinted)
             {
                 _hasHinted = true;
@@ -89,6 +89,7 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
         catch (Exception exception) when (exception is RpcClientException or SerfException)
         {
             // Also an agent without the command, which does not wait long for jobs.
+            CloseSharedClient();
             Failure = failure;
             return false;
         }

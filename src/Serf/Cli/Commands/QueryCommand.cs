@@ -107,8 +107,8 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             Reports: true);
         Expectation? expectation = ExpectFlag.Parse(_expect);
         bool isRollout = _rollout.IsWanted();
-        using SigningKey? key = _sign.Open(context, () => Connect(context, Failure));
-        using RpcClient client = Connect(context, "Error sending query: ");
+        using SigningKey? key = _sign.Open(context, () => SharedClient(context, Failure));
+        RpcClient client = SharedClient(context, "Error sending query: ");
         using Interrupt interrupt = new(client.Interrupt, onAnySignal: isRollout);
         if (_format.Value is not ("text" or "json"))
         {

@@ -87,8 +87,8 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
         CheckActions();
         CheckValues();
         TimeSpan? timeout = _wait.IsSet ? TimeoutOf(_wait) : null;
-        using SigningKey? key = _sign.Open(context, () => Connect(context, Failure));
-        using RpcClient client = Connect(context, "Error: ");
+        using SigningKey? key = _sign.Open(context, () => SharedClient(context, Failure));
+        RpcClient client = SharedClient(context, "Error: ");
         try
         {
             return Run(new QueueViews(context, client, isJson), new(context, client, isJson), timeout);

@@ -107,14 +107,16 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         Expectation expectation = ExpectFlag.Parse(_expect) ?? Expectation.All;
         EventTarget target = _target.Read();
         CheckFlags(target, isJson);
-        using SigningKey? key = _dryRun.Value ? null : _sign.OpenAny(context, () => Connect(context, SendFailure));
+        using SigningKey? key = _dryRun.Value
+            ? null
+            : _sign.OpenAny(context, () => SharedClient(context, SendFailure));
         if (_stop.IsSet)
         {
             return Stop(context, isJson);
         }
 
         string text = CommandWords.Join(Flags.Arguments, context);
-        using RpcClient client = Connect(context, SendFailure);
+        RpcClient client = SharedClient(context, SendFailure);
         ClusterSelection.AwaitJoin(context, client, _joinTimeout, PollInterval);
         List<RpcMember> members = new ClusterSelection(context, client, target).All();
         CommandWords.CheckFirstWord(Flags, members, _files.Value, context);
@@ -138,7 +140,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
     private int Stop(CliContext context, bool isJson)
     {
         _ = EventId.TryParse(_stop.Value, out EventId id);
-        using CommandStop stop = new(Connect(context, "Error stopping command: "), _sign, id);
+        CommandStop stop = new(new ReportStreams(SharedClient(context, "Error stopping command: ")), _sign, id);
         bool isOver = stop.Await(context, isJson, command: null);
         if (isOver)
         {

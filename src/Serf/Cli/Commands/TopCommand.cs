@@ -87,21 +87,25 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
     {
         const string Prefix = "Error reading cluster state: ";
         (_hasHandlers, _hasQueues) = (false, false);
-        using (RpcClient probe = Connect(context, Prefix, PollTimeout))
+        RpcClient probe = Connect(context, Prefix, PollTimeout);
+        try
         {
-            try
+            _ = probe.Handlers();
+            _hasHandlers = true;
+            _ = probe.Queues();
+            _hasQueues = true;
+            return probe;
+        }
+        catch (RpcClientException exception)
+        {
+            probe.Dispose();
+            if (exception.IsAway)
             {
-                _ = probe.Handlers();
-                _hasHandlers = true;
-                _ = probe.Queues();
-                _hasQueues = true;
-            }
-            catch (RpcClientException exception) when (!exception.IsAway)
-            {
-                // HashiCorp Serf knows neither command, and an earlier release only the first.
+                throw;
             }
         }
 
+        // HashiCorp Serf knows neither command, and an earlier release only the first.
         return Connect(context, Prefix, PollTimeout);
     }
 

@@ -106,18 +106,16 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
             : $"Error: after {time}, {notReadyReason}\n");
         if (members.Count < wanted)
         {
-            poll.Dispose();
-            ExplainMissing(context, request, timeout);
+            ExplainMissing(context, poll.Client!, request);
         }
 
         return 1;
     }
 
-    private void ExplainMissing(CliContext context, MembersFilteredRequest request, TimeSpan timeout)
+    private static void ExplainMissing(CliContext context, RpcClient client, MembersFilteredRequest request)
     {
         try
         {
-            using RpcClient client = Connect(context, Failure, timeout);
             List<string> names = client
                 .FilterMembers(request with { Status = default, Release = true, Unseen = true }, out _)
                 .FindAll(static member => member.IsExpected)

@@ -39,13 +39,14 @@ internal sealed class CommandSender : IDisposable
     private string? _stopError;
     private volatile bool _hasReacted;
 
-    // For the first stop. An agent that is stalled completes no handshake, but later reads what it was sent.
-    private RpcClient? _spare;
+    // Has the client's connection after a signal. A new one would need another login, and an agent that is stalled
+    // completes no handshake, but later reads what it was sent.
+    private RpcClient? _stopper;
 
-    /// <param name="connect">Opens another connection. It may be called on another thread.</param>
+    /// <param name="connect">Replaces a connection that a signal has ended. It may be called on another thread.</param>
     public CommandSender(CliContext context, RpcClient client, Func<RpcClient> connect, SignFlag sign)
     {
-        (_context, _client, _connect, _sign, _spare) = (context, client, connect, sign, connect());
+        (_context, _client, _connect, _sign) = (context, client, connect, sign);
         _interrupt = new Interrupt(OnSignal, onAnySignal: true);
     }
 
@@ -137,8 +138,9 @@ internal sealed class CommandSender : IDisposable
         _interrupt.Dispose();
         lock (_lock)
         {
-            _spare?.Dispose();
-            _stops.ForEach(static one => one.Stop.Dispose());
+            // A signal that is still under way must not use the connection.
+            _sent.Clear();
+            _stopper?.Dispose();
         }
     }
 
@@ -197,17 +199,24 @@ internal sealed class CommandSender : IDisposable
         }
         catch (RpcClientException exception) when (exception.IsAway && _client.Ssh is not null)
         {
-            // The signal has ended the proxies of all earlier logins, unless they keep it blocked.
-            _stops[index] = (command, NewStop(_connect(), command));
-            stop.Dispose();
+            // The signal has ended the proxy of the login, unless that keeps it blocked.
+            RpcClient fresh = _connect();
+            _stopper!.Dispose();
+            _stopper = fresh;
+            ReportStreams streams = new(fresh);
+            for (int later = index; later < _stops.Count; later++)
+            {
+                _stops[later] = NewStop(streams, _stops[later].Command);
+            }
+
             _ = _stops[index].Stop.Await(_context, isJson, command);
         }
     }
 
-    private CommandStop NewStop(RpcClient client, SentCommand command)
+    private (SentCommand, CommandStop) NewStop(ReportStreams streams, SentCommand command)
     {
         _ = EventId.TryParse(command.Id, out EventId id);
-        return new CommandStop(client, _sign, id, isOwn: true);
+        return (command, new CommandStop(streams, _sign, id, isOwn: true));
     }
 
     private void PrintOpen(bool isCutShort)
@@ -224,12 +233,14 @@ internal sealed class CommandSender : IDisposable
     {
         lock (_lock)
         {
-            _client.Interrupt();
-
-            // The newest command is the likeliest to run.
-            List<SentCommand> open = signal == Libc.SignalHangup ? [] : Open;
-            open.Reverse();
-            open.ForEach(BeginStop);
+            if (signal == Libc.SignalHangup || Open.Count == 0)
+            {
+                _client.Interrupt();
+            }
+            else
+            {
+                BeginStops();
+            }
         }
 
         Thread.Sleep(_reactionTime);
@@ -242,16 +253,22 @@ internal sealed class CommandSender : IDisposable
         }
     }
 
-    private void BeginStop(SentCommand command)
+    private void BeginStops()
     {
-        try
+        _stopper = _client.HandOver();
+        ReportStreams streams = new(_stopper);
+
+        // The newest command is the likeliest to run.
+        foreach (SentCommand command in Enumerable.Reverse(Open))
         {
-            (RpcClient? client, _spare) = (_spare, null);
-            _stops.Add((command, NewStop(client ?? _connect(), command)));
-        }
-        catch (Exception exception) when (exception is RpcClientException or CommandException)
-        {
-            _stopError = exception.Message;
+            try
+            {
+                _stops.Add(NewStop(streams, command));
+            }
+            catch (Exception exception) when (exception is RpcClientException or CommandException)
+            {
+                _stopError = exception.Message;
+            }
         }
     }
 

@@ -12,7 +12,7 @@ using Serf.Rpc.Protocol;
 namespace Serf.Cli.Run;
 
 /// <summary>Stops one command on all nodes, and prints which of them have confirmed that.</summary>
-internal sealed class CommandStop : IDisposable
+internal sealed class CommandStop
 {
     // A node needs two seconds for SIGKILL, and two more if a process outside the group holds the output.
     // A node accepts the stop from the command's own signer, so it is only slow if it reports the command as running.
@@ -21,7 +21,7 @@ internal sealed class CommandStop : IDisposable
     private static readonly TimeSpan _ownTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan _unknownTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly RpcClient _client;
+    private readonly ReportStreams _streams;
     private readonly FollowRunsRequest _request;
     private readonly ulong _sequence;
     private readonly TimeSpan _timeout;
@@ -30,18 +30,17 @@ internal sealed class CommandStop : IDisposable
     /// Has the agent ask the nodes, without waiting for it. It repeats the request until they answer, also without a
     /// client.
     /// </summary>
-    /// <param name="client">This object disposes of it.</param>
     /// <param name="isOwn">This process has signed the command, with the same key.</param>
-    public CommandStop(RpcClient client, SignFlag sign, EventId id, bool isOwn = false)
+    public CommandStop(ReportStreams streams, SignFlag sign, EventId id, bool isOwn = false)
     {
-        _client = client;
+        _streams = streams;
         _timeout = isOwn ? _ownTimeout : _foreignTimeout;
         _request = new(id.ToString(), Follow: true, Retry: false, Nanoseconds(_timeout), 0, sign.SignStop(id))
         {
             Stops = true,
             UnknownTimeout = Nanoseconds(_unknownTimeout),
         };
-        _sequence = client.Post(RpcCommands.Runs, _request);
+        _sequence = streams.Open(_request);
     }
 
     /// <summary>What the nodes have answered.</summary>
@@ -52,12 +51,7 @@ internal sealed class CommandStop : IDisposable
     public bool Await(CliContext context, bool isJson, SentCommand? command)
     {
         EventOutcome outcome = Outcome;
-        _client.Confirm(RpcCommands.Runs, _sequence);
-        _client.TakeReports(_request, (node, report) =>
-        {
-            outcome.Add(node, report);
-            _client.EndRecordsWithin(_timeout);
-        });
+        _streams.Read(_sequence, _timeout, (node, report) => outcome.Add(node, report));
         List<string> nodes =
             outcome.Nodes(static one => one != NodeOutcome.Excused).FindAll(node => command?.Excludes(node) != true);
         nodes.ForEach(node => context.Output.Write(isJson ? RunJson.Line(node, outcome) : ""));
@@ -88,8 +82,6 @@ internal sealed class CommandStop : IDisposable
             : $"To check again:\n  serf run -stop={_request.Id}\n");
         return isOver;
     }
-
-    public void Dispose() => _client.Dispose();
 
     private static long Nanoseconds(TimeSpan time) => time.Ticks * TimeSpan.NanosecondsPerTick;
 

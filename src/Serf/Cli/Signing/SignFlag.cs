@@ -37,7 +37,7 @@ internal sealed class SignFlag(FlagSet flags)
 
     /// <summary>Reads the key, and asks for its passphrase.</summary>
     /// <returns>The caller disposes of it; null without the flag.</returns>
-    /// <param name="connect">Called only to choose among several keys of the ssh agent.</param>
+    /// <param name="connect">The command's connection. Called only to choose among keys of the ssh agent.</param>
     public SigningKey? Open(CliContext context, Func<RpcClient> connect) => _key = !_source.IsSet ? null
         : _source.Value.Length > 0 ? SigningKey.Open(_source.Value, context, () => ListedKeys(connect))
         : throw new CommandException("-sign needs a key.", isUsage: true);
@@ -92,10 +92,9 @@ internal sealed class SignFlag(FlagSet flags)
     /// <returns>A text with the keys that the agent accepts for this kind of request, in base64.</returns>
     private string ListedKeys(Func<RpcClient> connect)
     {
-        using RpcClient client = connect();
         string section = IsRequired ? "run_signers" : "signers";
         StringBuilder keys = new();
-        if (client.Stats().Find(one => one.Key == section).Value is { } listed)
+        if (connect().Stats().Find(one => one.Key == section).Value is { } listed)
         {
             foreach ((_, ByteString value) in listed.Entries)
             {
