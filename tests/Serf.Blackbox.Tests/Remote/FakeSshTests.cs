@@ -77,8 +77,9 @@ public sealed partial class FakeSshTests : CommandCluster
             """);
         Assert.All(["carl", "dora"], name => Assert.Equal(
             0, CliResult.Of("ssh-keygen", "-q", "-N", "", "-t", "ed25519", "-f", PathOf(name)).ExitCode));
-        string signers = $"[\"dora:{CliResult.Of(Binaries.Ours, "keygen", $"-public={PathOf("dora.pub")}").Output.Trim()}\"]";
-        Agent other = Node("other", null, Handler(), Setting($$"""  "run_signers": {{signers}}, "signers": { "*": {{signers}} }"""));
+        string signers = $"[\"dora:ssh-ed25519 {File.ReadAllText(PathOf("dora.pub")).Split(' ')[1]}\"]";
+        Agent other = Node(
+            "other", null, Handler(), Setting($"\"run_signers\": {signers}, \"signers\": {{\"*\": {signers}}}"));
         Write("login", $"SERF_RPC_ADDR={other.Rpc}");
 
         Assert.All(["run -- true", "event -sign=ssh-agent -wait deploy v1"], command => AssertLogsInOnce(

@@ -50,6 +50,20 @@ public sealed class RpcOutputTests
     }
 
     [Fact]
+    public void A_stop_ends_the_records_of_its_number_once()
+    {
+        Send(RpcCommands.Runs, _plain with { WantsOutput = true });
+
+        string reply = Send(RpcCommands.Stop, new(2));
+        Assert.DoesNotContain("abandon records", _agent.Calls);
+        Assert.Contains("'State':''", Send(RpcCommands.Stop, new(1)));
+        Assert.Equal(reply, Send(RpcCommands.Stop, new(1)));
+        _session.Closed();
+
+        Assert.Single(_agent.Calls, "abandon records");
+    }
+
+    [Fact]
     public void Long_output_takes_several_records_and_only_the_first_has_the_gap()
     {
         Send(RpcCommands.Runs, _plain with { WantsOutput = true });
