@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
+using System.IO;
 using System.Linq;
+using System.Security.Cryptography;
 using Serf.Compare.Agents;
 using Serf.Compare.Commands;
 using Serf.Compare.Report;
@@ -11,10 +13,13 @@ namespace Serf.Compare.Measures;
 /// <summary>Times a rollout while the event stores are empty, and when they have begun to drop events.</summary>
 internal sealed class RolloutWithFullStore : Measure
 {
-    private const int StepCount = 50_000;
+    private const int StepCount = 20_000;
+
+    // In base64, a payload of 400 bytes that cannot be compressed much.
+    private const int RandomSize = 300;
 
     // Several times what a store of the default size holds.
-    private const int EventCountMax = 5_000_000;
+    private const int EventCountMax = 1_000_000;
 
     private static readonly Figure _empty = new($"`run -batch=1` on {RolloutCluster.NodeCount} nodes, empty stores", "ms");
     private static readonly Figure _full = new("the same with full stores", "ms");
@@ -30,7 +35,7 @@ internal sealed class RolloutWithFullStore : Measure
     {
         using RolloutCluster cluster = new(binary);
         double empty = MedianTime(cluster);
-        Fill(cluster.Nodes);
+        Fill(binary, cluster);
         double full = MedianTime(cluster);
         round.Add(_empty, empty);
         round.Add(_full, full);
@@ -48,20 +53,28 @@ internal sealed class RolloutWithFullStore : Measure
         return times.Median;
     }
 
-    private static void Fill(IReadOnlyList<Node> nodes)
+    private static void Fill(Binary binary, RolloutCluster cluster)
     {
+        string lines = cluster.PathOf("lines");
+        File.WriteAllLines(lines, Enumerable.Range(0, StepCount)
+            .Select(static _ => Convert.ToBase64String(RandomNumberGenerator.GetBytes(RandomSize))));
+
         // A node that has joined has no events from before that.
-        int oldestAtStart = nodes.Max(OldestTime);
-        using EventLoad load = EventLoad.ToOthers(nodes);
-        for (int count = 0; nodes.Min(OldestTime) <= oldestAtStart; count += StepCount)
+        int oldestAtStart = cluster.Nodes.Max(OldestTime);
+        for (int count = 0; cluster.Nodes.Min(OldestTime) <= oldestAtStart; count += StepCount)
         {
             if (count >= EventCountMax)
             {
                 throw new InvalidOperationException($"The stores have dropped none of {count} events.");
             }
 
-            load.Begin(StepCount);
-            _ = load.SendAll(CommandCluster.Limit);
+            CommandResult result = Command.Run(
+                CommandCluster.Limit, "sh", "-c", "exec \"$@\" <\"$0\"", lines,
+                binary.Path, "event", $"-rpc-addr={cluster.Nodes[0].Rpc}", "-stdin", "fill");
+            if (result.ExitCode != 0)
+            {
+                throw new InvalidOperationException($"The events were not sent: {CommandCluster.EndOf(result.Output)}");
+            }
         }
     }
 

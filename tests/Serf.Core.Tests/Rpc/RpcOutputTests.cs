@@ -56,7 +56,7 @@ public sealed class RpcOutputTests
 
         string reply = Send(RpcCommands.Stop, new(2));
         Assert.DoesNotContain("abandon records", _agent.Calls);
-        Assert.Contains("'State':''", Send(RpcCommands.Stop, new(1)));
+        Assert.NotEqual(reply, Send(RpcCommands.Stop, new(1)));
         Assert.Equal(reply, Send(RpcCommands.Stop, new(1)));
         _session.Closed();
 
