@@ -96,6 +96,33 @@ public class KeptStoreTests
         Assert.Empty(lines);
     }
 
+    // The last two rollouts ended while a member ran 1.19, so their closing events have no position.
+    [Fact]
+    public void A_store_of_revision_7_has_its_signers_and_verdicts_without_any_key()
+    {
+        List<string> lines = [];
+        EventStore store = Open(Load("version1-revision7"), "ops", lines);
+        List<HistoryEntry> entries = [];
+        HistoryCursor place = default;
+
+        Assert.True(store.ReadNext(ref place, new HistoryFilter(since: 0, ByteString.FromText("run")), entries));
+
+        Assert.Equal(
+            ["command me ", "rollout me ok", "command me ", "rollout me failed", "command me ", "rollout me ok"],
+            entries.Select(entry => $"{entry.Kind} {entry.Signer} {entry.Verdict?.State}"));
+        Assert.Equal("down\n"u8.ToArray(), entries[3].Verdict!.Output);
+        Assert.Equal(4, EventsOf(store).Count);
+        Assert.Empty(lines);
+
+        (place, entries) = (default, []);
+        Assert.True(store.ReadNext(ref place, new HistoryFilter(since: 0, time: 3), entries));
+        Assert.Equal("echo two"u8.ToArray(), Assert.Single(entries).Payload);
+
+        (place, entries) = (default, []);
+        Assert.True(store.ReadNext(ref place, new HistoryFilter(since: 0, ByteString.FromText("ru")), entries));
+        Assert.DoesNotContain(entries, entry => entry.IsOfEvent);
+    }
+
     // A build between the releases 1.12 and 1.18 wrote this store.
     [Fact]
     public void A_store_of_revision_2_opens_whole()

@@ -1,0 +1,50 @@
+using System;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.History;
+
+public sealed class ClosingEventTests
+{
+    private static readonly ClosingEvent _large = new(
+        new EventId(7, 9), ByteString.FromText("deploy"), IsCommand: false, new byte[500], new string('r', 5000),
+        new(
+            RolloutVerdict.Failed, 1, 1000, 3, [.. Enumerable.Range(0, 999).Select(number => ByteString.FromText($"web{number}"))],
+            [.. new byte[5000], (byte)'z']));
+
+    [Fact]
+    public void A_large_failure_fits_into_a_packet_with_its_first_nodes_and_its_last_output()
+    {
+        byte[] bytes = _large.ToBytes();
+
+        RolloutVerdict verdict = ClosingEvent.Parse(bytes)!.Verdict;
+
+        Assert.InRange(bytes.Length, 1, 900);
+        Assert.Equal((1, 1000, 3), (verdict.SucceededCount, verdict.CountedCount, verdict.UnbegunCount));
+        Assert.Equal(("web0", (byte)'z'), (verdict.FailedNodes[0].ToString(), verdict.Output[^1]));
+    }
+
+    [Fact]
+    public void A_payload_that_is_cut_or_has_a_later_version_is_no_verdict()
+    {
+        byte[] bytes = _large.ToBytes();
+
+        Assert.All(Enumerable.Range(0, bytes.Length), size => Assert.Null(ClosingEvent.Parse(bytes.AsSpan(0, size))));
+        Assert.Null(ClosingEvent.Parse([2, .. bytes[1..]]));
+    }
+
+    [Fact]
+    public void It_is_no_job_and_no_filter_names_it()
+    {
+        UserEvent closing = new(8, ClosingEvent.MergeName, _large.ToBytes(), coalesce: false);
+
+        Assert.False(JobClassifier.CanBeJob(closing));
+        Assert.False(new EventFilter("*", default).Names(closing));
+        Assert.Equal((HistoryEntry.RolloutEnd, "deploy"), (HistoryEntry.Of(closing, 1).Kind, HistoryEntry.Of(closing, 1).Name));
+    }
+}
