@@ -120,15 +120,7 @@ internal sealed class HistoryView
                 WriteVerdict(entry.Verdict ?? RolloutVerdict.None, entry.Detail, json);
                 break;
             case HistoryEntry.Run or HistoryEntry.FetchRun or HistoryEntry.QueryRun:
-                json.Text("command"u8, entry.Command);
-                json.Text("failure"u8, entry.Detail);
-                json.Number("milliseconds"u8, (long)entry.Duration.TotalMilliseconds);
-                RunJson.AddExitStatus(json, entry.Detail, entry.Kind == HistoryEntry.FetchRun);
-                if (entry.Command == HealthWait.VerdictName)
-                {
-                    json.Key("is_check"u8).Bool(true);
-                }
-
+                WriteRun(entry, json);
                 break;
             case HistoryEntry.Done:
                 json.Text("node"u8, NodeOf(entry));
@@ -146,6 +138,18 @@ internal sealed class HistoryView
 
         json.EndObject();
         return json.Take() + "\n";
+    }
+
+    private static void WriteRun(HistoryEntry entry, JsonWriter json)
+    {
+        json.Text("command"u8, entry.Command);
+        json.Text("failure"u8, entry.Detail);
+        json.Number("milliseconds"u8, (long)entry.Duration.TotalMilliseconds);
+        RunJson.AddExitStatus(json, entry.Detail, entry.Kind == HistoryEntry.FetchRun);
+        if (entry.Command == HealthWait.VerdictName)
+        {
+            json.Key("is_check"u8).Bool(true);
+        }
     }
 
     private static void WritePlan(HistoryEntry entry, JsonWriter json)
