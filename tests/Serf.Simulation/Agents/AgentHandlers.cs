@@ -90,8 +90,12 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         _inbox.Drain();
         _scheduler.End();
         Processes.KillCommands();
+        _scheduler.Records.Flush();
         _scheduler.Table.Close();
     }
+
+    /// <summary>A handler runs for the event, or has yet to.</summary>
+    public bool IsPending(UserEvent userEvent) => _scheduler.Table.Describe(userEvent).IsPending;
 
     public void Post(Action work) => _inbox.Post(() =>
     {
@@ -188,6 +192,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         }
         while (hasMore);
 
+        _scheduler.Records.Verify();
         if (next != long.MaxValue)
         {
             wakeAt = Instant.Min(wakeAt, World.Now + TimeSpan.FromMilliseconds(Math.Max(next - Now, 1)));

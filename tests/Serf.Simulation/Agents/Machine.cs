@@ -99,7 +99,7 @@ internal sealed class Machine
 
     public SimCheckpoints Checkpoints { get; private set; } = NoCheckpoints();
 
-    /// <summary>The files of members, kept events and used signatures.</summary>
+    /// <summary>The files of members, kept events, rollouts and used signatures.</summary>
     public MemoryDirectory StateFiles { get; } = new();
 
     public bool IsSignatureFileFull { get; set; }
@@ -128,6 +128,9 @@ internal sealed class Machine
     public SimAgent? Agent { get; set; }
 
     public int LifeCount { get; private set; }
+
+    /// <summary>The reboots and power failures so far.</summary>
+    public int Boot { get; private set; }
 
     /// <summary>During the chaos it often boots with a new host name. No client names it.</summary>
     public bool ChangesName { get; set; }
@@ -229,8 +232,15 @@ internal sealed class Machine
         Store?.LosePower();
         Files.LosePower();
         Checkpoints.LosePower();
-        Processes.LosePower();
+        Reboot();
         RecordedCommands.RemoveAll(_ => Cluster.Random.Below(2) == 0);
+    }
+
+    /// <summary>The agent has ended. All other processes end too, and the machine gets a new boot ID.</summary>
+    public void Reboot()
+    {
+        Processes.LosePower();
+        Boot++;
     }
 
     private static SimCheckpoints NoCheckpoints() => new(static () => null, static () => false);

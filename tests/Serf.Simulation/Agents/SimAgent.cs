@@ -34,6 +34,7 @@ internal sealed class SimAgent : IHandlerLinkHost
     public SimAgent(Machine machine, bool expectsPeers)
     {
         (Machine, _expectsPeers, StartedAt) = (machine, expectsPeers, machine.Cluster.World.Now);
+        Boot = machine.Boot;
         SignatureDisk signatures = new(this);
         UsedSignatures used = new(
             signatures.Open(), signatures, WallTime, runTime: () => SimStore.TimeOf(Now) - SimStore.TimeOf(StartedAt));
@@ -50,7 +51,13 @@ internal sealed class SimAgent : IHandlerLinkHost
         Configure();
     }
 
+    /// <summary>Its process is gone.</summary>
+    public event Action? Ended;
+
     public Machine Machine { get; }
+
+    /// <inheritdoc cref="Machine.Boot"/>
+    public int Boot { get; }
 
     public SimHost Host { get; }
 
@@ -315,7 +322,7 @@ internal sealed class SimAgent : IHandlerLinkHost
         Host.Serf.Commands.Finish(
             now =>
             {
-                bool runs = Handlers.Processes.Running.Exists(static run => run.IsCommand);
+                bool runs = Handlers.Processes.Running.Exists(static run => run.IsCommand && !run.Invocation.IsCheck);
                 Host.Require(runs && !isCut ? "it does not wait for a command" : null);
                 Host.Serf.FinishJobs(TimeSpan.FromSeconds(3), _ => Cluster.After(0, () => Host.Enter(finished)), now);
             },
@@ -336,5 +343,6 @@ internal sealed class SimAgent : IHandlerLinkHost
         World.Remove(Host, isSilent);
         Machine.Outputs.Close(isPowerLost);
         (Machine.Agent, EndedAt) = (null, Now);
+        Ended?.Invoke();
     }
 }

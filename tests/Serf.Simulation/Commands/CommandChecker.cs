@@ -63,7 +63,8 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
 
     public override void OnRunStarted(SimRun run)
     {
-        if (run.IsCommand)
+        // Batches and their checks belong to the checker of rollouts.
+        if (run.IsCommand && run.Event.Rollout == default)
         {
             run.Agent.Host.Require(
                 run.Script is not CommandRun ? $"the handler '{run.Handler}' receives a command" : null);
@@ -78,7 +79,7 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
     public override void OnOutcome(
         SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
     {
-        if (invocation.Event is UserEvent { Command: not null } command)
+        if (invocation.Event is UserEvent { Command: not null } command && command.Rollout == default)
         {
             cluster.See(command.Files is null
                 ? outcome.Failure?.Split(';')[0] ?? "success"
@@ -94,7 +95,7 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
     {
         (SimAgent agent, Machine machine) = (run.Agent, run.Machine);
         long age = agent.WallTime - send.SignedAt;
-        int runningCount = agent.Handlers.Processes.Running.Count(static other => other.IsCommand);
+        int runningCount = agent.Handlers.Processes.Running.Count(static one => one.IsCommand && !one.Invocation.IsCheck);
         (bool IsBroken, string Text)[] rules =
         [
             (machine.Runs.Exists(other => other.IsOf(send)), "again"),

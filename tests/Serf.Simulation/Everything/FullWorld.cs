@@ -12,6 +12,7 @@ using Serf.Simulation.Jobs;
 using Serf.Simulation.Kept;
 using Serf.Simulation.Once;
 using Serf.Simulation.Reports;
+using Serf.Simulation.Rollouts;
 using Serf.Simulation.Verdicts;
 
 namespace Serf.Simulation.Everything;
@@ -54,6 +55,9 @@ internal sealed class FullWorld(
             Sights = sights,
             FailingStarts = random.Swarm(0.01, 0.05),
         };
+        RolloutClients rolloutClients = new(cluster);
+        RolloutWorkload rollouts = new(cluster, rolloutClients) { IsSigned = random.Below(2) == 0 };
+        KeptWorkload kept = new(cluster, rolloutClients) { IsSigned = random.Below(2) == 0 };
         List<Workload> workloads =
         [
             new EventWorkload(cluster),
@@ -61,9 +65,9 @@ internal sealed class FullWorld(
             new OnceWorkload(cluster),
             new FileWorkload(cluster) { IsSigned = random.Below(2) == 0, HasJobs = random.Below(2) == 0 },
             new CommandWorkload(cluster) { SkewMax = random.Swarm(1000, 10_000), OutputSizeMax = 20_000 },
-            new KeptWorkload(cluster) { IsSigned = random.Below(2) == 0 },
+            rollouts,
+            kept,
         ];
-        workloads.RemoveAll(workload => hasWrongClocks && workload is KeptWorkload); // Their serials are wall times.
         WaitingClients clients = new(cluster);
         RecoveryChecker recovery = new(cluster);
         cluster.Observers.Add(recovery);
@@ -123,6 +127,14 @@ internal sealed class FullWorld(
         cluster.Run(3);
         AwaitRest();
         workloads.ForEach(static workload => Scenarios.Require(workload.Examine()));
+
+        rolloutClients.IsCalm = true;
+        foreach (Action<SimAgent> send in (Action<SimAgent>[])[rollouts.SendCommand, rollouts.SendEvent, kept.Send])
+        {
+            send(cluster.AnyAgent()!);
+            cluster.RunUntil(kept.Unfinished, seconds: 240, step: 0.5);
+        }
+
         excuses.Add(cluster.World.Report.Excuses);
         Trace = cluster.World.Trace;
 

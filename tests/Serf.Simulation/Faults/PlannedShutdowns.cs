@@ -30,7 +30,11 @@ internal static class PlannedShutdowns
         SimCluster cluster = agent.Machine.Cluster;
         if (agent.IsAvailable && cluster.World.Chaos.IsOn)
         {
-            agent.Terminate(leaves: true, () => cluster.After(downSeconds, () => cluster.Start(agent.Machine)));
+            agent.Terminate(leaves: true, () =>
+            {
+                agent.Machine.Reboot();
+                cluster.After(downSeconds, () => cluster.Start(agent.Machine));
+            });
         }
     }
 }

@@ -69,7 +69,8 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
     public override void OnOutcome(
         SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
     {
-        if (invocation.Event is UserEvent { Keep: not null } userEvent && outcome.IsSuccess)
+        if (invocation.Event is UserEvent { Keep: not null, Files: not { IsFetchOnly: true } } userEvent
+            && outcome.IsSuccess)
         {
             SimRun? last = _last.GetValueOrDefault(KeyOf(agent.Machine, handler));
             bool hasIt = last is { HasSucceeded: true } && last.Event.Payload.AsSpan().SequenceEqual(userEvent.Payload);

@@ -30,24 +30,19 @@ internal sealed record KeptRelease(int Version, SentFiles? Files, ulong Serial, 
 
     public static bool Selects(Tags tags) => tags[Tag.Key.Span] == Tag.Value;
 
-    /// <param name="node">The node of a batch; empty for the record.</param>
-    public EventTarget TargetOf(ByteString node)
+    public EventTarget TargetOf(KeepStep step)
     {
         EventTarget target = EventTarget.Of([], [Tag]);
         target = Files is null ? target : target.With(new EventFiles(Files.Id));
-        return node.IsEmpty
-            ? target.With(new KeepMark(KeepStep.Record, Serial))
-            : target.With(new KeepMark(KeepStep.Batch, Serial)).ForBatch([node], new(0, 1 + (Serial % 1000)));
+        return target.With(new KeepMark(step, Serial));
     }
 
-    // The signature of the record has expired before any node that joins sees it.
-    public ByteString WireNameOf(EventTarget target, long wallTime)
+    /// <summary>The name of the record, without its target. Its signature has expired before a new node sees it.</summary>
+    public ByteString RecordName(long wallTime)
     {
         ByteString name = ByteString.FromText(Name);
-        bool isBatch = target.Keep!.Step == KeepStep.Batch;
-        SignedContent content = new(isBatch ? SignedKind.Event : SignedKind.Record, name, target.Bytes, Payload);
-        TimeSpan lifetime = isBatch ? TimeSpan.FromDays(1) : TimeSpan.FromSeconds(1);
-        return target.AddTo(IsSigned ? SimSigner.Sign(content, wallTime, lifetime, SimSigner.Key).AddTo(name) : name);
+        SignedContent content = new(SignedKind.Record, name, TargetOf(KeepStep.Record).Bytes, Payload);
+        return IsSigned ? SimSigner.Sign(content, wallTime, TimeSpan.FromSeconds(1), SimSigner.Key).AddTo(name) : name;
     }
 
     public override string ToString() => $"{Label} with serial {Serial}";

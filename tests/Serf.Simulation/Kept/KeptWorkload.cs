@@ -2,31 +2,36 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Kept;
-using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Primitives;
+using Serf.Rollouts;
 using Serf.Simulation.Agents;
-using Serf.Simulation.Files;
+using Serf.Simulation.Rollouts;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Kept;
 
 /// <summary>
-/// Clients roll out versions as <c>serf event -keep -batch=1</c> does, repeat old ones, and die at any step. Machines
+/// Clients roll out versions as <c>serf event -keep</c> does, repeat old ones, and die at any step. Machines
 /// get the handler late, and somebody sends old records again.
 /// </summary>
 internal sealed class KeptWorkload : Workload
 {
     private static readonly ByteString _name = ByteString.FromText(KeptRelease.Name);
+    private static readonly TimeSpan _recordTime = TimeSpan.FromSeconds(30);
 
     private readonly KeptChecker _checker;
+    private readonly RolloutClients _clients;
+
+    // The clients that are before or after their batches.
     private int _openCount;
 
-    public KeptWorkload(SimCluster cluster)
+    public KeptWorkload(SimCluster cluster, RolloutClients clients)
         : base(cluster)
     {
-        _checker = new KeptChecker(cluster);
+        (_checker, _clients) = (new KeptChecker(cluster), clients);
         cluster.Observers.Add(_checker);
     }
 
@@ -44,7 +49,7 @@ internal sealed class KeptWorkload : Workload
 
     public override void Begin(double pace = 1)
     {
-        Cluster.Repeat(pace * 0.6, SendAny);
+        Cluster.Repeat(pace * 0.6, Send);
         Cluster.Repeat(0.05, Replay);
         Cluster.Repeat(0.05, agent =>
         {
@@ -57,53 +62,41 @@ internal sealed class KeptWorkload : Workload
         });
     }
 
+    // In the last rounds, a new rollout would hide the nodes that have not caught up by themselves.
     public override void SendAny(SimAgent agent)
     {
-        // In the last rounds, a new rollout would hide the nodes that have not caught up by themselves.
-        if (!Cluster.World.Chaos.IsOn)
-        {
-            return;
-        }
-
-        List<KeptRelease> earlier = _checker.Releases;
-        KeptRelease? again = earlier.Count > 0 && Random.Below(3) == 0 ? earlier[Random.Below(earlier.Count)] : null;
-        KeptEntry? entry = agent.Host.Serf.Kept.Table.Find(_name);
-        ulong serial = Math.Max((ulong)agent.WallTime, Math.Max(entry?.Serial ?? 0, entry?.BegunSerial ?? 0) + 1);
-        KeptRelease release = new(
-            again?.Version ?? earlier.Count,
-            again is not null ? again.Files : Random.Below(2) == 0 ? new SentFiles(Random, 1 + Random.Below(9000)) : null,
-            serial,
-            IsSigned,
-            agent.Machine);
-        List<ByteString> nodes = [.. agent.Host.Serf.Members()
-            .Where(static one => one.Status == MemberStatus.Alive && KeptRelease.Selects(one.Tags))
-            .Select(static one => one.Name)];
-        if (nodes.Count == 0 || earlier.Exists(one => one.Serial == serial))
-        {
-            return;
-        }
-
-        earlier.Add(release);
-        agent.Note($"rolls out {release}");
-        if (release.Files is null)
-        {
-            Step(agent, release, nodes, 0);
-        }
-        else
-        {
-            release.Files.Upload(
-                agent, isForCommand: false, error => Cluster.After(0, () => Step(agent, release, nodes, error is null ? 0 : -1)));
-        }
     }
 
-    public override string? Unfinished() =>
-        _openCount > 0 ? "a kept rollout is in progress" : Cluster.Unsettled() ?? _checker.Unfinished(counts: false);
+    public void Send(SimAgent agent)
+    {
+        if (!_clients.MayBegin(agent, KeptRelease.Name) || !Cluster.Present.Any(
+            static one => KeptRelease.Selects(one.Tags) && one.HandlersOf(KeptRelease.Name).Count > 0))
+        {
+            return;
+        }
+
+        List<RecordAnswer> answers = [];
+        AgentConnection connection = Connect(agent);
+        connection.Read(RecordProbe.For(_name), wait: null, Take, _ => connection.Call((node, reply) =>
+        {
+            KeptEntry? entry = node.Kept.Table.Find(_name);
+            ulong ofAgent = Math.Max(entry?.Serial ?? 0, entry?.BegunSerial ?? 0);
+            reply(() => Upload(connection, KeptSerial.Next(ofAgent, answers, agent.WallTime, Random.Seed())));
+        }));
+
+        void Take(string node, EventReport report) =>
+            answers.AddRange(RecordAnswer.In(report.Results) is { } answer ? [answer] : []);
+    }
+
+    public override string? Unfinished() => _openCount > 0
+        ? "a kept rollout is in progress"
+        : _clients.Unfinished() ?? Cluster.Unsettled() ?? _checker.Unfinished(counts: false);
 
     public override string? Examine() => _checker.Unfinished(counts: true);
 
     public override void OnRunStarted(SimRun run)
     {
-        if (run.Event.Keep is not null)
+        if (run.Event.Keep is { Step: KeepStep.Record })
         {
             run.Duration = Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(200));
             run.Failure = Cluster.World.Chaos.IsOn && Random.Below(10) == 0 ? SimRun.ExitFailure : null;
@@ -120,68 +113,112 @@ internal sealed class KeptWorkload : Workload
             && Cluster.AnyAgent() is { } victim)
         {
             Cluster.See("kept: record replayed");
-            EventTarget target = old.TargetOf(default);
-            ByteString name = EventTarget.NameIn(old.WireNameOf(target, agent.WallTime));
+            EventTarget target = old.TargetOf(KeepStep.Record);
+            ByteString name = old.RecordName(agent.WallTime);
             agent.Send(new EventTarget([victim.Host.Name], target.WireTags).AddTo(name), old.Payload, false, (_, _) => { });
         }
     }
 
-    /// <param name="index">Of the node whose batch is next. After the last comes the record; -1 ends the rollout.</param>
-    private void Step(SimAgent agent, KeptRelease release, List<ByteString> nodes, int index)
+    private AgentConnection Connect(SimAgent agent)
     {
-        bool isRecord = index == nodes.Count;
-        if (index < 0 || !agent.IsAvailable || Random.Below(12) == 0)
+        _openCount++;
+        return new AgentConnection(agent, () => _openCount--);
+    }
+
+    private void Upload(AgentConnection connection, ulong serial)
+    {
+        // The checker knows a release by its serial.
+        List<KeptRelease> earlier = _checker.Releases;
+        if (earlier.Exists(one => one.Serial == serial))
         {
-            Cluster.See(isRecord ? "kept: client died before the record" : "kept: rollout stopped");
+            _openCount--;
             return;
         }
 
-        EventTarget target = release.TargetOf(isRecord ? default : nodes[index]);
-        if (!agent.Accepts(target))
+        SimAgent agent = connection.Agent;
+        KeptRelease release = earlier.Count > 0 && Random.Below(3) == 0
+            ? earlier[Random.Below(earlier.Count)]
+            : new(earlier.Count, Random.Below(2) == 0 ? new(Random, 1 + Random.Below(9000)) : null, 0, IsSigned, agent.Machine);
+        release = new(release.Version, release.Files, serial, IsSigned, agent.Machine);
+        earlier.Add(release);
+        agent.Note($"rolls out {release}");
+        Cluster.See("kept: serial ahead of the clock", serial > (ulong)agent.WallTime);
+        if (release.Files is not { } files)
         {
+            SendBatches(agent, release, error: null);
             return;
         }
 
-        release.HasSucceeded |= isRecord;
-        agent.Send(release.WireNameOf(target, agent.WallTime), release.Payload, coalesce: false, (id, error) =>
+        connection.Call((_, reply) =>
+            files.Upload(agent, isForCommand: false, error => reply(() => SendBatches(agent, release, error))));
+    }
+
+    /// <param name="error">Null, or why the upload has failed.</param>
+    private void SendBatches(SimAgent agent, KeptRelease release, string? error)
+    {
+        _openCount--;
+        if (error is not null)
         {
-            if (error is null && agent.IsAvailable)
+            RequireFault(release, error);
+            return;
+        }
+
+        RolloutOptions options = new(_name, release.TargetOf(KeepStep.Batch), release.Payload, BatchSize: default)
+        {
+            Expectation = Expectation.All with { IsOfLiving = true },
+            KeptExpectation = Random.Below(2) == 0 ? Expectation.All : null,
+        };
+        SentRollout rollout = _clients.Draw(options, IsSigned);
+        _clients.Begin(agent, rollout, rollout.Options, client =>
+        {
+            if (client.Failure is not null)
             {
-                Watch(agent, id, Continue);
+                Cluster.See("kept: rollout stopped");
+            }
+            else if (Cluster.World.Chaos.IsOn && Random.Below(12) == 0)
+            {
+                Cluster.See("kept: client died before the record");
+            }
+            else
+            {
+                SendRecord(client.Agent, release, client.Planner!.Outcome);
+            }
+        });
+    }
+
+    private void SendRecord(SimAgent agent, KeptRelease release, EventOutcome batches)
+    {
+        EventTarget target = release.TargetOf(KeepStep.Record);
+        Dictionary<string, EventReport> reports = [];
+        AgentConnection connection = Connect(agent);
+        release.HasSucceeded = true;
+        connection.Send(target, target.AddTo(release.RecordName(agent.WallTime)), release.Payload, (id, refusal) =>
+        {
+            if (refusal is null)
+            {
+                connection.Read(id, _recordTime, (node, report) => reports[node] = report, Conclude);
+            }
+            else
+            {
+                Conclude(refusal);
             }
         });
 
-        void Continue(Dictionary<ByteString, EventReport> reports)
-        {
-            if (!isRecord)
-            {
-                bool isDone = reports.GetValueOrDefault(nodes[index]) is { IsSuccess: true } or { State: RunState.NoHandler };
-                Step(agent, release, nodes, isDone ? index + 1 : -1);
-                return;
-            }
+        bool HasConfirmed(string node) => reports.GetValueOrDefault(node) is { IsSuccess: true };
 
-            release.Confirmed.AddRange(Cluster.Machines.Where(
-                machine => reports.GetValueOrDefault(ByteString.FromText(machine.Name)) is { IsSuccess: true }));
+        void Conclude(string? refusal)
+        {
+            _openCount--;
+            release.Confirmed.AddRange(Cluster.Machines.Where(machine => HasConfirmed(machine.Name)));
             Cluster.See("kept: record confirmed", release.Confirmed.Count > 0);
             KeptChecker.CheckConfirmed(release);
+            if (batches.Nodes(static one => one == NodeOutcome.Succeeded).Find(node => !HasConfirmed(node)) is { } node)
+            {
+                RequireFault(release, refusal ?? $"{node} has not confirmed the record");
+            }
         }
     }
 
-    private void Watch(SimAgent agent, EventId id, Action<Dictionary<ByteString, EventReport>> ended)
-    {
-        TimeSpan limit = TimeSpan.FromSeconds(10);
-        Reports reports = new(found => Cluster.After(0, () => ended(found)));
-        _openCount++;
-        Cluster.After(limit.TotalSeconds + 1, () => _openCount--);
-        agent.Enter(node => node.BeginRunWatch(id, follows: true, default, outputSizeMax: 0, limit, reports, agent.Now));
-    }
-
-    private sealed class Reports(Action<Dictionary<ByteString, EventReport>> ended) : IResultSink
-    {
-        private readonly Dictionary<ByteString, EventReport> _last = new(ByteString.Comparer);
-
-        public void Reported(ByteString node, EventReport report) => _last[node] = report;
-
-        public void Ended() => ended(_last);
-    }
+    private void RequireFault(KeptRelease release, string failure) =>
+        Scenarios.Require(_clients.IsCalm ? $"{release} fails without any fault: {failure}" : null);
 }

@@ -63,6 +63,7 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
     {
         IsClosed = true;
         _runs.ForEach(run => processes!.Stop(run, FailureText.Interrupted));
+        Records.StopChecks();
     }
 
     public override void End()

@@ -34,15 +34,13 @@ internal sealed class KeptRollout(CliContext context, RpcClient client, SignFlag
     public static Expectation? GuardOf(RolloutFlags flags, Flag<string> expect) =>
         flags.HasBatch ? ExpectFlag.Parse(expect) ?? Expectation.All : null;
 
-    /// <summary>
-    /// The mark of a step that is later than all that the live nodes have seen for the name. The clock only orders it
-    /// after steps that none of them knows.
-    /// </summary>
+    /// <summary>The mark of a step that is later than all that the live nodes have seen for the name.</summary>
     public static KeepMark Mark(KeepStep step, RpcClient client, ByteString name)
     {
-        ulong known = client.Kept().Find(one => one.Name == name)?.Serial ?? 0;
-        known = NodeRecords.Read(client, name).Values.Select(static answer => answer.KeptSerial).Append(known).Max();
-        return new(step, Math.Max((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), known + 1));
+        ulong ofAgent = client.Kept().Find(one => one.Name == name)?.Serial ?? 0;
+        return new(step, KeptSerial.Next(
+            ofAgent, NodeRecords.Read(client, name).Values, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+            (ulong)Random.Shared.Next()));
     }
 
     /// <summary>Sends the batches, and the record if they have succeeded.</summary>

@@ -68,11 +68,7 @@ internal sealed class HealthCheck(
     public void End(string? failure)
     {
         _isEnded = true;
-        if (_running is not null)
-        {
-            processes!.Stop(_running, failure ?? "");
-        }
-
+        StopTry(failure ?? "");
         ref RecordedRun run = ref slot.Run;
         run.State = failure is null ? RecordState.Ok : RecordState.Failed;
         run.Failure = failure;
@@ -87,6 +83,14 @@ internal sealed class HealthCheck(
             _event,
             new(HealthWait.VerdictName, 1, failure ?? "", duration, host.WallTime, run.Output ?? [], IsOver: true));
         onEnded(this);
+    }
+
+    public void StopTry(string failure)
+    {
+        if (_running is not null)
+        {
+            processes!.Stop(_running, failure);
+        }
     }
 
     void IRunOwner.Complete(Script script, HandlerInvocation invocation, RunOutcome outcome)
@@ -120,7 +124,7 @@ internal sealed class HealthCheck(
         EventId directoryId = new(0, _event.Id.Hash + (ulong)host.Now);
         processes!.MakeDirectory(directoryId, [], (directory, error) =>
         {
-            if (error is not null || _isEnded)
+            if (error is not null || _isEnded || commands.IsClosed)
             {
                 processes.RemoveDirectory(directory);
                 Tried(RunOutcome.Refused(error ?? ""));

@@ -163,6 +163,9 @@ internal sealed class RunRecorder(
         return Math.Min(next, _saveAt);
     }
 
+    /// <summary>The agent ends, and the next one goes on with the checks.</summary>
+    public void StopChecks() => _checks.ForEach(static check => check.StopTry(FailureText.Interrupted));
+
     /// <summary>Writes what has changed. The agent calls this when its last run has ended.</summary>
     public void Flush()
     {

@@ -1,0 +1,102 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+using Serf.Simulation.Agents;
+
+namespace Serf.Simulation.Rollouts;
+
+/// <summary>A client's connection to one life of an agent. It makes one call at a time.</summary>
+/// <param name="onLost">Runs instead of the reply, if the agent has ended.</param>
+internal sealed class AgentConnection(SimAgent agent, Action onLost)
+{
+    private bool _isClosed;
+
+    public SimAgent Agent => agent;
+
+    private SimCluster Cluster => agent.Machine.Cluster;
+
+    /// <summary>No reply and no report arrives any more. The agent may still do the call.</summary>
+    public void Close() => _isClosed = true;
+
+    /// <param name="call">Gets a way to reply, with what the client does then.</param>
+    public void Call(Action<SerfNode, Action<Action>> call)
+    {
+        bool isAnswered = false;
+        agent.Ended += Lose;
+        if (agent.Host.IsStopped)
+        {
+            Lose();
+            return;
+        }
+
+        agent.Enter(node => call(node, Reply));
+
+        void Lose() => Reply(onLost);
+
+        void Reply(Action next)
+        {
+            agent.Ended -= Lose;
+            Cluster.After(0, () =>
+            {
+                if (!_isClosed && !isAnswered)
+                {
+                    isAnswered = true;
+                    next();
+                }
+            });
+        }
+    }
+
+    public void ListMembers(Action<List<RpcMember>> found) => Call((node, reply) =>
+    {
+        List<RpcMember> members = [.. new RpcMembers(node.MembersOfCluster(agent.Now), isDetailed: true)];
+        reply(() => found(members));
+    });
+
+    /// <param name="ended">Gets the ID, and null or the refusal.</param>
+    public void Send(EventTarget target, ByteString wireName, byte[] payload, Action<EventId, string?> ended) =>
+        Call((node, reply) =>
+        {
+            if (target.Check(node.MembersOfCluster(agent.Now)) is { } refusal)
+            {
+                reply(() => ended(default, refusal));
+                return;
+            }
+
+            node.SendUserEvent(
+                wireName.Span, payload, coalesce: false, lifetime: 0,
+                (id, rejection) => reply(() => ended(id, rejection?.Text)), agent.Now,
+                isAwaited: target.Command is null);
+        });
+
+    /// <param name="wait">The time for the runs to end; null to ask for their present state.</param>
+    /// <param name="ended">Gets null, or the refusal.</param>
+    public void Read(EventId id, TimeSpan? wait, Action<string, EventReport> take, Action<string?> ended) =>
+        Call((node, reply) =>
+        {
+            Reports sink = new(this, take, () => reply(() => ended(null)));
+            TimeSpan limit = wait ?? FollowRunsRequest.PollTimeout;
+            if (node.BeginRunWatch(id, follows: wait is not null, default, Limits.RunOutputSizeMax, limit, sink, agent.Now)
+                is { } refusal)
+            {
+                reply(() => ended(refusal));
+            }
+        });
+
+    private sealed class Reports(AgentConnection connection, Action<string, EventReport> take, Action ended)
+        : IResultSink
+    {
+        public void Reported(ByteString node, EventReport report)
+        {
+            if (!connection._isClosed)
+            {
+                take(node.ToString(), report);
+            }
+        }
+
+        public void Ended() => ended();
+    }
+}

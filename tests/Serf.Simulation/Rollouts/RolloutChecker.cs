@@ -1,0 +1,233 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Rollouts;
+using Serf.Rpc.Protocol;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Reports;
+using static Serf.Rollouts.MemberSelection;
+
+namespace Serf.Simulation.Rollouts;
+
+/// <summary>
+/// The promises of rollouts, by the simulator's own record of the runs. A node is <i>in service</i> again when its run
+/// has succeeded or was cut off by the expected restart, it has returned, and a check has passed after that.
+/// <list type="number">
+/// <item>Of the nodes that one client has begun on, at most a batch and the tolerated failures are out of service. At
+/// most a batch of them are not known to the client as failed or down. Nodes that were down when they got their batch
+/// do not count, because nothing can pace their return.</item>
+/// <item>No handler or command begins an older rollout after a newer one. Kept events have their own order.</item>
+/// <item>At exit code 0, each node that counts has been in service with this version, and had begun no other when the
+/// client last asked.</item>
+/// <item>The only processes of a command's rollout are the command and the check that the user has typed.</item>
+/// </list>
+/// </summary>
+internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
+{
+    private readonly List<RolloutPart> _parts = [];
+    private readonly Dictionary<Machine, SimAgent> _lastAgents = [];
+
+    private ExcuseTally Excuses => cluster.World.Report.Excuses;
+
+    public RolloutPart Begin(SentRollout rollout, Machine entry)
+    {
+        Excuses.Count(RolloutExcuses.Clients);
+        _parts.Add(new RolloutPart(rollout, (ulong)_parts.Count + 1, entry));
+        return _parts[^1];
+    }
+
+    /// <returns>Null unless the process is for a batch.</returns>
+    public RolloutPart? PartOf(SimRun run) => _parts.Find(part => part.Number == run.Event.Rollout.Hash);
+
+    public override void OnAgentStarted(SimAgent agent) => _lastAgents[agent.Machine] = agent;
+
+    public override void OnRunStarted(SimRun run)
+    {
+        if (run.Event.Rollout == default)
+        {
+            return;
+        }
+
+        RolloutPart? part = PartOf(run);
+        run.Agent.Host.Require(part is null || !IsTyped(run, part.Rollout)
+            ? $"it starts '{run.Handler}' for {run.Event.Id}, which nobody has typed"
+            : null);
+        if (!run.Invocation.IsCheck)
+        {
+            run.Agent.Host.Require(ExamineOrder(run, part!) ?? ExamineBatch(run, part!));
+        }
+    }
+
+    /// <returns>Null, or why the client must not exit with 0.</returns>
+    public string? ExamineSuccess(RolloutPart part, EventOutcome outcome)
+    {
+        foreach (Machine machine in cluster.Machines.Where(machine => Counts(machine, part)))
+        {
+            List<SimRun> runs = machine.Runs.FindAll(part.Rollout.Concerns);
+            List<List<SimRun>> byHandler = part.Rollout.Options.IsCommand
+                ? [runs]
+                : part.Handlers[machine].ConvertAll(handler => runs.FindAll(run => run.Handler == handler));
+            if (!byHandler.TrueForAll(ofHandler => HasServed(ofHandler, part.Rollout)))
+            {
+                bool isCounted = outcome.Nodes(static one => one != NodeOutcome.Excused).Exists(machine.HasHad);
+                if (isCounted || machine.Lifetime != NodeLifetime.Ephemeral)
+                {
+                    return $"{part} succeeds, and {machine} has not been in service with that version";
+                }
+
+                Excuses.Use(RolloutExcuses.ShortLivedNodeNotCounted);
+            }
+            else if (byHandler.Exists(ofHandler => HasOtherVersion(ofHandler, part)))
+            {
+                if (part.Surveyed.Any(machine.HasHad))
+                {
+                    return $"{part} succeeds, and {machine} has begun another version";
+                }
+
+                Excuses.Use(RolloutExcuses.NewerRolloutUnseen);
+            }
+        }
+
+        return null;
+    }
+
+    private static bool IsTyped(SimRun run, SentRollout rollout) =>
+        rollout.IsVersionOf(run) && (!run.Invocation.IsCheck || run.Handler == rollout.Options.Health?.Check);
+
+    private static string? ExamineOrder(SimRun run, RolloutPart part)
+    {
+        if (run.IsCommand && run.Machine.Runs.Exists(other => other.Event.Id == run.Event.Id))
+        {
+            return $"it starts the batch {run.Event.Id} again";
+        }
+
+        SimRun? last = run.Machine.Runs.FindLast(
+            other => part.Rollout.Concerns(other) && (run.IsCommand || other.Handler == run.Handler));
+        if (last is null || part.Rollout.Options.Keeps || part.Rollout.IsVersionOf(last))
+        {
+            return null;
+        }
+
+        if (last.IsAlive)
+        {
+            return $"it starts {run.Event.Id} beside {last.Event.Id}";
+        }
+
+        return EventId.Compare(last.Event.Rollout, run.Event.Rollout) > 0
+            ? $"it starts {run.Event.Id} after {last.Event.Id}, whose rollout is newer"
+            : null;
+    }
+
+    private static bool HasOtherVersion(List<SimRun> runs, RolloutPart part) =>
+        runs.FindLast(run => run.StartedAt < part.SurveyedAt) is { } last && !part.Rollout.IsVersionOf(last);
+
+    private static bool Counts(Machine machine, RolloutPart part)
+    {
+        RolloutOptions options = part.Rollout.Options;
+        if (!options.Target.IsEverybody && !options.Target.Selects(default, machine.Tags))
+        {
+            return false;
+        }
+
+        List<RpcMember> listed = (part.MembersAtBatch ?? part.Members).FindAll(one => machine.HasHad(NameOf(one)));
+        if (listed.Exists(static one => IsAlive(one) && !one.HasUnknownTags))
+        {
+            return !machine.IsRetired;
+        }
+
+        // The founders have known each other from the start, so whatever has happened, none may forget another.
+        return !options.Keeps && machine is { IsFounder: true, IsDismissed: false, Lifetime: NodeLifetime.Lasting }
+            && part.Entry is { IsFounder: true, IsDismissed: false };
+    }
+
+    private static bool IsCutOff(SimRun run)
+    {
+        if (run.HasExited)
+        {
+            return FailureText.KindOf(run.Failure) is FailureKind.Terminated or FailureKind.Interrupted;
+        }
+
+        return run.Agent is { Host.IsStopped: true, IsKilled: false };
+    }
+
+    private static bool HasReturned(SimAgent agent, SimRun run, NodeReturn awaited) => awaited switch
+    {
+        NodeReturn.Restart => agent != run.Agent,
+        NodeReturn.Reboot => agent.Boot != run.Agent.Boot,
+        _ => true,
+    };
+
+    // A handler that has a kept version already does not run, so nothing restarts its agent.
+    private bool HasServed(List<SimRun> runs, SentRollout rollout)
+    {
+        List<SimRun> own = runs.FindAll(run => PartOf(run)?.Rollout == rollout);
+        if (own.Count == 0 && rollout.Options.Keeps)
+        {
+            return runs.Exists(run => run.HasSucceeded && rollout.IsVersionOf(run));
+        }
+
+        return own.Exists(run => IsInService(run, rollout.Options.Health));
+    }
+
+    private bool IsInService(SimRun run, HealthWait? health)
+    {
+        if (health is null)
+        {
+            return run.HasSucceeded;
+        }
+
+        if (!run.HasSucceeded && !(health.AwaitsReturn && IsCutOff(run)))
+        {
+            return false;
+        }
+
+        if (health.Check.Length == 0)
+        {
+            return HasReturned(_lastAgents[run.Machine], run, health.Return);
+        }
+
+        return run.Machine.Runs.Exists(check => check is { Invocation.IsCheck: true, HasSucceeded: true }
+            && check.Event.Id == run.Event.Id && HasReturned(check.Agent, run, health.Return));
+    }
+
+    private bool IsOutOfService(Machine machine, RolloutPart part, SimRun starting)
+    {
+        List<SimRun> runs = machine.Runs.FindAll(run => !run.Invocation.IsCheck && PartOf(run) == part);
+        if (machine == starting.Machine)
+        {
+            runs.Add(starting);
+        }
+
+        return !part.SentWhileDown.Any(machine.HasHad) && runs.GroupBy(static run => run.Handler)
+            .Any(ofHandler => !ofHandler.Any(run => IsInService(run, part.Rollout.Options.Health)));
+    }
+
+    private string? ExamineBatch(SimRun run, RolloutPart part)
+    {
+        List<Machine> away = cluster.Machines.FindAll(machine => IsOutOfService(machine, part, run));
+        cluster.See("rollout: goes on beside a failure", away.Count > part.Rollout.Options.BatchSize.Number);
+        if (IsWithinLimits(away, part))
+        {
+            return null;
+        }
+
+        away.RemoveAll(machine => machine.Lifetime == NodeLifetime.Ephemeral && part.Uncounted.Any(machine.HasHad));
+        if (!IsWithinLimits(away, part))
+        {
+            return $"{part} has too many nodes out of service: {string.Join(", ", away)}";
+        }
+
+        Excuses.Use(RolloutExcuses.ShortLivedNodeNotCounted);
+        return null;
+    }
+
+    private static bool IsWithinLimits(List<Machine> away, RolloutPart part)
+    {
+        RolloutOptions options = part.Rollout.Options;
+        return away.Count <= options.BatchSize.Number + (options.FailureCountMax?.Number ?? 0)
+            && away.Count(machine => !part.GivenUp.Any(machine.HasHad)) <= options.BatchSize.Number;
+    }
+}

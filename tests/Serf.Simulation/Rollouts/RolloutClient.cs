@@ -1,0 +1,267 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Rollouts;
+using Serf.Rpc.Protocol;
+using Serf.Simulation.Agents;
+using static Serf.Rollouts.MemberSelection;
+
+namespace Serf.Simulation.Rollouts;
+
+/// <summary>
+/// One process of the command line: it does the steps of the production <see cref="RolloutPlanner"/> through an agent.
+/// It runs on another machine, so it outlives a reboot of that agent. During the chaos it dies at any step.
+/// </summary>
+internal sealed class RolloutClient : IRolloutReporter
+{
+    private const int DeathShare = 40;
+
+    private readonly RolloutOptions _options;
+    private readonly RolloutPart _part;
+    private readonly Action<RolloutClient> _ended;
+    private readonly bool _usesAgentClock;
+    private AgentConnection _connection;
+    private RolloutStep? _step;
+
+    /// <param name="options">Those of the rollout, with the place from which it resumes.</param>
+    public RolloutClient(SimAgent agent, RolloutOptions options, RolloutPart part, Action<RolloutClient> ended)
+    {
+        (_options, _part, _ended) = (options with { EntryNode = agent.Machine.Name }, part, ended);
+        _connection = new AgentConnection(agent, OnLost);
+        _usesAgentClock = Cluster.Random.Below(2) == 0;
+    }
+
+    /// <summary>Null before the client knows the members.</summary>
+    public RolloutPlanner? Planner { get; private set; }
+
+    /// <summary>Null for the exit code 0.</summary>
+    public string? Failure { get; private set; }
+
+    public SimAgent Agent => _connection.Agent;
+
+    private SimCluster Cluster => Agent.Machine.Cluster;
+
+    public void Begin()
+    {
+        MemberSelection selection = new(_options.Target) { NeedsHandlers = !_options.IsCommand };
+        Note($"begins with {_options}");
+        _connection.Read(HandlerProbe.For(_options.Name, false), wait: null, selection.TakeProbe, Then(() =>
+            _connection.ListMembers(members =>
+            {
+                _part.Members = members;
+                Planner = new RolloutPlanner(_options, selection, members, _part.Number, this);
+                Advance();
+            })));
+    }
+
+    void IRolloutReporter.Progress(string text) => Note(text);
+
+    void IRolloutReporter.Hint(string text) => Note(text);
+
+    void IRolloutReporter.Missing(List<string> nodes, bool hasRemedy) => Note($"misses {string.Join(", ", nodes)}");
+
+    void IRolloutReporter.Returned(string node) => Cluster.See($"rollout: return after a {_options.Health!.Return}");
+
+    void IRolloutReporter.Checked(string node, bool isCutOff)
+    {
+        Cluster.See("rollout: run cut off", isCutOff);
+        Note($"has checked {node}: {Describe(Planner!.Outcome.Reports[node])}");
+    }
+
+    private static string Describe(EventReport report) =>
+        $"{report.State} {string.Join(", ", report.Results.Select(static one => $"[{one.Failure}]"))}";
+
+    private void Note(string text) => Agent.Note($"client {_part.Number}: {text}");
+
+    private Action<string?> Then(Action next) => refusal =>
+    {
+        if (refusal is null)
+        {
+            next();
+        }
+        else
+        {
+            Abandon(refusal, mayHaveSent: false);
+        }
+    };
+
+    private void Advance()
+    {
+        try
+        {
+            _step = Planner!.Next(Cluster.World.Now);
+        }
+        catch (RolloutRefusedException refusal)
+        {
+            Cluster.See(refusal.IsOutdated ? "rollout: too late to resume" : "rollout: refused");
+            End(refusal.Message);
+            return;
+        }
+
+        if (_step is null)
+        {
+            Conclude();
+            return;
+        }
+
+        bool dies = Cluster.World.Chaos.IsOn && Cluster.Random.Below(DeathShare) == 0;
+        if (!dies || (_step is SendStep or SpreadStep && Cluster.Random.Below(2) == 0))
+        {
+            Do(_step);
+        }
+
+        if (dies)
+        {
+            Cluster.See("rollout: client died");
+            Abandon("the client has died", mayHaveSent: true);
+        }
+    }
+
+    private void Do(RolloutStep step)
+    {
+        switch (step)
+        {
+            case SleepStep sleep:
+                Cluster.World.Schedule(sleep.Time, Advance);
+                break;
+            case ListMembersStep list:
+                List(list);
+                break;
+            case SpreadStep spread:
+                Spread(spread);
+                break;
+            case SendStep send:
+                _part.RecordBatch(send.Members, Planner!.Outcome);
+                Send(send.Target, send.Members, id =>
+                {
+                    send.Id = id;
+                    Advance();
+                });
+                break;
+            case ReadStep read:
+                Read(read);
+                break;
+            default:
+                Scenarios.Require($"{_part} signs a command for a check, although all nodes run theirs");
+                break;
+        }
+    }
+
+    private void List(ListMembersStep list) => _connection.ListMembers(members =>
+    {
+        list.Members = members;
+        _part.Members = members;
+        bool isReady = !Agent.IsEnding && members.Count(IsAlive) > 1;
+        list.NotReadyReason = Planner!.MayLoseAgent && !isReady ? "it has not joined" : null;
+        Advance();
+    });
+
+    private void Spread(SpreadStep spread)
+    {
+        Dictionary<string, EventReport> reports = [];
+        Send(_options.Target.With(EventFiles.ToFetch(_options.Target.Files!.Id)), spread.Members, id =>
+            _connection.Read(id, _options.BatchTimeout, (node, report) => reports[node] = report, Then(() =>
+            {
+                spread.Id = id;
+                spread.Failures = [.. reports.Where(one => LacksFiles(one.Key, one.Value))];
+                Advance();
+            })));
+
+        bool LacksFiles(string node, EventReport report) =>
+            spread.Members.Exists(one => NameOf(one) == node && (IsAlive(one) || report.State != RunState.Down))
+            && report.IsCounted && !(report with { OutOfOrderWith = null }).IsSuccess;
+    }
+
+    private void Send(EventTarget target, List<RpcMember> members, Action<EventId> sent)
+    {
+        if (target.Command is { } command)
+        {
+            IEnumerable<RpcMember> down = members.Where(static one => !IsAlive(one));
+            string keys = string.Concat(down.Select(static one => RemoteCommand.KeyOf(one.Name)));
+            target = target.With(command with { Excluded = keys });
+        }
+
+        long wallTime = _usesAgentClock ? Agent.WallTime : Agent.RightTime;
+        ByteString wireName = _part.Rollout.WireNameOf(target, _options.Payload!, wallTime);
+        _connection.Send(target, wireName, _options.Payload!, (id, refusal) =>
+        {
+            Note($"has sent {id} to {target}: {refusal ?? "ok"}");
+            Then(() => sent(id))(refusal);
+        });
+    }
+
+    private void Read(ReadStep read)
+    {
+        bool isSurvey = read.Id == _options.Probe;
+        if (isSurvey)
+        {
+            _part.BeginSurvey(Cluster.World.Now);
+        }
+
+        _connection.Read(read.Id, read.Waits ? _options.BatchTimeout : null, Take, Then(Advance));
+
+        void Take(string node, EventReport report)
+        {
+            if (!isSurvey)
+            {
+                Note($"has of {node} for {read.Id}: {Describe(report)}");
+            }
+            else if (report.Results.Count > 0)
+            {
+                _part.Surveyed.Add(node);
+            }
+
+            _ = read.Take(node, report);
+        }
+    }
+
+    private void OnLost()
+    {
+        if (Planner is not { MayLoseAgent: true })
+        {
+            Abandon("the agent is gone", mayHaveSent: true);
+            return;
+        }
+
+        Cluster.See("rollout: client outlives its agent");
+        if (Agent.Machine.Agent is { } next && next.Machine.Name == _options.EntryNode)
+        {
+            _connection = new AgentConnection(next, OnLost);
+        }
+
+        _step!.AgentError = "the agent is gone";
+        Advance();
+    }
+
+    private void Abandon(string failure, bool mayHaveSent)
+    {
+        if (Planner is { IsPlanned: true })
+        {
+            Planner.Abandon(mayHaveSent);
+        }
+
+        End(failure);
+    }
+
+    private void Conclude()
+    {
+        EventOutcome outcome = Planner!.Outcome;
+        outcome.Verify();
+        Cluster.See("rollout: stopped by another", Planner.HasConflict);
+        string reports = string.Join("; ", outcome.Reports.Select(static one => $"{one.Key}: {Describe(one.Value)}"));
+        bool isSuccess = Planner.Error is null && outcome.Verdict == OutcomeVerdict.Success;
+        End(isSuccess ? null : $"{Planner.Error} {outcome.Verdict}; {reports}");
+    }
+
+    private void End(string? failure)
+    {
+        Note($"ends: {failure ?? "ok"}");
+        Failure = failure;
+        _connection.Close();
+        _ended(this);
+    }
+}

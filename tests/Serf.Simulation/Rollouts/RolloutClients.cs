@@ -1,0 +1,92 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Rollouts;
+using Serf.Simulation.Agents;
+
+namespace Serf.Simulation.Rollouts;
+
+/// <summary>Runs the clients of all rollouts, and has their exit codes checked.</summary>
+internal sealed class RolloutClients
+{
+    private readonly SimCluster _cluster;
+    private readonly RolloutChecker _checker;
+    private readonly RolloutPrograms _programs;
+    private readonly List<RolloutPart> _open = [];
+
+    public RolloutClients(SimCluster cluster)
+    {
+        (_cluster, _checker) = (cluster, new RolloutChecker(cluster));
+        _programs = new RolloutPrograms(cluster, _checker);
+        cluster.Observers.AddRange([_checker, _programs]);
+    }
+
+    /// <summary>The faults are over, and only one rollout runs at a time. It must succeed.</summary>
+    public bool IsCalm { get; set; }
+
+    private SimRandom Random => _cluster.Random;
+
+    /// <summary>Two clients compete for a name. A new node serves one only once it has joined.</summary>
+    public bool MayBegin(SimAgent agent, string name) =>
+        _open.FindAll(part => part.Rollout.Options.Name.ToString() == name).Count < 2
+        && (agent.Host.Serf.Swim.AliveCount > 1 || agent.Machine.IsFounder);
+
+    /// <summary>Draws the flags of a rollout, and how its version behaves.</summary>
+    public SentRollout Draw(RolloutOptions options, bool isSigned)
+    {
+        NodeReturn awaited = Random.Below(4) == 0 ? (NodeReturn)(1 + Random.Below(2)) : NodeReturn.None;
+        string check = options.IsCommand && Random.Below(4) > 0 ? "check" : "";
+        TimeSpan timeout = TimeSpan.FromSeconds(IsCalm ? 60 : 4 + Random.Below(12));
+        options = options with
+        {
+            BatchSize = new(1 + Random.Below(IsCalm ? 4 : 2)),
+            FailureCountMax = Random.Below(3) == 0 ? new(1 + Random.Below(2)) : null,
+            Pause = TimeSpan.FromSeconds(Random.Below(5) == 0 ? 1 : 0),
+            BatchTimeout = timeout,
+            Health = awaited != NodeReturn.None || check.Length > 0 ? new(check, awaited, timeout) : null,
+        };
+        return new SentRollout(options)
+        {
+            IsSigned = isSigned,
+            FailingRuns = IsCalm ? 0 : Random.Below(2) * 0.2,
+            BrokenSlots = !IsCalm && Random.Below(3) == 0 ? _cluster.AnySlots() : [],
+        };
+    }
+
+    /// <param name="options">Those of the rollout, with the place from which it resumes.</param>
+    public void Begin(SimAgent agent, SentRollout rollout, RolloutOptions options, Action<RolloutClient> ended)
+    {
+        RolloutPart part = _checker.Begin(rollout, agent.Machine);
+        _open.Add(part);
+        new RolloutClient(agent, options, part, client =>
+        {
+            _open.Remove(part);
+            Examine(part, client);
+            ended(client);
+        }).Begin();
+    }
+
+    /// <returns>Null, or what has not ended.</returns>
+    public string? Unfinished()
+    {
+        if (_open.Count > 0)
+        {
+            return $"{_open[0]} has not ended";
+        }
+
+        return _programs.PendingCount > 0 ? "a restart is pending" : null;
+    }
+
+    private void Examine(RolloutPart part, RolloutClient client)
+    {
+        if (client.Failure is { } failure)
+        {
+            _cluster.See($"rollout failed: {part.Rollout.Kind}");
+            Scenarios.Require(IsCalm ? $"{part} fails without any fault: {failure}" : null);
+            return;
+        }
+
+        _cluster.See($"rollout succeeded{(IsCalm ? " in calm" : "")}: {part.Rollout.Kind}");
+        Scenarios.Require(_checker.ExamineSuccess(part, client.Planner!.Outcome));
+    }
+}

@@ -1,0 +1,19 @@
+using Serf.Simulation.Reports;
+
+namespace Serf.Simulation.Rollouts;
+
+/// <summary>When a rollout may break a promise. Each limit is at least twice the rate that full worlds show.</summary>
+internal static class RolloutExcuses
+{
+    public const string Clients = "clients of rollouts";
+
+    /// <summary>It was only cut off or restarting, so it was out of service, or has kept its version.</summary>
+    public static readonly Excuse ShortLivedNodeNotCounted = new(
+        nameof(ShortLivedNodeNotCounted), "docs/protocol/commands.md",
+        "is ephemeral, and vanishes in its batch before it reports anything", Clients, 0.005);
+
+    /// <summary>A node has succeeded, begun a newer rollout, and then not answered the client's last question.</summary>
+    public static readonly Excuse NewerRolloutUnseen = new(
+        nameof(NewerRolloutUnseen), "docs/protocol/commands.md",
+        "newer event with the same name to any of its nodes", Clients, 0.005);
+}

@@ -1,0 +1,77 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+using Serf.Simulation.Agents;
+using static Serf.Rollouts.MemberSelection;
+
+namespace Serf.Simulation.Rollouts;
+
+/// <summary>What one client of a rollout has seen and sent. A resumed rollout has several parts.</summary>
+/// <param name="number">In the marks of its batches. No other part has it.</param>
+internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine entry)
+{
+    private readonly HashSet<string> _sent = [];
+
+    public SentRollout Rollout => rollout;
+
+    public ulong Number => number;
+
+    /// <summary>The machine of the client's agent.</summary>
+    public Machine Entry => entry;
+
+    /// <summary>The handlers for the name that each machine had at the start.</summary>
+    public Dictionary<Machine, List<string>> Handlers { get; } = entry.Cluster.Machines.ToDictionary(
+        static machine => machine, machine => machine.HandlersOf(rollout.Options.Name.ToString()));
+
+    /// <summary>The last list that the client has got.</summary>
+    public List<RpcMember> Members { get; set; } = [];
+
+    /// <summary>The list at its last batch; null before the first.</summary>
+    public List<RpcMember>? MembersAtBatch { get; private set; }
+
+    /// <summary>The nodes that were listed as down when they got their batch.</summary>
+    public HashSet<string> SentWhileDown { get; } = [];
+
+    /// <summary>The nodes that had failed their batch, or were listed as down, when a later batch was sent.</summary>
+    public HashSet<string> GivenUp { get; } = [];
+
+    /// <summary>The nodes that the client did not count when it sent a later batch than theirs.</summary>
+    public HashSet<string> Uncounted { get; } = [];
+
+    /// <summary>When the client last began to ask for the records.</summary>
+    public Instant SurveyedAt { get; private set; }
+
+    /// <summary>The nodes that have answered that.</summary>
+    public HashSet<string> Surveyed { get; } = [];
+
+    public void BeginSurvey(Instant now)
+    {
+        SurveyedAt = now;
+        Surveyed.Clear();
+    }
+
+    public void RecordBatch(List<RpcMember> batch, EventOutcome outcome)
+    {
+        foreach (string node in _sent)
+        {
+            NodeOutcome counted = outcome.Reports.ContainsKey(node) ? outcome.Of(node) : NodeOutcome.Excused;
+            bool isAlive = Members.Exists(one => NameOf(one) == node && IsAlive(one));
+            if (counted == NodeOutcome.Excused)
+            {
+                Uncounted.Add(node);
+            }
+            else if (counted != NodeOutcome.Succeeded && (!isAlive || counted != NodeOutcome.Unfinished))
+            {
+                GivenUp.Add(node);
+            }
+        }
+
+        MembersAtBatch = Members;
+        _sent.UnionWith(batch.Select(NameOf));
+        SentWhileDown.UnionWith(batch.Where(static one => !IsAlive(one)).Select(NameOf));
+    }
+
+    public override string ToString() => $"client {number} of {rollout}";
+}

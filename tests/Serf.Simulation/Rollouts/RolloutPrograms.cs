@@ -1,0 +1,81 @@
+using System;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Simulation.Agents;
+
+namespace Serf.Simulation.Rollouts;
+
+/// <summary>What the commands, handlers and checks of rollouts do. Times are in seconds.</summary>
+internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker) : AgentObserver
+{
+    /// <summary>The restarts that programs have asked for, and that have not begun.</summary>
+    public int PendingCount { get; private set; }
+
+    private SimRandom Random => cluster.Random;
+
+    public override void OnRunStarted(SimRun run)
+    {
+        if (checker.PartOf(run)?.Rollout is not { } rollout)
+        {
+            return;
+        }
+
+        bool isChaotic = cluster.World.Chaos.IsOn;
+        run.Duration = TimeSpan.FromSeconds(Random.Between(0, isChaotic && Random.Below(10) == 0 ? 12 : 0.3));
+        if (run.Invocation.IsCheck)
+        {
+            bool isBroken = rollout.BrokenSlots.Contains(run.Machine.Slot);
+            cluster.See("rollout: check of a broken version", isBroken);
+            run.Failure = isBroken || Random.Below(3) == 0 ? SimRun.ExitFailure : null;
+            return;
+        }
+
+        run.Failure = Random.Happens(rollout.FailingRuns) ? SimRun.ExitFailure : null;
+
+        // Some programs forget the restart.
+        if (rollout.Options.Health is { AwaitsReturn: true } health && !(isChaotic && Random.Below(10) == 0))
+        {
+            PlanRestart(run, reboots: health.Return == NodeReturn.Reboot && !(isChaotic && Random.Below(10) == 0));
+        }
+    }
+
+    // A stopping agent waits for a command, unless the service manager ends that too.
+    private void PlanRestart(SimRun run, bool reboots)
+    {
+        if (run.IsCommand && Random.Below(3) == 0)
+        {
+            run.Failure ??= Random.Below(2) == 0 ? "signal: terminated" : null;
+            RestartSoon(run, reboots);
+        }
+        else
+        {
+            run.OnExit = () => RestartSoon(run, reboots);
+        }
+    }
+
+    private void RestartSoon(SimRun run, bool reboots)
+    {
+        PendingCount++;
+        cluster.After(Random.Between(0, 0.5), () =>
+        {
+            PendingCount--;
+
+            // Of two handlers, the one that ends last restarts the agent.
+            bool isLast = run.IsCommand || !run.Agent.Handlers.IsPending(run.Event);
+            if (run.Agent.IsAvailable && isLast)
+            {
+                run.Agent.Terminate(leaves: true, () => Start(run.Machine, reboots));
+            }
+        });
+    }
+
+    private void Start(Machine machine, bool reboots)
+    {
+        if (reboots)
+        {
+            machine.Reboot();
+        }
+
+        cluster.After(Random.Between(0, 2), () => cluster.Start(machine));
+    }
+}
