@@ -44,6 +44,7 @@ internal static class FuzzTargets
         ("lines", new LineTarget()),
         ("signatures", new SignatureTarget()),
         ("state", new StateFileTarget()),
+        ("rollout", new RolloutTarget()),
         ("jobs", new JobJournalTarget()),
     ];
 

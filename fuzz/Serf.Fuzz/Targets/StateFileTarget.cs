@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
@@ -13,9 +14,10 @@ using Serf.Wire.Messages;
 namespace Serf.Fuzz.Targets;
 
 /// <summary>
-/// The files that are replaced whole. The first byte chooses members, removed keys or kept events, and whether the
-/// rest is the file or gets a valid checksum. A later version stays, damaged bytes are kept, and what was read can be
-/// written and read again. A node starts from each file of members, and writes an intact one.
+/// The files that are replaced whole. The first byte chooses members, removed keys, kept events or rollouts, and
+/// whether the rest is the file or gets a valid checksum. A later version stays, damaged bytes are kept, and what was
+/// read can be written and read again.
+/// A node starts from each file of members, and writes an intact one.
 /// </summary>
 internal sealed class StateFileTarget : FuzzTarget
 {
@@ -23,9 +25,11 @@ internal sealed class StateFileTarget : FuzzTarget
     private const byte Members = 0;
     private const byte Keys = 1;
     private const byte Kept = 2;
+    private const byte Rollouts = 3;
     private const byte WrapMark = 4;
 
-    private static readonly FileFormat[] _formats = [new MemberFormat(), new KeyListFormat("keys-"), KeptTable.Format];
+    private static readonly FileFormat[] _formats =
+        [new MemberFormat(), new KeyListFormat("keys-"), KeptTable.Format, RecordTable.Format];
 
     public override IEnumerable<byte[]> Seeds()
     {
@@ -45,7 +49,10 @@ internal sealed class StateFileTarget : FuzzTarget
         keys.Add(new byte[32]);
         KeptTable table = new();
         table.Use(name)!.Label = "v1";
-        foreach ((byte kind, byte[] body) in ((byte, byte[])[])[(Members, members), (Keys, keys.Body!), (Kept, table.Encode())])
+        RecordTable records = new() { Boot = "boot" };
+        records.Use(name).Run = new RecordedRun { Event = RolloutTarget.Batch, State = RecordState.Unchecked, Deadline = 9 };
+        (byte, byte[])[] bodies = [(Members, members), (Keys, keys.Body!), (Kept, table.Encode()), (Rollouts, records.Encode())];
+        foreach ((byte kind, byte[] body) in bodies)
         {
             yield return [kind, .. _formats[kind].Wrap(body)];
             yield return [(byte)(kind | WrapMark), .. body];
@@ -91,6 +98,13 @@ internal sealed class StateFileTarget : FuzzTarget
                 KeyList keys = new(content, countMax: 4);
                 FuzzException.Check(!content.IsDamaged || keys.Has(new byte[32]), "a removed key may return");
                 file.Replace(keys.Body);
+                break;
+            case Rollouts:
+                RecordTable records = RecordTable.Decode(content.Body);
+                records.Verify();
+                byte[] body = records.Encode();
+                FuzzException.Check(RecordTable.Decode(body).Slots.Count == records.Slots.Count, "a record is lost");
+                file.Replace(body);
                 break;
             default:
                 KeptTable table = new();

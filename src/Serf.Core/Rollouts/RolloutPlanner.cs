@@ -291,6 +291,8 @@ internal sealed partial class RolloutPlanner
             batch.ForEach(member => _sent[NameOf(member)] = (send.Id, member));
         }
 
+        // A member that was back for its batch may be taken down by it, like any other.
+        _downAtStart.ExceptWith(batch.FindAll(IsAlive).ConvertAll(NameOf));
         batch.ForEach(member => Outcome.Remove(NameOf(member)));
         ReadStep follow = new(send.Id, ReadPurpose.Batch, waits: true, Take);
         yield return follow;

@@ -128,15 +128,32 @@ internal sealed class FullWorld(
         AwaitRest();
         workloads.ForEach(static workload => Scenarios.Require(workload.Examine()));
 
+        // Faults stop most rollouts early, so two more compete without them. Only commands have checks.
+        Action<SimAgent>[] kinds = [rollouts.SendCommand, rollouts.SendEvent, kept.Send];
+        Action<SimAgent> contested = random.Below(3) == 0 ? rollouts.SendCommand : kinds[random.Below(kinds.Length)];
+        contested(cluster.AnyAgent()!);
+        cluster.Run(random.Between(0, 2));
+        if (cluster.AnyAgent() is { } rival)
+        {
+            contested(rival);
+        }
+
+        AwaitRollouts();
+
+        // An agent refuses a command that was signed before its start, by clocks that differ a little.
+        cluster.Run(1);
         rolloutClients.IsCalm = true;
-        foreach (Action<SimAgent> send in (Action<SimAgent>[])[rollouts.SendCommand, rollouts.SendEvent, kept.Send])
+        foreach (Action<SimAgent> send in kinds)
         {
             send(cluster.AnyAgent()!);
-            cluster.RunUntil(kept.Unfinished, seconds: 240, step: 0.5);
+            AwaitRollouts();
         }
 
         excuses.Add(cluster.World.Report.Excuses);
         Trace = cluster.World.Trace;
+
+        void AwaitRollouts() =>
+            cluster.RunUntil(() => rollouts.Unfinished() ?? kept.Unfinished(), seconds: 240, step: 0.5);
 
         void AwaitRest() => recovery.Await(
             () => cluster.Unsettled() ?? clients.Unfinished()

@@ -8,6 +8,7 @@ using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Files;
 using Serf.Simulation.Rollouts;
 using Serf.Wire.Messages;
 
@@ -49,7 +50,7 @@ internal sealed class KeptWorkload : Workload
 
     public override void Begin(double pace = 1)
     {
-        Cluster.Repeat(pace * 0.6, Send);
+        Cluster.Repeat(pace * 0.4, Send);
         Cluster.Repeat(0.05, Replay);
         Cluster.Repeat(0.05, agent =>
         {
@@ -119,6 +120,8 @@ internal sealed class KeptWorkload : Workload
         }
     }
 
+    private SentFiles? DrawFiles() => Random.Below(2) == 0 ? new SentFiles(Random, 1 + Random.Below(9000)) : null;
+
     private AgentConnection Connect(SimAgent agent)
     {
         _openCount++;
@@ -136,10 +139,9 @@ internal sealed class KeptWorkload : Workload
         }
 
         SimAgent agent = connection.Agent;
-        KeptRelease release = earlier.Count > 0 && Random.Below(3) == 0
-            ? earlier[Random.Below(earlier.Count)]
-            : new(earlier.Count, Random.Below(2) == 0 ? new(Random, 1 + Random.Below(9000)) : null, 0, IsSigned, agent.Machine);
-        release = new(release.Version, release.Files, serial, IsSigned, agent.Machine);
+        KeptRelease? again = earlier.Count > 0 && Random.Below(3) == 0 ? earlier[Random.Below(earlier.Count)] : null;
+        KeptRelease release = new(
+            again?.Version ?? earlier.Count, again is null ? DrawFiles() : again.Files, serial, IsSigned, agent.Machine);
         earlier.Add(release);
         agent.Note($"rolls out {release}");
         Cluster.See("kept: serial ahead of the clock", serial > (ulong)agent.WallTime);
@@ -175,7 +177,7 @@ internal sealed class KeptWorkload : Workload
             {
                 Cluster.See("kept: rollout stopped");
             }
-            else if (Cluster.World.Chaos.IsOn && Random.Below(12) == 0)
+            else if (!_clients.IsCalm && Random.Below(12) == 0)
             {
                 Cluster.See("kept: client died before the record");
             }

@@ -14,12 +14,10 @@ namespace Serf.Simulation.Rollouts;
 
 /// <summary>
 /// One process of the command line: it does the steps of the production <see cref="RolloutPlanner"/> through an agent.
-/// It runs on another machine, so it outlives a reboot of that agent. During the chaos it dies at any step.
+/// It runs on another machine, so it outlives a reboot of that agent.
 /// </summary>
 internal sealed class RolloutClient : IRolloutReporter
 {
-    private const int DeathShare = 40;
-
     private readonly RolloutOptions _options;
     private readonly RolloutPart _part;
     private readonly Action<RolloutClient> _ended;
@@ -34,6 +32,9 @@ internal sealed class RolloutClient : IRolloutReporter
         _connection = new AgentConnection(agent, OnLost);
         _usesAgentClock = Cluster.Random.Below(2) == 0;
     }
+
+    /// <summary>The steps that it does before it dies.</summary>
+    public int StepsLeft { get; set; } = int.MaxValue;
 
     /// <summary>Null before the client knows the members.</summary>
     public RolloutPlanner? Planner { get; private set; }
@@ -108,7 +109,7 @@ internal sealed class RolloutClient : IRolloutReporter
             return;
         }
 
-        bool dies = Cluster.World.Chaos.IsOn && Cluster.Random.Below(DeathShare) == 0;
+        bool dies = StepsLeft-- == 0;
         if (!dies || (_step is SendStep or SpreadStep && Cluster.Random.Below(2) == 0))
         {
             Do(_step);

@@ -34,9 +34,9 @@ internal sealed class RolloutClients
     /// <summary>Draws the flags of a rollout, and how its version behaves.</summary>
     public SentRollout Draw(RolloutOptions options, bool isSigned)
     {
-        NodeReturn awaited = Random.Below(4) == 0 ? (NodeReturn)(1 + Random.Below(2)) : NodeReturn.None;
+        NodeReturn awaited = Random.Below(IsCalm ? 10 : 5) == 0 ? (NodeReturn)(1 + Random.Below(2)) : NodeReturn.None;
         string check = options.IsCommand && Random.Below(4) > 0 ? "check" : "";
-        TimeSpan timeout = TimeSpan.FromSeconds(IsCalm ? 60 : 4 + Random.Below(12));
+        TimeSpan timeout = TimeSpan.FromSeconds(IsCalm ? 60 : 3 + Random.Below(8));
         options = options with
         {
             BatchSize = new(1 + Random.Below(IsCalm ? 4 : 2)),
@@ -58,12 +58,15 @@ internal sealed class RolloutClients
     {
         RolloutPart part = _checker.Begin(rollout, agent.Machine);
         _open.Add(part);
-        new RolloutClient(agent, options, part, client =>
+        bool dies = !IsCalm && Random.Below(4) == 0;
+        new RolloutClient(agent, options, part, End) { StepsLeft = dies ? Random.Below(30) : int.MaxValue }.Begin();
+
+        void End(RolloutClient client)
         {
             _open.Remove(part);
             Examine(part, client);
             ended(client);
-        }).Begin();
+        }
     }
 
     /// <returns>Null, or what has not ended.</returns>

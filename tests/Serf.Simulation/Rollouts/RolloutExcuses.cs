@@ -9,11 +9,11 @@ internal static class RolloutExcuses
 
     /// <summary>It was only cut off or restarting, so it was out of service, or has kept its version.</summary>
     public static readonly Excuse ShortLivedNodeNotCounted = new(
-        nameof(ShortLivedNodeNotCounted), "docs/protocol/commands.md",
+        nameof(ShortLivedNodeNotCounted), "docs/protocol/rollouts.md",
         "is ephemeral, and vanishes in its batch before it reports anything", Clients, 0.005);
 
     /// <summary>A node has succeeded, begun a newer rollout, and then not answered the client's last question.</summary>
     public static readonly Excuse NewerRolloutUnseen = new(
-        nameof(NewerRolloutUnseen), "docs/protocol/commands.md",
-        "newer event with the same name to any of its nodes", Clients, 0.005);
+        nameof(NewerRolloutUnseen), "docs/protocol/rollouts.md",
+        "and then no longer answers, may begin a newer rollout unnoticed", Clients, 0.005);
 }

@@ -28,8 +28,8 @@ internal sealed class RolloutWorkload(SimCluster cluster, RolloutClients clients
 
     public override void Begin(double pace = 1)
     {
-        Cluster.Repeat(pace * 0.4, SendCommand);
-        Cluster.Repeat(pace * 0.4, SendEvent);
+        Cluster.Repeat(pace * 0.3, SendCommand);
+        Cluster.Repeat(pace * 0.3, SendEvent);
     }
 
     // A rollout restarts agents, which the last requests of the other workloads must not meet.

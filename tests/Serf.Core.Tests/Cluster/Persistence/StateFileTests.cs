@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Linq;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
@@ -21,7 +22,7 @@ public sealed class StateFileTests
     private readonly MemoryDirectory _folder = new();
     private readonly List<string> _lines = [];
 
-    public static TheoryData<string> Names => ["members", "kept", "removed", "votes", "signatures"];
+    public static TheoryData<string> Names => ["members", "kept", "removed", "votes", "signatures", "rollouts"];
 
     [Theory]
     [MemberData(nameof(Names))]
@@ -66,6 +67,7 @@ public sealed class StateFileTests
     [InlineData("members")]
     [InlineData("kept")]
     [InlineData("removed")]
+    [InlineData("rollouts")]
     public void A_replaced_file_that_is_cut_short_is_damaged_unless_it_has_lost_nothing(string name)
     {
         byte[] bytes = SampleOf(name);
@@ -192,6 +194,7 @@ public sealed class StateFileTests
         {
             "members" => new MemberFormat(),
             "kept" => KeptTable.Format,
+            "rollouts" => RecordTable.Format,
             "removed" => new KeyListFormat("serf-removed-keys-"),
             "votes" => new RecordFormat(version: 1, sizeMax: 1 << 20, ""),
             _ => new SignatureFormat(),

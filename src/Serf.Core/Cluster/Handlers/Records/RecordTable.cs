@@ -50,6 +50,10 @@ internal sealed class RecordTable
             {
                 table.Use(key).Run = run;
             }
+            else
+            {
+                table.HasUnrecordedPast = true;
+            }
         }
 
         table.HasUnrecordedPast |= fields.IsDamaged;
@@ -151,7 +155,13 @@ internal sealed class RecordTable
             return 0;
         }
 
-        return slot.Run.State == RecordState.Ok ? 1 : 2;
+        // The verdict of a run in progress is still to come.
+        return slot.Run.State switch
+        {
+            RecordState.Ok => 1,
+            RecordState.Failed => 2,
+            _ => 3,
+        };
     }
 
     private void DropOne()

@@ -1,0 +1,63 @@
+using System;
+using System.Buffers.Text;
+using System.Collections.Generic;
+using System.Text;
+using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Fuzz.Engine;
+using Serf.Primitives;
+using Serf.Rollouts;
+using Serf.Wire.Messages;
+
+namespace Serf.Fuzz.Targets;
+
+/// <summary>
+/// What rollouts read from others: the plan of a batch, as it travels and inside its base64, a node's answer with its
+/// record, and <c>-resume</c>. Each reader gets each input, and what it accepts can be written and read again.
+/// </summary>
+internal sealed class RolloutTarget : FuzzTarget
+{
+    private static readonly BatchPlan _plan = new(3, new HealthWait("true", NodeReturn.Reboot, TimeSpan.FromMinutes(1)));
+
+    public static UserEvent Batch => new(
+        7, new EventTarget([], Tags.Empty).ForBatch([], new(5, 9), _plan).AddTo(ByteString.FromText("deploy")), [1], false);
+
+    public override IEnumerable<byte[]> Seeds()
+    {
+        RunMark mark = RunMark.Of(Batch);
+        RunRecord record = new(mark, RecordState.Failed, "exit status 1") { Output = [1, 2], HasReturned = true };
+        yield return _plan.TagValue.Span.ToArray();
+        yield return Base64Url.DecodeFromUtf8(_plan.TagValue.Span[2..]);
+        yield return new RecordAnswer(record) { Accepted = mark, Seen = mark, Boot = "b", KeptSerial = 4 }.ToResult().Output;
+        yield return Encoding.ASCII.GetBytes(new ResumeState(5, 6, [new(0, 8)], [mark.Event]).ToString());
+    }
+
+    public override void Run(ReadOnlySpan<byte> input)
+    {
+        ReadPlan(ByteString.Copy(input));
+        ReadPlan(ByteString.FromText("^|" + Base64Url.EncodeToString(input)));
+
+        HandlerResult result = new RecordAnswer(Last: null).ToResult() with { Output = input.ToArray() };
+        if (RecordAnswer.In([result]) is { } answer)
+        {
+            RecordAnswer? again = RecordAnswer.In([answer.ToResult()]);
+            FuzzException.Check(again is not null && again.Last?.Mark == answer.Last?.Mark, "an answer changes");
+        }
+
+        if (ResumeState.Parse(Encoding.Latin1.GetString(input)) is { } state)
+        {
+            FuzzException.Check(state.Batches.Count > 0, "a state has no batch");
+            FuzzException.Check(ResumeState.Parse(state.ToString())?.ToString() == state.ToString(), "a state changes");
+        }
+    }
+
+    private static void ReadPlan(ByteString value)
+    {
+        if (BatchPlan.Parse(value) is { } plan)
+        {
+            FuzzException.Check(plan.TagValue == value, "a plan has two forms");
+            FuzzException.Check(plan.Health is not { } health || health.Timeout <= HealthWait.TimeoutMax, "a wait has no end");
+        }
+    }
+}

@@ -1,0 +1,102 @@
+using System;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
+using Serf.Core.Tests.Cluster.Persistence;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Core.Tests.Rollouts;
+
+/// <summary>The records of a node, and the body of their file. <see cref="StateFileTests"/> damage the file.</summary>
+public sealed class RecordTableTests
+{
+    private static readonly HealthWait _health = new("curl localhost", NodeReturn.Reboot, TimeSpan.FromMinutes(10));
+
+    private static byte[] Body => RecordTable.Format.Unwrap(Samples.Of(RecordTable.FileName, "1.20")).Body;
+
+    [Fact]
+    public void Gen()
+    {
+        RecordTable table = new() { Boot = "3f6c0c52-8d1e-4b7a-9c55-0a1b2c3d4e5f", HasUnrecordedPast = false };
+        table.Use(Text("notify")).Run = new RecordedRun { Event = new UserEvent(3, Text("notify"), [1], false), State = RecordState.Ok };
+        table.Use(Text("deploy")).Run = new RecordedRun { Event = Batch("deploy"), State = RecordState.Failed, Failure = "exit status 3", Output = [.. "no room\n"u8] };
+        EventTarget target = new EventTarget([], Tags.Empty).With(new RemoteCommand(60)).ForBatch([Text("web1")], new(11, 4), new(3, _health));
+        table.Use(RecordProbe.Commands).Run = new RecordedRun { Event = new UserEvent(12, target.AddTo(RemoteCommand.EventName), [.. "reboot"u8], false), State = RecordState.Unchecked, Deadline = 700_000, IsCutOff = true };
+        System.IO.File.WriteAllBytes("/tmp/wt/simplan/tests/Serf.Core.Tests/Cluster/Persistence/version1/rollouts-1.20", RecordTable.Format.Wrap(table.Encode()));
+    }
+
+    [Fact]
+    public void A_file_of_version_1_opens_whole()
+    {
+        RecordTable table = RecordTable.Decode(Body);
+        RunRecord failed = table.Find(Text("deploy"))!.Run.ToRecord();
+        RecordedRun command = table.Find(RecordProbe.For(RecordProbe.Commands))!.Run;
+
+        table.Verify();
+        Assert.Equal(("3f6c0c52-8d1e-4b7a-9c55-0a1b2c3d4e5f", false), (table.Boot, table.HasUnrecordedPast));
+        Assert.Equal(RecordState.Ok, table.Find(Text("notify"))!.Run.State);
+        Assert.Equal((RunMark.Of(Batch("deploy")), RecordState.Failed, "exit status 3"), (failed.Mark, failed.State, failed.Failure));
+        Assert.Equal("no room\n"u8, failed.Output);
+        Assert.Equal((RecordState.Unchecked, 700_000L, true), (command.State, command.Deadline, command.IsCutOff));
+        Assert.Equal(_health, command.Event!.Plan!.Health);
+        Assert.Equal(Body, table.Encode());
+    }
+
+    [Fact]
+    public void A_body_that_ends_within_a_record_keeps_the_earlier_ones_and_admits_the_loss()
+    {
+        RecordTable table = RecordTable.Decode(Body.AsSpan(..^1));
+
+        Assert.Equal([Text("notify"), Text("deploy")], table.Slots.Select(static slot => slot.Key));
+        Assert.True(table.HasUnrecordedPast);
+    }
+
+    [Fact]
+    public void An_unchecked_run_whose_event_was_altered_is_dropped_and_never_checked()
+    {
+        byte[] body = Body;
+        body[^1] ^= 1;
+
+        RecordTable table = RecordTable.Decode(body);
+
+        Assert.Null(table.Find(RecordProbe.Commands));
+        Assert.True(table.HasUnrecordedPast);
+    }
+
+    [Fact]
+    public void A_further_name_replaces_plain_events_and_then_successes_and_failures_before_runs_in_progress()
+    {
+        RecordTable table = new() { HasUnrecordedPast = false };
+        Add("running", RecordState.Running);
+        Add("failed", RecordState.Failed);
+        Add("used", RecordState.Ok);
+        Add("ok", RecordState.Ok);
+        table.Use(Text("plain")).Run = new RecordedRun { Event = new UserEvent(1, Text("plain"), null, false) };
+        _ = table.Use(Text("used"));
+        while (table.Slots.Count < RecordTable.SlotCountMax)
+        {
+            Add($"name{table.Slots.Count}", RecordState.Running);
+        }
+
+        Assert.False(table.HasUnrecordedPast);
+        foreach (string name in (string[])["plain", "ok", "used", "failed", "running"])
+        {
+            Assert.NotNull(table.Find(Text(name)));
+            Add($"after-{name}", RecordState.Running);
+            Assert.Null(table.Find(Text(name)));
+        }
+
+        table.Verify();
+        Assert.True(table.HasUnrecordedPast);
+
+        void Add(string name, RecordState state) =>
+            table.Use(Text(name)).Run = new RecordedRun { Event = Batch(name), State = state };
+    }
+
+    private static ByteString Text(string text) => ByteString.FromText(text);
+
+    private static UserEvent Batch(string name) =>
+        new(7, new EventTarget([], Tags.Empty).ForBatch([Text("web1")], new(5, 9)).AddTo(Text(name)), [2], false);
+}
