@@ -17,17 +17,6 @@ public sealed class RecordTableTests
     private static byte[] Body => RecordTable.Format.Unwrap(Samples.Of(RecordTable.FileName, "1.20")).Body;
 
     [Fact]
-    public void Gen()
-    {
-        RecordTable table = new() { Boot = "3f6c0c52-8d1e-4b7a-9c55-0a1b2c3d4e5f", HasUnrecordedPast = false };
-        table.Use(Text("notify")).Run = new RecordedRun { Event = new UserEvent(3, Text("notify"), [1], false), State = RecordState.Ok };
-        table.Use(Text("deploy")).Run = new RecordedRun { Event = Batch("deploy"), State = RecordState.Failed, Failure = "exit status 3", Output = [.. "no room\n"u8] };
-        EventTarget target = new EventTarget([], Tags.Empty).With(new RemoteCommand(60)).ForBatch([Text("web1")], new(11, 4), new(3, _health));
-        table.Use(RecordProbe.Commands).Run = new RecordedRun { Event = new UserEvent(12, target.AddTo(RemoteCommand.EventName), [.. "reboot"u8], false), State = RecordState.Unchecked, Deadline = 700_000, IsCutOff = true };
-        System.IO.File.WriteAllBytes("/tmp/wt/simplan/tests/Serf.Core.Tests/Cluster/Persistence/version1/rollouts-1.20", RecordTable.Format.Wrap(table.Encode()));
-    }
-
-    [Fact]
     public void A_file_of_version_1_opens_whole()
     {
         RecordTable table = RecordTable.Decode(Body);
