@@ -30,18 +30,27 @@ internal sealed record KeptRelease(int Version, SentFiles? Files, ulong Serial, 
 
     public static bool Selects(Tags tags) => tags[Tag.Key.Span] == Tag.Value;
 
-    public EventTarget TargetOf(KeepStep step)
+    /// <summary>The filter and the options that all batches have.</summary>
+    public EventTarget BatchTarget
     {
-        EventTarget target = EventTarget.Of([], [Tag]);
-        target = Files is null ? target : target.With(new EventFiles(Files.Id));
-        return target.With(new KeepMark(step, Serial));
+        get
+        {
+            EventTarget target = EventTarget.Of([], [Tag]);
+            target = Files is null ? target : target.With(new EventFiles(Files.Id));
+            return target.With(new KeepMark(KeepStep.Batch, Serial));
+        }
     }
+
+    /// <summary>The target of the record.</summary>
+    /// <param name="node">The only node that is to run it; empty for the record itself.</param>
+    public EventTarget TargetOf(ByteString node) =>
+        new(node.IsEmpty ? [] : [node], BatchTarget.With(new KeepMark(KeepStep.Record, Serial)).WireTags);
 
     /// <summary>The name of the record, without its target. Its signature has expired before a new node sees it.</summary>
     public ByteString RecordName(long wallTime)
     {
         ByteString name = ByteString.FromText(Name);
-        SignedContent content = new(SignedKind.Record, name, TargetOf(KeepStep.Record).Bytes, Payload);
+        SignedContent content = new(SignedKind.Record, name, TargetOf(default).Bytes, Payload);
         return IsSigned ? SimSigner.Sign(content, wallTime, TimeSpan.FromSeconds(1), SimSigner.Key).AddTo(name) : name;
     }
 

@@ -114,9 +114,8 @@ internal sealed class KeptWorkload : Workload
             && Cluster.AnyAgent() is { } victim)
         {
             Cluster.See("kept: record replayed");
-            EventTarget target = old.TargetOf(KeepStep.Record);
             ByteString name = old.RecordName(agent.WallTime);
-            agent.Send(new EventTarget([victim.Host.Name], target.WireTags).AddTo(name), old.Payload, false, (_, _) => { });
+            agent.Send(old.TargetOf(victim.Host.Name).AddTo(name), old.Payload, false, (_, _) => { });
         }
     }
 
@@ -165,7 +164,7 @@ internal sealed class KeptWorkload : Workload
             return;
         }
 
-        RolloutOptions options = new(_name, release.TargetOf(KeepStep.Batch), release.Payload, BatchSize: default)
+        RolloutOptions options = new(_name, release.BatchTarget, release.Payload, BatchSize: default)
         {
             Expectation = Expectation.All with { IsOfLiving = true },
             KeptExpectation = Random.Below(2) == 0 ? Expectation.All : null,
@@ -190,7 +189,7 @@ internal sealed class KeptWorkload : Workload
 
     private void SendRecord(SimAgent agent, KeptRelease release, EventOutcome batches)
     {
-        EventTarget target = release.TargetOf(KeepStep.Record);
+        EventTarget target = release.TargetOf(default);
         Dictionary<string, EventReport> reports = [];
         AgentConnection connection = Connect(agent);
         release.HasSucceeded = true;
