@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
@@ -23,6 +24,9 @@ internal sealed partial class SerfNode
             .. refused.ConvertAll(entry => StatusOf(entry, now) with { Serial = 0 }),
         ];
     }
+
+    /// <returns>False for a member that is known to have no handler for the name.</returns>
+    public bool MayHandle(MemberInfo member, ByteString name) => _workQueue.MayHandle(member.Name, name);
 
     private KeptStatus StatusOf(KeptEntry entry, Instant now)
     {

@@ -392,6 +392,9 @@ internal sealed partial class SerfNode
         TimeSpan? unknownLimit = null) =>
         _results.Watch(id, follows, retry, outputSizeMax, limit, sink, now, only, unknownLimit);
 
+    /// <inheritdoc cref="UserEventState.NewSince"/>
+    public ulong NewSince => _eventState.NewSince;
+
     /// <summary>A member waits for the results of some event, and wants <see cref="OnResultsChanged"/>.</summary>
     public bool AreRunsAwaited => _results.Responder.IsAwaited;
 

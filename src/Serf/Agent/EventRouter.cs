@@ -220,6 +220,10 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
     {
         _log.Write(LogLevel.Info, $"agent: Audit: {entry.Kind} {entry.Name}: {entry.Detail}");
         RecordEntry(entry);
+        if (OnceEnd.Of(entry) is { } end)
+        {
+            Link.Results.OnceEnds.Add(end);
+        }
     }
 
     /// <summary>Records a closing event in this node's history, and sends it to nobody.</summary>

@@ -250,7 +250,7 @@ public sealed class LivePageTests : BlackboxTest
         browser.AwaitText("#handlers", "deploy failed on db1");
         browser.AwaitText("#timeline", "deploy good\n✓ 1 ok");
         browser.AwaitText("#rows tr:first-child", "deploy: exit status 1");
-        Assert.Contains("db1: handler failed", browser.Names("#wall", "button"));
+        Assert.Contains("db1: needs attention", browser.Names("#wall", "button"));
 
         first.Run("event", "-coalesce=false", "deploy", "better");
         browser.AwaitText("#timeline", "deploy better\n✓ 3 ok");

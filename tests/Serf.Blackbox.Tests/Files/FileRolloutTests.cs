@@ -101,7 +101,7 @@ public sealed class FileRolloutTests : FileCluster
     }
 
     [Fact]
-    public void The_dashboard_shows_a_fetch_and_does_not_call_it_a_deploy()
+    public void The_dashboard_shows_a_fetch_and_joins_it_to_its_rollout()
     {
         Require.Browser();
         Agent ci = Node("ci", null, "-profile=wan");
@@ -115,7 +115,7 @@ public sealed class FileRolloutTests : FileCluster
         ci.Process.Send(Signal.Continue);
         AssertEnds(0, "1 of 1", ci.Cli("event", "-batch=1", Archive(), "deploy", "v2"));
 
-        browser.AwaitText("#timeline", "Files for deploy v2\n1 fetched");
+        browser.AwaitText("#timeline button", "Rollout deploy v2\n✓ 1 ok");
         browser.Click("#timeline button");
         browser.AwaitText("#event-facts", "Files: app.tar, 700 kB");
         Assert.Empty(browser.Surprises);

@@ -19,7 +19,7 @@ public sealed class ReadOnlyTokenTests
     private static readonly string[] _permitted =
     [
         "handshake", "auth", "members", "members-filtered", "stream", "stop", "stats", "get-coordinate", "handlers",
-        "runs", "history", "ready", "queues", "jobs", "kept",
+        "runs", "history", "ready", "queues", "jobs", "kept", "alarms",
     ];
 
     private static readonly Dictionary<string, RpcCommand> _commands = typeof(RpcCommands).GetFields()

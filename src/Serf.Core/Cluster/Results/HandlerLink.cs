@@ -164,6 +164,9 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
     void ILocalHandlers.FindRecord(EventId probe, Action<RecordAnswer?> found) => Ask<RecordAnswer?>(
         scheduler => scheduler.Records.Answer(probe) with { KeptSerial = scheduler.Kept.HighestSerial(probe) }, found);
 
+    void ILocalHandlers.SummarizeRecords(Action<List<RecordSummary>?> found) =>
+        Ask<List<RecordSummary>?>(static scheduler => scheduler.Records.Summarize(), found);
+
     void IRecordHost.OnSaving(EventId id) => _host.Post(_ => Results.OnRecordSaving(id), canWait: false);
 
     void IRecordHost.OnSaved(EventId id) => _host.Post(_ => Results.OnRecordSaved(id), canWait: false);

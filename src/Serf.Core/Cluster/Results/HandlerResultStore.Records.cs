@@ -12,6 +12,8 @@ internal sealed partial class HandlerResultStore
     // Runs that have ended, and whose records are on their way to the disk.
     private readonly List<EventId> _saving = [];
 
+    public OnceEnds OnceEnds { get; } = new();
+
     /// <inheritdoc cref="IRecordHost.OnSaving"/>
     public void OnRecordSaving(EventId id) => _saving.Add(id);
 
@@ -55,6 +57,14 @@ internal sealed partial class HandlerResultStore
     private void AnswerRecord(EventId probe, Action<EventReport> found) => handlers.FindRecord(probe, record =>
     {
         List<HandlerResult> results = record is null ? [] : [WithNewest(record, probe).ToResult()];
+        found(new EventReport(RunState.NotRun, results, IsDurable));
+    });
+
+    private void AnswerSummary(Action<EventReport> found) => handlers.SummarizeRecords(records =>
+    {
+        List<HandlerResult> results = records is null
+            ? []
+            : [new NodeSummary(records, OnceEnds.List(clock.WallTime), node.NewSince).ToResult()];
         found(new EventReport(RunState.NotRun, results, IsDurable));
     });
 

@@ -85,6 +85,12 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
     public void Probe(EventId probe, Action<EventReport> found)
     {
         NoteRequest();
+        if (probe == RecordProbe.Summary)
+        {
+            AnswerSummary(found);
+            return;
+        }
+
         if (RecordProbe.IsProbe(probe))
         {
             AnswerRecord(probe, found);

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
@@ -56,6 +57,9 @@ internal interface IClientAgent
 
     /// <inheritdoc cref="SerfNode.KeptStatuses"/>
     List<KeptStatus> Kept() => [];
+
+    /// <inheritdoc cref="AlarmSurvey.Ask"/>
+    void FindAlarms(Action<AlarmReport> found) => found(new([], []));
 
     /// <inheritdoc cref="FileExchange.ManifestOf"/>
     FileManifest? ManifestOf(ByteString id) => null;

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Health;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -89,6 +90,11 @@ internal sealed partial class RpcSession
             RpcCommands.Kept,
             static session => session.Reply("", new KeptReply(
                 session._agent.Kept().ConvertAll(static one => new RpcKept(one)), session._agent.IsFetchingKept))
+        },
+        {
+            RpcCommands.Alarms,
+            static session => session._agent.FindAlarms(
+                session.Begin<AlarmReport>(report => session.Reply("", AlarmsReply.Of(report))))
         },
         { RpcCommands.Queues, static session => session.ListQueues() },
         { RpcCommands.Jobs, static (session, request) => session.ListJobs(request) },

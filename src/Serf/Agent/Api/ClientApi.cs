@@ -10,6 +10,7 @@ using Serf.Agent.State;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Keys;
@@ -41,6 +42,7 @@ internal sealed class ClientApi(
     private readonly SerfNode _node = router.Node;
     private readonly bool _hasStore = options.Get(Settings.EventStore).Length > 0;
     private readonly Dictionary<RpcSession, LogFollower> _logFollowers = [];
+    private readonly AlarmSurvey _alarms = new(router.Node, router);
 
     private long Now => router.WallTime;
 
@@ -229,6 +231,8 @@ internal sealed class ClientApi(
     IReadOnlyList<MemberInfo> IClientAgent.MembersOfCluster() => _node.MembersOfCluster(MonotonicClock.Now);
 
     List<KeptStatus> IClientAgent.Kept() => _node.KeptStatuses(MonotonicClock.Now);
+
+    void IClientAgent.FindAlarms(Action<AlarmReport> found) => _alarms.Ask(found);
 
     IReadOnlyList<MemberInfo> IClientAgent.PrunedMembers() => _node.PrunedMembers();
 

@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using System.Threading;
 using Serf.Agent.Invites;
 using Serf.Cluster;
+using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Results;
@@ -334,6 +335,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public string ResetVoters() => Read<VotersReply>(Call(RpcCommands.ResetVoters)).Voters;
 
     public ReloadReply Reload() => Read<ReloadReply>(Call(RpcCommands.Reload));
+
+    public AlarmReport Alarms() => Read<AlarmsReply>(Call(RpcCommands.Alarms)).ToReport();
 
     public HandlerList Handlers() => Read<HandlerList>(Call(RpcCommands.Handlers));
 

@@ -29,15 +29,16 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
     private TopEvents? _last;
     private bool _hasHandlers;
     private bool _hasQueues;
+    private bool _hasAlarms;
 
     public override string Help => $$"""
         Usage: serf top [options]
 
-          Shows a live overview of the cluster: members that failed or left (with the
-          time and reason), user events per second, work queues, event handlers and
-          their backlog, recent events (except jobs) with their results, and live
-          members. In a terminal, the display refreshes every second. In a pipe or
-          file, the command prints the overview once.
+          Shows a live overview of the cluster. The first line is red if a member is
+          missing or unhealthy, a rollout or a job of serf once has failed, or a node
+          has the wrong version. Below are the reasons, recent events with their
+          results, work queues, handlers and members. In a terminal, the display
+          refreshes every second. In a pipe or file, it is printed once.
 
           Scroll with the arrow keys, Page Up, Page Down, Home and End. Press / to
           filter, Esc to clear the filter, and q or Ctrl-C to quit. To turn colours off,
@@ -54,9 +55,9 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf top
 
-          Check in a script that all members are alive:
+          Check in a script that all is well:
 
-          $ serf top -format=json | jq -e '.gone == [] and .not_ready == null'
+          $ serf top -format=json | jq -e .ok
         """;
 
     protected override int Run(CliContext context)
@@ -86,7 +87,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
     private RpcClient Connect(CliContext context)
     {
         const string Prefix = "Error reading cluster state: ";
-        (_hasHandlers, _hasQueues) = (false, false);
+        (_hasHandlers, _hasQueues, _hasAlarms) = (false, false, false);
         RpcClient probe = Connect(context, Prefix, PollTimeout);
         try
         {
@@ -94,6 +95,8 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             _hasHandlers = true;
             _ = probe.Queues();
             _hasQueues = true;
+            _ = probe.Alarms();
+            _hasAlarms = true;
             return probe;
         }
         catch (RpcClientException exception)
@@ -105,7 +108,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             }
         }
 
-        // HashiCorp Serf knows neither command, and an earlier release only the first.
+        // HashiCorp Serf knows none of these commands, and an earlier release only the first ones.
         return Connect(context, Prefix, PollTimeout);
     }
 
@@ -148,13 +151,19 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             ClockErrors = Section(RpcNames.ClockErrors),
             DiskErrors = Section(RpcNames.DiskErrors),
             Queues = _hasQueues ? client.Queues() : default,
+            Alarms = _hasAlarms ? client.Alarms() : null,
         };
     }
 
     private static string Json(TopState state)
     {
         JsonWriter json = new(isIndented: true);
-        json.BeginObject().Text("node"u8, state.Node);
+        json.BeginObject().Text("node"u8, state.Node).Key("ok"u8).Bool(state.IsOk);
+        if (state.Alarms is { } alarms)
+        {
+            AlarmJson.AddFields(json, alarms);
+        }
+
         if (state.NotReadyReason is { } notReadyReason)
         {
             json.Text("not_ready"u8, notReadyReason);

@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Handlers;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.WorkQueue;
@@ -20,6 +22,9 @@ internal sealed record TopEvent(HistoryEntry Entry, string Result = "-", Colour 
 
     /// <summary>The interval between the last two polls.</summary>
     public long Pause { get; init; }
+
+    /// <summary>The last reports for the event, or for each batch of its rollout, the oldest first.</summary>
+    public OrderedDictionary<EventId, Dictionary<string, EventReport>> Reports { get; init; } = [];
 }
 
 /// <summary>Keeps the last user events and their results for <c>serf top</c>, over one connection.</summary>
@@ -116,7 +121,8 @@ internal sealed class TopEvents(RpcClient client)
                 other = report.State == RunState.Queued ? "queued" : "no result";
             }
 
-            if (failure.Length == 0 && report.LastResults.Find(static run => !run.IsSuccess) is { } failed)
+            if (failure.Length == 0 && !report.IsUnchecked
+                && report.LastResults.Find(static run => !run.IsSuccess) is { } failed)
             {
                 string line = ByteText.FromBytes(HandlerText.LastLine(failed.Output));
                 failure = $"; {node}: {failed.Failure}{(line.Length > 0 ? ": " : "")}{line}";
@@ -142,21 +148,41 @@ internal sealed class TopEvents(RpcClient client)
         return new TopEvent(entry, string.Join(", ", parts) + failure, colour);
     }
 
+    private static bool IsOpen(EventReport report) => report.IsCounted && !report.IsSuccess;
+
+    private static bool IsSameRow(HistoryEntry one, HistoryEntry other) =>
+        one.Id == other.Id || (one.Rollout != default && one.Rollout == other.Rollout);
+
     private void ReadNew(Dictionary<string, bool> isQueue)
     {
         long newestAt = _floor;
+        List<HistoryEntry> batches = [];
         List<HistoryEntry> found = LastEvents.Read(client, CountMax, _floor, (entry, earlier) =>
         {
             newestAt = entry.At;
             earlier.RemoveAll(other => other.Name == entry.Name && isQueue.ContainsKey(entry.Name));
+            if (entry.Rollout != default)
+            {
+                batches.Add(entry);
+                earlier.RemoveAll(other => IsSameRow(other, entry));
+            }
+
             return !isQueue.GetValueOrDefault(entry.Name);
         });
         _floor = newestAt;
-        found.RemoveAll(entry => _events.Exists(known => known.Entry.Id == entry.Id));
+        found.RemoveAll(entry => _events.Exists(known => IsSameRow(known.Entry, entry)));
         _events.RemoveAll(known =>
             isQueue.ContainsKey(known.Entry.Name) && found.Exists(entry => entry.Name == known.Entry.Name));
         _events.InsertRange(0, found.ConvertAll(static entry => new TopEvent(entry)));
         _events.RemoveRange(Math.Min(CountMax, _events.Count), Math.Max(_events.Count - CountMax, 0));
+        foreach (HistoryEntry batch in batches.OrderBy(static batch => batch.Id.Time))
+        {
+            int index = _events.FindIndex(known => IsSameRow(known.Entry, batch));
+            if (index >= 0 && _events[index].Reports.TryAdd(batch.Id, []))
+            {
+                _events[index] = _events[index] with { DueAt = 0, Pause = 0 };
+            }
+        }
     }
 
     // Each poll goes to all members, so back off. Never stop: a failed run may be retried at any time.
@@ -166,19 +192,18 @@ internal sealed class TopEvents(RpcClient client)
         try
         {
             SortedDictionary<string, EventReport> reports = new(StringComparer.Ordinal);
-            client.Call(RpcCommands.Runs, new FollowRunsRequest(
-                known.Entry.Id.ToString(), Follow: false, Retry: false, Second * 1_000_000 / 2,
-                Limits.RunBurstOutputSizeMax));
-            client.Follow<RunsRecord>(record =>
+            known.Reports.TryAdd(known.Entry.Id, []);
+            foreach ((EventId id, Dictionary<string, EventReport> ofEvent) in known.Reports)
             {
-                EventReport? report = record.ToReport();
-                if (report is not null)
+                // A batch that has succeeded stays so.
+                if (known.Entry.Rollout == default || ofEvent.Count == 0 || ofEvent.Values.Any(IsOpen))
                 {
-                    reports[record.Node.ToString()] = report;
+                    Read(id, ofEvent);
                 }
 
-                return report is not null;
-            });
+                ofEvent.ToList().ForEach(pair => reports[pair.Key] = pair.Value);
+            }
+
             next = Judge(known.Entry, reports);
         }
         catch (RpcClientException exception) when (!exception.IsAway)
@@ -188,5 +213,22 @@ internal sealed class TopEvents(RpcClient client)
 
         long pause = Math.Clamp(known.Pause * 3 / 2, Second / 2, DelayMax);
         return next with { Pause = pause, DueAt = Environment.TickCount64 + pause };
+    }
+
+    private void Read(EventId id, Dictionary<string, EventReport> reports)
+    {
+        client.Call(RpcCommands.Runs, new FollowRunsRequest(
+            id.ToString(), Follow: false, Retry: false, Second * 1_000_000 / 2, Limits.RunBurstOutputSizeMax));
+        reports.Clear();
+        client.Follow<RunsRecord>(record =>
+        {
+            EventReport? report = record.ToReport();
+            if (report is not null)
+            {
+                reports[record.Node.ToString()] = report;
+            }
+
+            return report is not null;
+        });
     }
 }

@@ -5,6 +5,7 @@ using System.Text;
 using Serf.Agent.Results;
 using Serf.Cli.Formatting;
 using Serf.Cli.Queues;
+using Serf.Cluster.Health;
 using Serf.Cluster.Members;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -39,6 +40,16 @@ internal sealed record TopState(
 
     /// <summary>The work queues; the default if the agent does not report them.</summary>
     public QueueList Queues { get; init; }
+
+    /// <summary>Null if the agent does not report them.</summary>
+    public AlarmReport? Alarms { get; init; }
+
+    /// <summary>Something needs attention.</summary>
+    public bool IsBad => NotReadyReason is not null || MissingVoters is not null || ClockErrors.Count > 0
+        || DiskErrors.Count > 0 || Alarms is { Alarms.Count: > 0 } || Gone.Exists(static member => member.IsExpected);
+
+    /// <summary>Nothing needs attention, and no member has kept silent about that.</summary>
+    public bool IsOk => !IsBad && Alarms is not { Unanswered.Count: > 0 };
 
     public long WaitingCount
     {
@@ -93,12 +104,10 @@ internal static class TopLayout
         TopState state, long now, string filter = "", int fieldWidth = int.MaxValue)
     {
         List<RpcMember> gone = state.Gone;
-        bool isBad = state.NotReadyReason is not null || state.MissingVoters is not null
-            || state.ClockErrors.Count > 0 || state.DiskErrors.Count > 0
-            || gone.Exists(static member => member.IsExpected);
         string summary = $"{VisibleText.Of(state.Node)}: {Summary(state)}{JobSummary(state.Queues)}";
-        List<ScreenRow> rows = [new(summary, isBad ? Colour.Bad : Colour.Good)];
+        List<ScreenRow> rows = [new(summary, ColourOf(state))];
         Table table = new(rows, filter, fieldWidth);
+        AddAlarms(table, state.Alarms ?? new([], []));
         if (state.NotReadyReason is not (null or RpcNames.Leaving))
         {
             table.Add(Colour.Bad, state.NotReadyReason);
@@ -167,6 +176,36 @@ internal static class TopLayout
         return since == 0 ? "-" : $"{count}{unit}";
     }
 
+    private static Colour ColourOf(TopState state)
+    {
+        if (state.IsBad)
+        {
+            return Colour.Bad;
+        }
+
+        return state.IsOk ? Colour.Good : Colour.Warning;
+    }
+
+    // The reason has a row of its own, because the end of a long row is cut off.
+    private static void AddAlarms(Table table, AlarmReport report)
+    {
+        foreach (Alarm alarm in report.Alarms)
+        {
+            table.Add(Colour.Bad, alarm.Text);
+            if (alarm.Reason.Length > 0)
+            {
+                table.Add(Colour.None, "- " + alarm.Reason);
+            }
+        }
+
+        if (report.Unanswered.Count > 0)
+        {
+            table.Add(Colour.Warning, $"No answer from {NameList.Of(report.Unanswered)}, so alarms may be missing");
+        }
+
+        table.End("ALARMS");
+    }
+
     private static void AddFaults(Table table, Tags faults)
     {
         foreach ((ByteString member, ByteString text) in faults.Entries)
@@ -222,6 +261,11 @@ internal static class TopLayout
         {
             text.Append(text.Length == 0 ? "" : ", ");
             text.Append(CultureInfo.InvariantCulture, $"{count} {status}");
+        }
+
+        if (state.Alarms?.Alarms.Count is > 0 and int alarmCount)
+        {
+            text.Append(CultureInfo.InvariantCulture, $", {alarmCount} {(alarmCount == 1 ? "alarm" : "alarms")}");
         }
 
         if (state.EventRate is { } rate)

@@ -16,6 +16,9 @@ internal static class RecordProbe
     /// <summary>Stands for the name in the record of commands. No event's name has a target's separator.</summary>
     public static ByteString Commands { get; } = ByteString.Copy(EventTarget.Separator);
 
+    /// <summary>Asks for a summary of all records instead. No event has the name that it stands for.</summary>
+    public static EventId Summary { get; } = For(new ByteString([.. EventTarget.Separator, (byte)'*']));
+
     /// <param name="key">The name of an event, or <see cref="Commands"/>.</param>
     public static EventId For(ByteString key) =>
         new(0, (Prefix << KeyBits) | (EventId.Of(0, key.Span, default).Hash >> (64 - KeyBits)));

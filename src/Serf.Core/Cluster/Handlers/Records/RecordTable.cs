@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -18,7 +19,7 @@ internal sealed class RecordTable
     private readonly List<Slot> _slots = [];
     private long _useCount;
 
-    // A name and an unchecked event have at most 9 kB each.
+    // A name and a batch have at most 9 kB each.
     public static FileFormat Format { get; } = new ChecksumFormat(
         version: 1, sizeMax: SlotCountMax * 32 * 1024, "The node has forgotten which rollouts it has run");
 
@@ -81,6 +82,10 @@ internal sealed class RecordTable
 
     public Slot? Find(EventId probe) => _slots.Find(slot => RecordProbe.For(slot.Key) == probe);
 
+    /// <summary>The slots that have a run: unfinished and failed batches first, and plain events last.</summary>
+    public IEnumerable<Slot> ByWorth() =>
+        _slots.Where(static slot => slot.Run.Exists).OrderByDescending(static slot => (WorthOf(slot), slot.UsedAt));
+
     /// <summary>Finds or makes the place of a name.</summary>
     public Slot Use(ByteString key)
     {
@@ -124,9 +129,11 @@ internal sealed class RecordTable
         long deadline = (long)fields.Number(long.MaxValue / 2);
         ByteString wireName = ByteString.Copy(fields.Text());
         byte[] payload = fields.Text().ToArray();
+        UserEvent? batch = wireName.IsEmpty ? null : new(record.Mark.Event.Time, wireName, payload, coalesce: false);
         return new RecordedRun
         {
-            Event = wireName.IsEmpty ? null : new UserEvent(record.Mark.Event.Time, wireName, payload, coalesce: false),
+            Event = record.State == RecordState.Unchecked ? batch : null,
+            EarlierBatch = batch,
             KnownMark = record.Mark,
             State = record.State,
             Failure = record.State == RecordState.Ok || record.Failure.Length == 0 ? null : record.Failure,
@@ -141,10 +148,9 @@ internal sealed class RecordTable
     private static void WriteRun(RecordedRun run, ByteBuffer output)
     {
         run.ToRecord().Write(output);
-        UserEvent? awaited = run.State == RecordState.Unchecked ? run.Event : null;
-        Varint.Write(awaited is null ? 0 : (ulong)run.Deadline, output);
-        Varint.WriteText((awaited?.WireName ?? default).Span, output);
-        Varint.WriteText(awaited?.Payload, output);
+        Varint.Write(run.State == RecordState.Unchecked ? (ulong)run.Deadline : 0, output);
+        Varint.WriteText((run.Batch?.WireName ?? default).Span, output);
+        Varint.WriteText(run.Batch?.Payload, output);
     }
 
     // Events with ever new names must not push out the records of rollouts.

@@ -9,6 +9,9 @@ internal struct RecordedRun
     /// <summary>Null if an earlier agent has recorded the run, and no check needs the event.</summary>
     public UserEvent? Event { get; init; }
 
+    /// <summary>The batch that an earlier agent has recorded; null for none. It only describes the run.</summary>
+    public UserEvent? EarlierBatch { get; init; }
+
     /// <summary>Null until <see cref="Mark"/> is read.</summary>
     public RunMark? KnownMark { get; set; }
 
@@ -32,6 +35,12 @@ internal struct RecordedRun
 
     /// <summary>The end of the wait for the return and the check, by the machine's monotonic clock.</summary>
     public long Deadline { get; set; }
+
+    /// <summary>When the run and its check ended, by that clock; null if an earlier agent has seen that.</summary>
+    public long? EndedAt { get; set; }
+
+    /// <summary>Null unless the event is a batch.</summary>
+    public readonly UserEvent? Batch => IsOfBatch ? Event ?? EarlierBatch : null;
 
     public readonly bool Exists => Event is not null || KnownMark is not null;
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
@@ -15,6 +16,12 @@ namespace Serf.Cluster.Handlers.Records;
 internal sealed class RunRecorder(
     IHandlerObserver observer, IHandlerHost host, CommandRunner commands, ICommandHost? processes)
 {
+    /// <summary>A rollout that begins no batch for this long after a success counts as stopped.</summary>
+    public const long RecentMilliseconds = 60_000;
+
+    // The summary of a node with many names should still fit into a packet.
+    private const int PlainSummaryCountMax = 8;
+
     // Plain events may come by the thousand each second, so their records are written only this often.
     private const long LazySaveMilliseconds = 10_000;
 
@@ -55,6 +62,13 @@ internal sealed class RunRecorder(
             HasUnrecordedPast = _table.HasUnrecordedPast && _file is not null,
             IsDurable = _file is not null,
         };
+
+    /// <returns>The most important first.</returns>
+    public List<RecordSummary> Summarize() =>
+    [
+        .. _table.ByWorth().Where(static (slot, index) => slot.Run.IsOfBatch || index < PlainSummaryCountMax)
+            .Select(slot => RecordSummary.Of(slot.Key, slot.Run, IsRecent(slot.Run))),
+    ];
 
     /// <returns>Null if the program may run. A batch must not undo something newer.</returns>
     public RunOutcome? Check(UserEvent userEvent)
@@ -186,6 +200,13 @@ internal sealed class RunRecorder(
         }
     }
 
+    private bool IsRecent(RecordedRun run) => run.State switch
+    {
+        RecordState.Ok => host.Now - run.EndedAt < RecentMilliseconds,
+        RecordState.Failed => false,
+        _ => true,
+    };
+
     /// <returns>Null if the event does not become the record.</returns>
     private RecordTable.Slot? Take(UserEvent userEvent)
     {
@@ -235,6 +256,7 @@ internal sealed class RunRecorder(
         if (run.Failure is not null || userEvent.Plan?.Health is not { } health || _node is null)
         {
             run.State = run.Failure is null ? RecordState.Ok : RecordState.Failed;
+            run.EndedAt = host.Now;
             SaveSoon(isUrgent: userEvent.Rollout != default);
             return;
         }
@@ -280,6 +302,7 @@ internal sealed class RunRecorder(
     private void OnChecked(HealthCheck check)
     {
         _checks.Remove(check);
+        check.Slot.Run.EndedAt = host.Now;
         RecordedRun run = check.Slot.Run;
         observer.Report(
             run.Failure is null ? LogLevel.Info : LogLevel.Warn,

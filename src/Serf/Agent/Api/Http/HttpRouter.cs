@@ -135,6 +135,7 @@ internal sealed class HttpRouter(
             new("GET /v1/events/*", HttpRight.Read, request => events.FollowRuns(request, isRetry: false)),
             new("GET /v1/history", HttpRight.Read, request => HistoryFeed.Begin(request, agent, feeds)),
             new("GET /v1/info", HttpRight.Read, control.Info),
+            new("GET /v1/alarms", HttpRight.Read, control.ListAlarms),
             new("GET /v1/handlers", HttpRight.Read, control.ListHandlers),
             new("GET /v1/kept", HttpRight.Read, request =>
                 request.Parameters.Rest() ?? request.Reply(KeptJson.Write(new(), agent.Kept()))),

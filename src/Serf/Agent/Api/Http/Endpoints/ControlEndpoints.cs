@@ -25,6 +25,19 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
             new JsonWriter(),
             ReportJson.Sections(agent.Stats(), new RpcMembers(agent.Members(), isDetailed: true))));
 
+    public HttpError? ListAlarms(HttpRequest request)
+    {
+        if (request.Parameters.Rest() is { } error)
+        {
+            return error;
+        }
+
+        request.Hold();
+        agent.FindAlarms(report =>
+            request.Reply(AlarmJson.AddFields(new JsonWriter().BeginObject(), report).EndObject()));
+        return null;
+    }
+
     public HttpError? ListHandlers(HttpRequest request) => request.Parameters.Rest()
         ?? request.Reply(ReportJson.Handlers(new JsonWriter(), agent.Handlers().Handlers));
 

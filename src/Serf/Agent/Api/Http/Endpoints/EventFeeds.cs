@@ -216,6 +216,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         WorkerLine.WriteSigner(Gate is null ? null : EventDispatcher.Review(Gate, userEvent, now), _json);
         EventKinds.WriteFiles(userEvent, _json);
+        EventKinds.WriteRollout(userEvent, _json);
         if (userEvent.Target is { } target)
         {
             _json.Text("target"u8, target.ToString());

@@ -62,6 +62,24 @@ internal static class EventKinds
         }
     }
 
+    public static void WriteRollout(UserEvent userEvent, JsonWriter json)
+    {
+        if (userEvent.Rollout != default)
+        {
+            json.Text("rollout"u8, userEvent.Rollout.ToString());
+        }
+
+        if (userEvent.Plan is { } plan)
+        {
+            json.Number("rollout_nodes"u8, plan.NodeCount);
+        }
+
+        if (userEvent.Plan?.Health is { Check.Length: > 0 } health)
+        {
+            json.Text("check"u8, health.Check);
+        }
+    }
+
     public static void WriteFiles(UserEvent userEvent, JsonWriter json)
     {
         if (userEvent.Files is { } files)

@@ -1,0 +1,21 @@
+using System.Collections.Generic;
+
+namespace Serf.Cluster.Health;
+
+/// <summary>Something that is broken until somebody repairs it (<c>docs/protocol/alarms.md</c>).</summary>
+/// <param name="Kind">One of the constants.</param>
+/// <param name="Name">Of the event or the job; empty for a command.</param>
+/// <param name="Text">What has happened, and where.</param>
+/// <param name="Reason">Why; may be empty.</param>
+/// <param name="Nodes">Those that need attention, ordered by name; empty if they are not known.</param>
+/// <param name="Id">A batch of the rollout; empty for none.</param>
+internal sealed record Alarm(string Kind, string Name, string Text, string Reason, List<string> Nodes, string Id = "")
+{
+    public const string Rollout = "rollout";
+    public const string Version = "version";
+    public const string Once = "once";
+}
+
+/// <summary>The alarms of a cluster.</summary>
+/// <param name="Unanswered">Live members that have not answered, and may have more.</param>
+internal sealed record AlarmReport(List<Alarm> Alarms, List<string> Unanswered);

@@ -1,0 +1,198 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Health;
+
+/// <summary>Decides from the nodes' summaries what is broken (<c>docs/protocol/alarms.md#rules</c>).</summary>
+/// <param name="members">Whatever their status.</param>
+/// <param name="summaries">By the names of the live members that have answered.</param>
+/// <param name="mayHandle">False for a member that is known to have no handler for the name.</param>
+/// <param name="now">Milliseconds since 1970.</param>
+internal sealed class AlarmRules(
+    List<MemberInfo> members, SortedDictionary<string, NodeSummary> summaries, List<KeptStatus> kept,
+    Func<MemberInfo, ByteString, bool> mayHandle, long now)
+{
+    private const int NameCountMax = 3;
+
+    private readonly ILookup<ByteString, Run> _runs = summaries
+        .SelectMany(static pair => pair.Value.Records.Select(record => new Run(pair.Key, record)))
+        .ToLookup(static run => run.Record.Key, ByteString.Comparer);
+
+    /// <returns>Failures come before their consequences.</returns>
+    public List<Alarm> Apply() =>
+    [
+        .. _runs.SelectMany(runs => FailedRollouts([.. runs])),
+        .. _runs.Select(runs => StoppedRollout([.. runs])).OfType<Alarm>(),
+        .. kept.Select(WrongVersions).OfType<Alarm>(),
+        .. FailedJobs(),
+    ];
+
+    private static string NamesOf(List<string> nodes) => NameList.Of(nodes, NameCountMax);
+
+    private static string NameOf(RecordSummary record) => record.Key == RecordProbe.Commands ? "" : $"{record.Key}";
+
+    private static string TitleOf(RecordSummary record) => record.Key == RecordProbe.Commands
+        ? $"Rollout of '{record.Label}'"
+        : $"Rollout of {record.Key} {record.Label}".TrimEnd();
+
+    private static string Describe(KeptNode node) => node.State switch
+    {
+        KeptNode.Failed => "the last run has failed",
+        KeptNode.Unsupported => "needs release 1.19",
+        KeptNode.Pending => "no version",
+        _ => "version " + node.Version,
+    };
+
+    private IEnumerable<Alarm> FailedRollouts(List<Run> runs)
+    {
+        IEnumerable<Run> failed = runs.Where(run => IsFailedBatch(run.Record));
+        foreach (IGrouping<EventId, Run> rollout in failed.GroupBy(static run => run.Record.Mark.Rollout))
+        {
+            List<string> nodes = [.. rollout.Select(static run => run.Node)];
+            RecordSummary record = rollout.GroupBy(static run => run.Record.Failure)
+                .MaxBy(static same => same.Count())!.First().Record;
+            yield return new Alarm(
+                Alarm.Rollout, NameOf(record), $"{TitleOf(record)} failed on {NamesOf(nodes)}", record.Failure, nodes,
+                record.Mark.Event.ToString());
+        }
+    }
+
+    private bool IsFailedBatch(RecordSummary record)
+    {
+        if (record.State != RecordState.Failed || record.Mark.Rollout == default)
+        {
+            return false;
+        }
+
+        return record.Mark.Origin != RunOrigin.Kept || !kept.Exists(one => one.Name == record.Key && one.IsDeleted);
+    }
+
+    /// <returns>Null unless the newest run of the name is of a rollout that has left nodes behind.</returns>
+    private Alarm? StoppedRollout(List<Run> runs)
+    {
+        RecordSummary newest = runs.Select(static run => run.Record).MaxBy(
+            static record => (record.Mark.Order.Time, record.Mark.Order.Hash, record.Mark.Event.Time))!;
+
+        // The tags of a kept name tell more.
+        if (newest.Mark.Rollout == default || newest.Mark.Origin != RunOrigin.Sent)
+        {
+            return null;
+        }
+
+        List<Run> reached = runs.FindAll(run => run.Record.Mark.Rollout == newest.Mark.Rollout);
+        if (reached.Exists(static run => run.Record.IsRecent) || reached.Count >= newest.NodeCount)
+        {
+            return null;
+        }
+
+        List<MemberInfo> selected = SelectedBy(newest);
+
+        // A member without an answer may have had its batch.
+        int unknownCount = selected.Count(member => !summaries.ContainsKey($"{member.Name}"));
+        if (reached.Count + unknownCount >= newest.NodeCount)
+        {
+            return null;
+        }
+
+        // An earlier part of a resumed rollout has sent the same content.
+        HashSet<string> current =
+            [.. runs.Where(run => run.Record.Mark.Content == newest.Mark.Content).Select(static run => run.Node)];
+        List<string> behind = selected.ConvertAll(static member => $"{member.Name}").FindAll(name =>
+            !current.Contains(name) && summaries.GetValueOrDefault(name)?.NewSince <= newest.Mark.Rollout.Time);
+        if (behind.Count == 0)
+        {
+            return null;
+        }
+
+        // The batches of a rollout for named nodes do not tell which others were meant.
+        bool areKnown = reached.Count + behind.Count <= newest.NodeCount;
+        return new Alarm(
+            Alarm.Version, NameOf(newest),
+            $"{TitleOf(newest)} has reached only {reached.Count} of {newest.NodeCount} nodes",
+            areKnown ? "left behind: " + NamesOf(behind) : "", areKnown ? behind : [], newest.Mark.Event.ToString());
+    }
+
+    private List<MemberInfo> SelectedBy(RecordSummary record)
+    {
+        EventTarget? target = record.Filters.Span.StartsWith(EventTarget.Separator)
+            ? EventTarget.In(record.Filters)
+            : null;
+        return members.FindAll(member => !EmbeddedTag.IsIn(member.Tags)
+            && target?.Selects(member.Name, member.Tags) != false
+            && (record.Key == RecordProbe.Commands || mayHandle(member, record.Key)));
+    }
+
+    /// <returns>Null if all live nodes have the kept version, or may be about to get it.</returns>
+    private Alarm? WrongVersions(KeptStatus status)
+    {
+        List<Run> runs = [.. _runs[status.Name]];
+        if (status.IsUnfinished && runs.Exists(static run => run.Record.IsRecent))
+        {
+            return null;
+        }
+
+        List<KeptNode> wrong = status.Nodes.FindAll(node => HasWrongVersion(node, runs));
+        if (wrong.Count == 0)
+        {
+            return null;
+        }
+
+        List<string> nodes = wrong.ConvertAll(static node => node.Name);
+        string text = status.Record is { } record
+            ? $"{status.Name} {KeptEntry.LabelOf(record)} is missing on {NamesOf(nodes)}"
+            : $"The first rollout of {status.Name} has not finished";
+        IEnumerable<string> reasons = wrong.GroupBy(Describe, static node => node.Name)
+            .Take(NameCountMax).Select(static same => $"{NamesOf([.. same])}: {same.Key}");
+        return new Alarm(Alarm.Version, $"{status.Name}", text, string.Join("; ", reasons), nodes);
+    }
+
+    private bool HasWrongVersion(KeptNode node, List<Run> runs)
+    {
+        if (node.State is KeptNode.Current or KeptNode.Down)
+        {
+            return false;
+        }
+
+        RecordSummary? record = runs.Find(run => run.Node == node.Name)?.Record;
+
+        // Its tag is about to change.
+        if (record is { IsRecent: true })
+        {
+            return false;
+        }
+
+        // That has an alarm of its own.
+        if (record is not null && IsFailedBatch(record))
+        {
+            return false;
+        }
+
+        // A node that has just joined or returned is catching up.
+        long since = members.Find(member => $"{member.Name}" == node.Name)?.Since ?? 0;
+        return node.State == KeptNode.Failed || now - since > RunRecorder.RecentMilliseconds;
+    }
+
+    private IEnumerable<Alarm> FailedJobs()
+    {
+        IEnumerable<OnceEnd> ends = summaries.Values.SelectMany(static summary => summary.OnceEnds);
+        foreach (IGrouping<string, OnceEnd> job in ends.GroupBy(static end => end.Name))
+        {
+            OnceEnd last = job.Aggregate(static (one, other) => other.IsAfter(one) ? other : one);
+            if (last.Failure.Length > 0)
+            {
+                string reason = last.Key == last.Name ? last.Failure : $"{last.Failure} ({last.Key})";
+                string text = $"Job {job.Key} failed on {last.Node}";
+                yield return new Alarm(Alarm.Once, job.Key, text, reason, [last.Node]);
+            }
+        }
+    }
+
+    private sealed record Run(string Node, RecordSummary Record);
+}

@@ -1,0 +1,94 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Health;
+
+/// <summary>
+/// Asks all members for their summaries when a client wants the alarms, and shares the result among the clients
+/// (<c>docs/protocol/alarms.md</c>). It has no timer, so it costs nothing while nobody looks. On the node's thread.
+/// </summary>
+internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
+{
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _lifetimeMin = TimeSpan.FromSeconds(1);
+
+    // However large the cluster is, this node asks 20 members per second on average.
+    private static readonly TimeSpan _lifetimePerMember = TimeSpan.FromMilliseconds(50);
+
+    private readonly List<Action<AlarmReport>> _clients = [];
+    private readonly SortedDictionary<string, EventReport> _reports = new(StringComparer.Ordinal);
+    private SortedDictionary<string, NodeSummary> _summaries = new(StringComparer.Ordinal);
+    private AlarmReport _last = new([], []);
+    private Instant _validUntil = Instant.LongAgo;
+
+    /// <param name="found">Called once, at once or later.</param>
+    public void Ask(Action<AlarmReport> found)
+    {
+        if (clock.Now < _validUntil)
+        {
+            found(_last);
+            return;
+        }
+
+        _clients.Add(found);
+        if (_clients.Count > 1)
+        {
+            return;
+        }
+
+        string? refusal = node.BeginRunWatch(
+            RecordProbe.Summary, follows: false, retry: default, Limits.RunOutputSizeMax, _timeout, this, clock.Now);
+        if (refusal is not null)
+        {
+            Ended();
+        }
+    }
+
+    void IResultSink.Reported(ByteString name, EventReport report) => _reports[name.ToString()] = report;
+
+    public void Ended()
+    {
+        List<MemberInfo> members = node.MembersOfCluster(clock.Now);
+        List<string> unanswered = TakeReports(members);
+        AlarmRules rules = new(members, _summaries, node.KeptStatuses(clock.Now), node.MayHandle, clock.WallTime);
+        _last = new AlarmReport(rules.Apply(), unanswered);
+
+        TimeSpan lifetime = members.Count * _lifetimePerMember;
+        _validUntil = clock.Now + (lifetime > _lifetimeMin ? lifetime : _lifetimeMin);
+        List<Action<AlarmReport>> clients = [.. _clients];
+        _clients.Clear();
+        clients.ForEach(client => client(_last));
+    }
+
+    /// <returns>The live members that have not answered. Their last summaries stand.</returns>
+    private List<string> TakeReports(List<MemberInfo> members)
+    {
+        SortedDictionary<string, NodeSummary> summaries = new(StringComparer.Ordinal);
+        List<string> unanswered = [];
+        foreach (MemberInfo member in members.Where(static one => one.Status == MemberStatus.Alive))
+        {
+            string name = member.Name.ToString();
+            EventReport report = _reports.GetValueOrDefault(name) ?? new(RunState.Silent, []);
+            NodeSummary? summary = NodeSummary.In(report.Results);
+            if (summary is null && (report.State == RunState.Silent || NodeSummary.IsIn(report.Results)))
+            {
+                unanswered.Add(name);
+                summary = _summaries.GetValueOrDefault(name);
+            }
+
+            if (summary is not null)
+            {
+                summaries[name] = summary;
+            }
+        }
+
+        _summaries = summaries;
+        _reports.Clear();
+        return unanswered;
+    }
+}

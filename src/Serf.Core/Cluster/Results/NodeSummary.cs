@@ -1,0 +1,87 @@
+using System.Collections.Generic;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// A node's answer to <see cref="RecordProbe.Summary"/>. It travels as the output of a result
+/// (<c>docs/protocol/alarms.md#answers</c>).
+/// </summary>
+/// <param name="Records">The most important first, because an answer has a limited size.</param>
+/// <param name="NewSince">The node has joined after the events before this Lamport time.</param>
+internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> OnceEnds, ulong NewSince = 0)
+{
+    private const string ResultName = "-summary";
+    private const ulong RecordType = 1;
+    private const ulong OnceEndType = 2;
+
+    /// <summary>The result is a summary, but perhaps not a whole one.</summary>
+    public static bool IsIn(IReadOnlyList<HandlerResult> results) => results is [{ Command: ResultName }];
+
+    /// <returns>Null if there is none, or only a part.</returns>
+    public static NodeSummary? In(IReadOnlyList<HandlerResult> results)
+    {
+        if (!IsIn(results) || results[0].IsShortened)
+        {
+            return null;
+        }
+
+        VarintReader entries = new(results[0].Output);
+        NodeSummary summary = new([], [], entries.Number());
+        while (!entries.Rest.IsEmpty)
+        {
+            ulong type = entries.Number();
+            VarintReader fields = new(entries.Text());
+            if (type == RecordType)
+            {
+                summary.Records.Add(RecordSummary.Read(ref fields));
+            }
+            else if (type == OnceEndType)
+            {
+                summary.OnceEnds.Add(OnceEnd.Read(ref fields));
+            }
+
+            if (fields.IsDamaged)
+            {
+                return null;
+            }
+        }
+
+        return entries.IsDamaged ? null : summary;
+    }
+
+    public HandlerResult ToResult()
+    {
+        using ByteBuffer output = new();
+        using ByteBuffer entry = new();
+        Varint.Write(NewSince, output);
+        foreach (OnceEnd end in OnceEnds)
+        {
+            end.Write(entry);
+            Append(OnceEndType, entry, output, Limits.RunOutputSizeMax / 2);
+        }
+
+        foreach (RecordSummary record in Records)
+        {
+            record.Write(entry);
+            Append(RecordType, entry, output, Limits.RunOutputSizeMax);
+        }
+
+        return new HandlerResult(ResultName, 1, "", default, 0, output.Written.ToArray(), IsOver: true);
+    }
+
+    private static void Append(ulong type, ByteBuffer entry, ByteBuffer output, int sizeMax)
+    {
+        // The type and the length.
+        const int HeadSize = 3;
+        if (output.Length + HeadSize + entry.Length <= sizeMax)
+        {
+            Varint.Write(type, output);
+            Varint.WriteText(entry.Written, output);
+        }
+
+        entry.Clear();
+    }
+}

@@ -1,0 +1,56 @@
+using System;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>How the command of one call of <c>serf once</c> has ended.</summary>
+/// <param name="Key">With its period, if it has one.</param>
+/// <param name="At">When a node heard of it, in milliseconds since 1970.</param>
+/// <param name="Failure">Empty for a success.</param>
+internal sealed record OnceEnd(string Key, long At, string Node, string Failure)
+{
+    /// <summary>The key without its period. All runs of a cron job share it.</summary>
+    public string Name => Key.LastIndexOf('@') is > 0 and int at && IsPeriod(Key.AsSpan(at + 1)) ? Key[..at] : Key;
+
+    /// <returns>Null unless the entry is the note about an end.</returns>
+    public static OnceEnd? Of(HistoryEntry entry)
+    {
+        if (entry.Kind != HistoryEntry.Once || entry.Detail.Split(": ", 2) is not [{ } head, { } reason])
+        {
+            return null;
+        }
+
+        string failure = RecordSummary.Shorten(ByteText.ToBytes(reason));
+        return head.Split(" on ", 2) switch
+        {
+            ["ended", { } node] => new(entry.Name, entry.At, node, reason == "exit status 0" ? "" : failure),
+            ["could not start", { } node] => new(entry.Name, entry.At, node, "could not start: " + failure),
+            _ => null,
+        };
+    }
+
+    public static OnceEnd Read(ref VarintReader fields) => new(
+        ByteText.FromBytes(fields.Text()), (long)fields.Number(long.MaxValue / 2), ByteText.FromBytes(fields.Text()),
+        ByteText.FromBytes(fields.Text()));
+
+    /// <summary>Periods sort by their text, so clocks decide only within one period.</summary>
+    public bool IsAfter(OnceEnd other) => Key == other.Key ? At > other.At : string.CompareOrdinal(Key, other.Key) > 0;
+
+    /// <summary>No later run may come: a job can be removed, and a key without a period runs only once.</summary>
+    public bool HasExpired(long now) => TimeSpan.FromDays(Name == Key ? 1 : 7).TotalMilliseconds < now - At;
+
+    public void Write(ByteBuffer output)
+    {
+        Varint.WriteText(ByteText.ToBytes(Key), output);
+        Varint.Write((ulong)At, output);
+        Varint.WriteText(ByteText.ToBytes(Node), output);
+        Varint.WriteText(ByteText.ToBytes(Failure), output);
+    }
+
+    // A period begins with a date.
+    private static bool IsPeriod(ReadOnlySpan<char> text) =>
+        text is [_, _, _, _, '-', _, _, '-', _, _, ..] && !text[..4].ContainsAnyExceptInRange('0', '9');
+}

@@ -1,0 +1,96 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Persistence;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// The last end of each job of <c>serf once</c> that has failed lately (<c>docs/protocol/alarms.md#jobs</c>). A success
+/// stays too, because it overrules a node that has only heard of the failure. On the node's thread.
+/// </summary>
+internal sealed class OnceEnds
+{
+    public const string FileName = "once-ends";
+
+    private const int CountMax = 32;
+
+    // The oldest first.
+    private readonly List<OnceEnd> _ends = [];
+    private Action<byte[]>? _save;
+
+    public static FileFormat Format { get; } = new ChecksumFormat(
+        version: 1, sizeMax: CountMax * 4096, "The node has forgotten which jobs of serf once have failed");
+
+    /// <summary>Without this call, the ends stay in memory.</summary>
+    /// <param name="runOnDisk">Does work in order, on a thread that may wait.</param>
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
+    public void Open(IStateDirectory directory, Action<Action> runOnDisk, ILog log)
+    {
+        StateFile file = new(directory, FileName, Format);
+        if (file.Open(log) is { IsMissing: false, IsDamaged: false } content)
+        {
+            Load(content.Body);
+        }
+
+        _save = body => runOnDisk(() =>
+        {
+            if (file.Replace(body) is { } error)
+            {
+                log.Write(LogLevel.Err, $"agent: Cannot save the failures of serf once: {error}");
+            }
+        });
+    }
+
+    public void Add(OnceEnd end)
+    {
+        _ends.RemoveAll(known => known.HasExpired(end.At));
+        OnceEnd? before = _ends.Find(known => known.Name == end.Name);
+        if (before is null && end.Failure.Length == 0)
+        {
+            return;
+        }
+
+        // A note about an earlier period has come late.
+        if (before is not null && before.Key != end.Key && before.IsAfter(end))
+        {
+            return;
+        }
+
+        // The first success has overruled the failure, and expires after it.
+        if (before is { Failure: "" } && end.Failure.Length == 0)
+        {
+            return;
+        }
+
+        _ends.RemoveAll(known => known.Name == end.Name);
+        _ends.Add(end);
+        _ends.RemoveRange(0, Math.Max(_ends.Count - CountMax, 0));
+        _save?.Invoke(Encode());
+    }
+
+    /// <returns>The newest first.</returns>
+    public List<OnceEnd> List(long now) => [.. _ends.Where(end => !end.HasExpired(now)).Reverse()];
+
+    public void Load(ReadOnlySpan<byte> body)
+    {
+        VarintReader fields = new(body);
+        while (!fields.Rest.IsEmpty && _ends.Count < CountMax)
+        {
+            OnceEnd end = OnceEnd.Read(ref fields);
+            if (!fields.IsDamaged)
+            {
+                _ends.Add(end);
+            }
+        }
+    }
+
+    public byte[] Encode()
+    {
+        using ByteBuffer output = new();
+        _ends.ForEach(end => end.Write(output));
+        return output.Written.ToArray();
+    }
+}

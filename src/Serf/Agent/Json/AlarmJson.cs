@@ -1,0 +1,21 @@
+using Serf.Cluster.Health;
+
+namespace Serf.Agent.Json;
+
+/// <summary>The alarms in <c>serf top -format=json</c> and <c>GET /v1/alarms</c>.</summary>
+internal static class AlarmJson
+{
+    /// <summary>Adds the fields to an open object.</summary>
+    public static JsonWriter AddFields(JsonWriter json, AlarmReport report)
+    {
+        json.Key("alarms"u8).BeginArray();
+        foreach (Alarm alarm in report.Alarms)
+        {
+            json.BeginObject().Text("kind"u8, alarm.Kind).Text("name"u8, alarm.Name);
+            json.Text("text"u8, alarm.Text).Text("reason"u8, alarm.Reason).Text("id"u8, alarm.Id);
+            json.Key("nodes"u8).Texts(alarm.Nodes).EndObject();
+        }
+
+        return json.EndArray().Key("unanswered"u8).Texts(report.Unanswered);
+    }
+}

@@ -1,0 +1,82 @@
+using System.Linq;
+using System.Text.Json.Nodes;
+using Serf.Blackbox.Commands;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Api;
+
+/// <summary>The alarms of the agent, in <c>serf top</c>, over HTTP and on the dashboard.</summary>
+public sealed class AlarmTests : CommandCluster
+{
+    [Fact]
+    public void A_failed_rollout_outlives_a_restart_and_reaches_a_new_node_until_another_succeeds()
+    {
+        const string Text = "Rollout of 'exit 3' failed on web2";
+        Agent[] webs = Webs(2);
+        AssertEnds(1, "exit status 3", RunAsAnna(webs[0], "-batch=1", "-node=web2", "exit 3"));
+        webs[1].Process.Send(Signal.Terminate);
+        webs[1].Process.WaitForExit(Patience);
+        Agent web2 = Return("web2", webs[0]);
+        Agent late = Node("late", web2);
+
+        AwaitAlarms(late, Text);
+        JsonNode top = JsonNode.Parse(late.Run("top", "-format=json"))!;
+        Assert.Equal((false, Text), ((bool)top["ok"]!, (string?)top["alarms"]![0]!["text"]));
+
+        AssertEnds(0, "1 of 1", RunAsAnna(web2, "-batch=1", "-node=web2", "true"));
+        AwaitAlarms(late, "");
+    }
+
+    [Fact]
+    public void A_failed_job_outlives_a_restart_until_a_later_period_succeeds()
+    {
+        Agent web = Node("web", null);
+        Assert.Equal(2, web.Cli("once", "backup@2026-01-01", "--", "false").ExitCode);
+        AwaitAlarms(web, "Job backup failed on web");
+        web.Process.Send(Signal.Terminate);
+        web.Process.WaitForExit(Patience);
+        web = Return("web", null);
+
+        Assert.Matches("1 alarm.*\n\nALARMS\nJob backup failed on web\n- exit status 1", web.Run("top"));
+        web.Run("once", "backup@2026-01-02", "--", "true");
+        AwaitAlarms(web, "");
+    }
+
+    [Fact]
+    public void The_page_shows_a_rollout_as_one_row_and_its_failure_in_the_headline()
+    {
+        Require.Browser();
+        const string Image = "<img src=x>";
+        Agent[] webs = Webs(3);
+        Browser browser = Keep(new Browser(PathOf("browser")));
+        browser.Open($"http://{webs[0].Address}:{HttpPort.Port}/");
+        browser.AwaitText("#assurance", "No failed rollout");
+
+        string command = $"echo '{Image}' $SERF_SELF_NAME; {Await("go")}";
+        string check = "-check=echo refused; [ $SERF_SELF_NAME != web3 ]";
+        SerfProcess run = BeginAsAnna(webs[0], "-batch=1", "-check-timeout=1s", check, command);
+        browser.AwaitText("#timeline button:has(.progress)", "1 running, 2 not begun");
+        Assert.Equal("", browser.Text("#alarms"));
+        Write("go", "");
+        Assert.Equal(1, ResultOf(run).ExitCode);
+
+        browser.AwaitText("#alarms", $"Rollout of 'echo '{Image}'");
+        browser.AwaitText("#alarms", "failed on web3\ncheck not passed after 1s (exit status 1): refused");
+        browser.AwaitText("#timeline .alarm", "✕ 1 failed, ✓ 1 ok, 1 not begun");
+        Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('#timeline button').length")!);
+        browser.Click("#alarms button");
+        browser.AwaitText("#results .bad", "refused");
+        browser.AwaitText("#results .good", $"{Image} web2");
+        Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
+        Assert.Empty(browser.Surprises);
+    }
+
+    private static void AwaitAlarms(Agent agent, string texts)
+    {
+        using HttpPort port = new(agent.Address);
+        string Read() => string.Join('\n', JsonNode.Parse(port.Get("/v1/alarms").Body)!["alarms"]!.AsArray()
+            .Select(alarm => (string?)alarm!["text"]));
+        Eventually.True($"the alarms are '{texts}'", Patience, () => Read() == texts, Read);
+    }
+}

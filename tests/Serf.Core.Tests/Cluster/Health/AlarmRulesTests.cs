@@ -1,0 +1,144 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Health;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Health;
+
+public sealed class AlarmRulesTests
+{
+    private const long Now = 1_000_000_000;
+
+    private static readonly ByteString _deploy = ByteString.FromText("deploy");
+
+    private readonly List<MemberInfo> _members = [];
+    private readonly SortedDictionary<string, NodeSummary> _summaries = new(StringComparer.Ordinal);
+    private readonly List<KeptStatus> _kept = [];
+
+    [Fact]
+    public void A_failed_batch_is_an_alarm_and_a_failed_plain_event_is_not()
+    {
+        Node("web1", Batch(2) with { State = RecordState.Failed, Failure = "exit status 3", NodeCount = 1 });
+        Node("web2", Plain(1) with { State = RecordState.Failed });
+
+        Assert.Equal(["Rollout of deploy v2 failed on web1|exit status 3"], Alarms());
+    }
+
+    [Fact]
+    public void A_stopped_rollout_names_the_selected_nodes_that_it_has_left_behind()
+    {
+        Node("web1", Batch(2));
+        Node("web2", Batch(1));
+        Node("web3");
+        Node("db1");
+        Node("web4");
+        _summaries["web4"] = new([], [], NewSince: 21);
+
+        Assert.Equal(["Rollout of deploy v2 has reached only 1 of 3 nodes|left behind: web2, web3"], Alarms());
+
+        // The same version has reached the others by hand.
+        _summaries["web2"] = _summaries["web3"] = new([Plain(2)], []);
+        Assert.Empty(Alarms());
+    }
+
+    [Fact]
+    public void A_rollout_in_progress_is_no_alarm()
+    {
+        Node("web1", Batch(2) with { IsRecent = true });
+        Node("web2", Batch(1));
+        Node("web3", Batch(1));
+
+        Assert.Empty(Alarms());
+    }
+
+    [Fact]
+    public void A_member_without_an_answer_may_have_had_its_batch()
+    {
+        Node("web1", Batch(2));
+        Node("web2", Batch(2));
+        Node("web3", Batch(2));
+        Node("web4", Batch(1));
+        _summaries.Remove("web3");
+
+        Assert.Empty(Alarms());
+    }
+
+    [Fact]
+    public void A_rollout_for_named_nodes_blames_no_others()
+    {
+        Node("web1", Batch(2) with { NodeCount = 2 });
+        Node("web2");
+        Node("web3");
+
+        Assert.Equal(["Rollout of deploy v2 has reached only 1 of 2 nodes|"], Alarms());
+    }
+
+    [Fact]
+    public void A_kept_version_may_be_missing_only_while_it_is_on_its_way()
+    {
+        Node("web1");
+        Node("web2");
+        Node("web3");
+        _members[2] = _members[2] with { Since = Now - 1000 };
+        _kept.Add(new(
+            _deploy, 1, IsUnfinished: true, new UserEvent(1, _deploy, "v1"u8.ToArray(), false), null, "", "",
+            [new("web1", KeptNode.Current, "v1"), new("web2", KeptNode.Differs, "v2"), new("web3", KeptNode.Pending, "")]));
+
+        Assert.Equal(["deploy v1 is missing on web2|web2: version v2"], Alarms());
+
+        _summaries["web1"] = new([Batch(2) with { State = RecordState.Running, IsRecent = true }], []);
+        Assert.Empty(Alarms());
+    }
+
+    [Fact]
+    public void A_later_period_overrules_a_failed_job_whatever_the_clocks_say()
+    {
+        Node("web1");
+        _summaries["web1"].OnceEnds.Add(new("backup@2026-01-01", Now, "web1", "exit status 1"));
+        Assert.Equal(["Job backup failed on web1|exit status 1 (backup@2026-01-01)"], Alarms());
+
+        Node("web2");
+        _summaries["web2"].OnceEnds.Add(new("backup@2026-01-02", Now - 5000, "web2", ""));
+        Assert.Empty(Alarms());
+    }
+
+    [Fact]
+    public void A_summary_that_is_too_long_keeps_its_first_records()
+    {
+        RecordSummary record = Batch(2) with { Failure = new string('x', 200) };
+
+        NodeSummary read = NodeSummary.In([new NodeSummary([.. Enumerable.Repeat(record, 64)], [], 7).ToResult()])!;
+
+        Assert.InRange(read.Records.Count, 10, 20);
+        Assert.Equal((record, 7UL), (read.Records[0], read.NewSince));
+    }
+
+    private static RecordSummary Batch(ulong version) =>
+        new(_deploy, new(new(10 * version, 1), new(10 * version, 2), version, "", RunOrigin.Sent), RecordState.Ok)
+        {
+            Label = $"v{version}",
+            NodeCount = 3,
+            Filters = EventTarget.Of([], [new(ByteString.FromText("role"), ByteString.FromText("web"))]).Bytes,
+        };
+
+    private static RecordSummary Plain(ulong version) =>
+        new(_deploy, new(new((10 * version) + 5, 1), default, version, "", RunOrigin.Sent), RecordState.Ok);
+
+    private void Node(string name, params RecordSummary[] records)
+    {
+        Tags tags = Tags.From([new(ByteString.FromText("role"), ByteString.FromText(name[..^1]))]);
+        _members.Add(new(ByteString.FromText(name), default, tags, MemberStatus.Alive, default));
+        _summaries[name] = new([.. records], []);
+    }
+
+    private List<string> Alarms() => new AlarmRules(_members, _summaries, _kept, (_, _) => true, Now).Apply()
+        .ConvertAll(alarm => $"{alarm.Text}|{alarm.Reason}");
+}
