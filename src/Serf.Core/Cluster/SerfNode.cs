@@ -392,8 +392,8 @@ internal sealed partial class SerfNode
         TimeSpan? unknownLimit = null) =>
         _results.Watch(id, follows, retry, outputSizeMax, limit, sink, now, only, unknownLimit);
 
-    /// <inheritdoc cref="UserEventState.NewSince"/>
-    public ulong NewSince => _eventState.NewSince;
+    /// <summary>The node takes no events before this Lamport time, as it may have been no member then.</summary>
+    public ulong NewSince => _eventState.TimeMin;
 
     /// <summary>A member waits for the results of some event, and wants <see cref="OnResultsChanged"/>.</summary>
     public bool AreRunsAwaited => _results.Responder.IsAwaited;

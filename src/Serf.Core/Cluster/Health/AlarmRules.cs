@@ -92,10 +92,10 @@ internal sealed class AlarmRules(
             return null;
         }
 
-        List<MemberInfo> selected = SelectedBy(newest);
+        List<string> selected = SelectedBy(newest).ConvertAll(static member => $"{member.Name}");
 
-        // A member without an answer may have had its batch.
-        int unknownCount = selected.Count(member => !summaries.ContainsKey($"{member.Name}"));
+        // A member that cannot tell may have had its batch.
+        int unknownCount = selected.RemoveAll(name => !KnowsLastRun(name, newest.Key));
         if (reached.Count + unknownCount >= newest.NodeCount)
         {
             return null;
@@ -104,8 +104,8 @@ internal sealed class AlarmRules(
         // An earlier part of a resumed rollout has sent the same content.
         HashSet<string> current =
             [.. runs.Where(run => run.Record.Mark.Content == newest.Mark.Content).Select(static run => run.Node)];
-        List<string> behind = selected.ConvertAll(static member => $"{member.Name}").FindAll(name =>
-            !current.Contains(name) && summaries.GetValueOrDefault(name)?.NewSince <= newest.Mark.Rollout.Time);
+        List<string> behind =
+            selected.FindAll(name => !current.Contains(name) && summaries[name].NewSince <= newest.Mark.Rollout.Time);
         if (behind.Count == 0)
         {
             return null;
@@ -118,6 +118,9 @@ internal sealed class AlarmRules(
             $"{TitleOf(newest)} has reached only {reached.Count} of {newest.NodeCount} nodes",
             areKnown ? "left behind: " + NamesOf(behind) : "", areKnown ? behind : [], newest.Mark.Event.ToString());
     }
+
+    private bool KnowsLastRun(string node, ByteString key) => summaries.TryGetValue(node, out NodeSummary? summary)
+        && (!summary.MayLackRecords || summary.Records.Exists(record => record.Key == key));
 
     private List<MemberInfo> SelectedBy(RecordSummary record)
     {

@@ -164,8 +164,9 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
     void ILocalHandlers.FindRecord(EventId probe, Action<RecordAnswer?> found) => Ask<RecordAnswer?>(
         scheduler => scheduler.Records.Answer(probe) with { KeptSerial = scheduler.Kept.HighestSerial(probe) }, found);
 
-    void ILocalHandlers.SummarizeRecords(Action<List<RecordSummary>?> found) =>
-        Ask<List<RecordSummary>?>(static scheduler => scheduler.Records.Summarize(), found);
+    void ILocalHandlers.SummarizeRecords(Action<NodeSummary?> found) => Ask<NodeSummary?>(
+        scheduler => new(scheduler.Records.Summarize(), []) { MayLackRecords = scheduler.Records.MayLackRecords },
+        found);
 
     void IRecordHost.OnSaving(EventId id) => _host.Post(_ => Results.OnRecordSaving(id), canWait: false);
 

@@ -60,11 +60,11 @@ internal sealed partial class HandlerResultStore
         found(new EventReport(RunState.NotRun, results, IsDurable));
     });
 
-    private void AnswerSummary(Action<EventReport> found) => handlers.SummarizeRecords(records =>
+    private void AnswerSummary(Action<EventReport> found) => handlers.SummarizeRecords(summary =>
     {
-        List<HandlerResult> results = records is null
+        List<HandlerResult> results = summary is null
             ? []
-            : [new NodeSummary(records, OnceEnds.List(clock.WallTime), node.NewSince).ToResult()];
+            : [(summary with { OnceEnds = OnceEnds.List(clock.WallTime), NewSince = node.NewSince }).ToResult()];
         found(new EventReport(RunState.NotRun, results, IsDurable));
     });
 

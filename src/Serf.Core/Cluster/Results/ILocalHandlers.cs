@@ -28,7 +28,7 @@ internal interface ILocalHandlers
     void FindRecord(EventId probe, Action<RecordAnswer?> found) => found(null);
 
     /// <param name="found">Gets null if the host keeps no records.</param>
-    void SummarizeRecords(Action<List<RecordSummary>?> found) => found(null);
+    void SummarizeRecords(Action<NodeSummary?> found) => found(null);
 
     /// <summary>Runs the handler of each of these results once more.</summary>
     /// <param name="admission">The decision about the retry; null if the name needs no signature.</param>

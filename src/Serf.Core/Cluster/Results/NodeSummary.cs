@@ -10,12 +10,15 @@ namespace Serf.Cluster.Results;
 /// (<c>docs/protocol/alarms.md#answers</c>).
 /// </summary>
 /// <param name="Records">The most important first, because an answer has a limited size.</param>
-/// <param name="NewSince">The node has joined after the events before this Lamport time.</param>
+/// <param name="NewSince">The node knows nothing of rollouts before this Lamport time.</param>
 internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> OnceEnds, ulong NewSince = 0)
 {
     private const string ResultName = "-summary";
     private const ulong RecordType = 1;
     private const ulong OnceEndType = 2;
+
+    /// <summary>It may have run a rollout of which it has no record, as before an upgrade.</summary>
+    public bool MayLackRecords { get; init; }
 
     /// <summary>The result is a summary, but perhaps not a whole one.</summary>
     public static bool IsIn(IReadOnlyList<HandlerResult> results) => results is [{ Command: ResultName }];
@@ -29,7 +32,7 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
         }
 
         VarintReader entries = new(results[0].Output);
-        NodeSummary summary = new([], [], entries.Number());
+        NodeSummary summary = new([], [], entries.Number()) { MayLackRecords = entries.Number() != 0 };
         while (!entries.Rest.IsEmpty)
         {
             ulong type = entries.Number();
@@ -57,6 +60,7 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
         using ByteBuffer output = new();
         using ByteBuffer entry = new();
         Varint.Write(NewSince, output);
+        Varint.Write(MayLackRecords ? 1UL : 0, output);
         foreach (OnceEnd end in OnceEnds)
         {
             end.Write(entry);

@@ -60,14 +60,16 @@ public sealed class AlarmRulesTests
     }
 
     [Fact]
-    public void A_member_without_an_answer_may_have_had_its_batch()
+    public void A_member_that_cannot_tell_may_have_had_its_batch()
     {
         Node("web1", Batch(2));
         Node("web2", Batch(2));
         Node("web3", Batch(2));
         Node("web4", Batch(1));
         _summaries.Remove("web3");
+        Assert.Empty(Alarms());
 
+        _summaries["web3"] = new([], []) { MayLackRecords = true };
         Assert.Empty(Alarms());
     }
 
