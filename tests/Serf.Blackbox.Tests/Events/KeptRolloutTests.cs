@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using System.Text.Json.Nodes;
 using Serf.Blackbox.Harness;
@@ -62,6 +63,68 @@ public sealed class KeptRolloutTests : KeptCluster
 
         AwaitRow(web1, 0, "deploy v3 v2 2 of 2");
         Assert.Equal("v1 v3", Runs(web2));
+    }
+
+    [Fact]
+    public void With_a_batch_it_does_not_start_while_more_nodes_are_down_unless_they_are_not_expected()
+    {
+        Agent web1 = Web("web1", null);
+        Agent[] others = [Web("web2", web1), Web("web3", web1)];
+        Array.ForEach(others, web => End(web, Signal.Kill));
+        Array.ForEach(others, web => AwaitStatus(web1, web, "failed"));
+
+        AssertEnds(1, "2 of 3 nodes are down, more than one batch: web2, web3", Roll(web1, "v1", "-batch=1"));
+        RollOut(web1, "v2", "-batch=2");
+        RollOut(web1, "v3", "-batch=1", "-expect=alive");
+        RollOut(web1, "v4");
+        AssertEnds(1, "more than one batch", web1.Cli("kept", "-rollback", "-batch=1", "deploy"));
+
+        Assert.Equal("v2 v3 v4", Runs(web1));
+    }
+
+    [Fact]
+    public void With_restart_it_waits_for_the_next_agent_unless_the_node_has_the_version()
+    {
+        Agent ci = Node("ci", null);
+        Agent web = Web("web", ci);
+        string[] words = ["event", $"-rpc-addr={ci.Rpc}", "-keep", "-batch=1", "-restart", Webs, "deploy", "v1"];
+        SerfProcess rollout = Keep(new SerfProcess(Binaries.Ours, words));
+        Eventually.True(
+            "it waits", Patience, () => rollout.Error.Contains("for web to restart", StringComparison.Ordinal));
+
+        End(web, Signal.Kill);
+        Assert.DoesNotContain("Kept deploy", rollout.Output + rollout.Error, StringComparison.Ordinal);
+        web = Return("web", ci);
+
+        Assert.True(rollout.WaitForExit(Patience) == 0, rollout.Describe());
+        AssertEnds(0, "(?s)already has this version.*Kept deploy v1", CliResult.Of(Binaries.Ours, words));
+        AwaitTag(web, "v1");
+        Assert.Single(Recorded("runs"));
+    }
+
+    [Fact]
+    public void The_serial_of_a_fast_clock_blocks_no_later_rollout()
+    {
+        Agent web1 = Web("web1", null);
+        Agent web2 = Web("web2", web1);
+        RollOut(web1, "v1");
+
+        // The batch of a client whose clock is a year ahead, and which has then died.
+        long serial = DateTimeOffset.UtcNow.AddYears(1).ToUnixTimeMilliseconds();
+        using RpcConnection connection = web1.Connect();
+        Dictionary<string, object?> filters = new() { ["role"] = "^web$", ["\0keep"] = $"b{serial}" };
+        RpcReply sent = connection.Call(
+            "publish-to",
+            new() { ["Name"] = "deploy", ["Payload"] = "v2"u8.ToArray(), ["FilterTags"] = filters },
+            hasReplyBody: true);
+        Assert.Equal("", sent.Error);
+        AwaitTag(web1, "v2");
+        AwaitTag(web2, "v2");
+
+        RollOut(web2, "v3");
+
+        AwaitTag(Web("web3", web1), "v3");
+        AwaitRow(web1, 0, "deploy v3 v1 3 of 3");
     }
 
     [Fact]

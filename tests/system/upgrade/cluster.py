@@ -65,9 +65,13 @@ class Node(Agent):
         run("sed", "-i", "-e", '/"returns_after_stop"/d', "-e", '/"ephemeral"/d', self.directory / "00-cluster.json")
 
     def releases(self) -> dict[str, str]:
-        """Of the members that this node lists as alive."""
-        members = json.loads(self.run("members", "-detailed", "-format=json", "-status=alive"))["members"]
-        return {member["name"]: member.get("serf_native", "") for member in members}
+        return releases_of(self)
+
+
+def releases_of(agent: Agent) -> dict[str, str]:
+    """Of the members that this agent lists as alive."""
+    members = json.loads(agent.run("members", "-detailed", "-format=json", "-status=alive"))["members"]
+    return {member["name"]: member.get("serf_native", "") for member in members}
 
 
 class Cluster:

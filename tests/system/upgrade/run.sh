@@ -29,6 +29,10 @@ for earlier; do
         # Unquoted on purpose, for word splitting.
         (cd "$work" && HOME=$work $user python3 -Bu $script old new) || status=1
     done
+
+    # `serf install` looks for this directory.
+    (cd "$work" && HOME=$work unshare --mount sh -c 'mount -t tmpfs none /run && mkdir -p /run/systemd/system && exec "$@"' \
+        sh $user python3 -Bu rollouts.py old new) || status=1
 done
 
 if [ $status = 0 ]; then
