@@ -15,7 +15,7 @@ namespace Serf.Rollouts;
 /// <param name="number">A random number from 1 to <see cref="RolloutMark.NumberMax"/>.</param>
 internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong number)
 {
-    // The nodes on which a batch of this rollout has run.
+    // The nodes on which a batch of this rollout has left a record.
     private readonly HashSet<string> _runs = [];
     private readonly Dictionary<string, string> _newerQueries = [];
     private string? _disorder;
@@ -39,7 +39,8 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
 
     public void RecordNewerQuery(string node, string sender) => _newerQueries.TryAdd(node, sender);
 
-    public void RecordRun(string node, EventReport report)
+    /// <param name="isRecorded">The node kept records when it got its batch, which may change its release.</param>
+    public void RecordRun(string node, EventReport report, bool isRecorded)
     {
         if (!MayHaveRun(report) || report.State != RunState.Ended)
         {
@@ -47,13 +48,13 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
         }
 
         // A job leaves no record, and neither does a handler that has failed before its start.
-        if (!report.IsJob && (report.IsSuccess || report.IsUnchecked))
+        if (isRecorded && !report.IsJob && (report.IsSuccess || report.IsUnchecked))
         {
             _runs.Add(node);
         }
 
         // A node that keeps records runs no two rollouts of commands out of order.
-        bool isOrdered = options.IsCommand && survey.Find(node) is { } member && FleetSurvey.KeepsRecords(member);
+        bool isOrdered = options.IsCommand && isRecorded;
         if (report.OutOfOrderWith is { } other && !isOrdered)
         {
             _disorder ??= $"{node} ran it out of order with another {Kind} ({other})";

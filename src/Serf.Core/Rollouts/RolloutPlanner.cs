@@ -328,8 +328,9 @@ internal sealed partial class RolloutPlanner
             return false;
         }
 
-        _rivals.RecordRun(node, report);
-        bool isHeld = _sent.TryGetValue(node, out (EventId Id, RpcMember Member) sent)
+        bool isSent = _sent.TryGetValue(node, out (EventId Id, RpcMember Member) sent);
+        _rivals.RecordRun(node, report, isRecorded: isSent && FleetSurvey.KeepsRecords(sent.Member));
+        bool isHeld = isSent
             && _held?.TryHold(node, sent.Id, report, IsAlive(sent.Member), sent.Member.Release) == true;
         if (!isHeld)
         {

@@ -34,7 +34,7 @@ public sealed class RecordTests : CommandCluster
     public void A_batch_that_is_older_than_the_record_is_refused_also_after_a_restart()
     {
         Agent web = Node("web1", null, Handler());
-        web.Run("event", "-wait", "other");
+        web.Run("event", "other");
         web.Run("event", "-batch=1", "deploy", "v2");
         End(web, Signal.Kill);
         web = Return("web1", null);
