@@ -255,6 +255,11 @@ internal sealed class HeldNodes(
 
     private void Succeed(HeldNode node, Instant now)
     {
+        if (!IsBack(node))
+        {
+            reporter.Progress($"{node.Name}: already has this version");
+        }
+
         if (health.Check.Length > 0)
         {
             reporter.Progress($"{node.Name}: check passed after {Text(now - (node.ReturnedAt ?? _begunAt))}");

@@ -97,7 +97,7 @@ public sealed class KeptRolloutTests : KeptCluster
         web = Return("web", ci);
 
         Assert.True(rollout.WaitForExit(Patience) == 0, rollout.Describe());
-        AssertEnds(0, "(?s)already has this version.*Kept deploy v1", CliResult.Of(Binaries.Ours, words));
+        AssertEnds(0, "agent\nweb: already has this version\n1 of 1 nodes", CliResult.Of(Binaries.Ours, words));
         AwaitTag(web, "v1");
         Assert.Single(Recorded("runs"));
     }

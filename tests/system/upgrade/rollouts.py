@@ -73,11 +73,13 @@ class Scenario:
     def run(self) -> None:
         self.set_up()
         self.check_earlier_nodes()
+        self.check_failed_upgrade()
+
+        # Release 1.18 has neither `serf install` nor -restart.
         if self.old.knows_lifetimes:
-            self.install(self.new)
             self.check_earlier_client()
             self.install(self.old, CHECK)
-        self.check_failed_upgrade()
+            self.install(self.new)
 
     def set_up(self) -> None:
         signer = run(self.old.path, "keygen", f"-sign={self.key}").strip()
@@ -106,7 +108,7 @@ class Scenario:
         """The order is n2, n3, and then the client's own node."""
         broken = self.servers[2].home / "broken"
         broken.touch()
-        text = self.expect(1, "n3: failed: check not passed", self.new, "-check-timeout=15s", CHECK,
+        text = self.expect(1, "n3: failed: check not passed", self.new, "-check-timeout=20s", CHECK,
                            *self.installation(self.new))
         self.await_releases(self.old, self.new, self.new)
 

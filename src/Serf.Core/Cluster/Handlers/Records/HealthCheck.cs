@@ -37,7 +37,8 @@ internal sealed class HealthCheck(
             return long.MaxValue;
         }
 
-        if (_health.AwaitsReturn && !slot.Run.HasReturned)
+        // If the node had this version already, nothing has run that could restart it.
+        if (_health.AwaitsReturn && slot.Run is { HasStarted: true, HasReturned: false })
         {
             return Await(_health.NotReturned, now);
         }

@@ -266,9 +266,7 @@ internal sealed class RunRecorder(
 
         run.State = RecordState.Unchecked;
         run.Deadline = host.Now + (long)health.Timeout.TotalMilliseconds;
-
-        // Nothing has run that could restart the agent.
-        run.HasReturned = !run.HasStarted;
+        run.HasReturned = false;
         Watch(slot);
         SaveBeforeReport(userEvent.Id);
     }

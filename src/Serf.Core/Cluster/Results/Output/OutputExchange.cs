@@ -65,6 +65,8 @@ internal sealed class OutputExchange : NodePart
             return hasMore && !one.Sink.IsReadOnly && isMeant(one.Watch);
         }
 
+        // Once a client has read everything, the replies to its later calls must not count as output.
+        _unread.RemoveAll(static follower => !follower.Sink.HasUnsent);
         return _followers.Exists(IsWaiting) || _unread.Exists(IsWaiting);
     }
 
