@@ -60,8 +60,16 @@ public sealed class CoreReferenceTests
         using FileStream file = File.OpenRead(assembly.Location);
         using PEReader portable = new(file);
         MetadataReader metadata = portable.GetMetadataReader();
-        return metadata.TypeReferences.Select(handle => NameOf(metadata, handle)).ToArray();
+        return metadata.TypeReferences.Where(handle => !IsOnlyForIterators(metadata, handle))
+            .Select(handle => NameOf(metadata, handle)).ToArray();
     }
+
+    // The compiler's code for `yield` reads the ID of the thread, to decide whether it can reuse an object.
+    private static bool IsOnlyForIterators(MetadataReader metadata, TypeReferenceHandle type) =>
+        NameOf(metadata, type) == "System.Environment"
+        && metadata.MemberReferences.Select(metadata.GetMemberReference)
+            .Where(member => member.Parent == (EntityHandle)type)
+            .All(member => metadata.GetString(member.Name) == "get_CurrentManagedThreadId");
 
     private static string NameOf(MetadataReader metadata, TypeReferenceHandle handle)
     {
