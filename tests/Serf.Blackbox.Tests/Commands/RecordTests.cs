@@ -68,7 +68,7 @@ public sealed class RecordTests : CommandCluster
 
         Write("up", "");
 
-        AwaitOutput(web, "(-check)", "history", id);
+        AwaitOutput(web, "(the check)", "history", id);
         Eventually.True("the run has succeeded", Patience, () => web.Cli("history", id, "-follow").ExitCode == 0);
         Assert.Equal(["web1"], Recorded("runs"));
     }
