@@ -10,9 +10,6 @@ internal sealed partial class RolloutPlanner
 {
     private const string JoinedText = "these members have joined or begun to match since the start, and are included";
 
-    // The nodes that no longer match. They count as failed, and do not stop the rollout.
-    private readonly HashSet<string> _skipped = [];
-
     /// <summary>Stops counting nodes that retired before their batch, or vanished before they began.</summary>
     private void DropGoneAndAddJoined()
     {

@@ -29,6 +29,9 @@ internal sealed partial class RolloutPlanner
     private readonly HeldNodes? _held;
     private readonly Stack<IEnumerator<RolloutStep>> _steps = new();
 
+    // The nodes that no longer match. They count as failed, and do not stop the rollout.
+    private readonly HashSet<string> _skipped = [];
+
     // The last batch of each node, and the node as it was listed then.
     private readonly Dictionary<string, (EventId Id, RpcMember Member)> _sent = [];
 

@@ -9,9 +9,6 @@ namespace Serf.Cluster.Results;
 // What rollouts ask: the node's record, and the verdict of a check as a part of the run's result.
 internal sealed partial class HandlerResultStore
 {
-    // Runs that have ended, and whose records are on their way to the disk.
-    private readonly List<EventId> _saving = [];
-
     public OnceEnds OnceEnds { get; } = new();
 
     /// <inheritdoc cref="IRecordHost.OnSaving"/>

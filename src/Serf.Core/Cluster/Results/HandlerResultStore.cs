@@ -23,6 +23,9 @@ internal sealed partial class HandlerResultStore(
 
     private readonly Dictionary<EventId, EventRuns> _entries = [];
 
+    // Runs that have ended, and whose records are on their way to the disk.
+    private readonly List<EventId> _saving = [];
+
     // The events that may be forgotten, oldest first.
     private readonly Queue<EventRuns> _ended = new();
 
