@@ -8,7 +8,7 @@ using Serf.Rpc.Protocol;
 namespace Serf.Rollouts;
 
 /// <summary>Decides which members of a list a target selects, and which of them must have a result.</summary>
-internal class MemberSelection(EventTarget target)
+internal abstract class MemberSelection(EventTarget target)
 {
     private readonly HashSet<ByteString> _withoutHandler = new(ByteString.Comparer);
 

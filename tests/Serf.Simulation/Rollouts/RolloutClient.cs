@@ -48,7 +48,7 @@ internal sealed class RolloutClient : IRolloutReporter
 
     public void Begin()
     {
-        MemberSelection selection = new(_options.Target) { NeedsHandlers = !_options.IsCommand };
+        Selection selection = new(_options.Target) { NeedsHandlers = !_options.IsCommand };
         Note($"begins with {_options}");
         _connection.Read(HandlerProbe.For(_options.Name, false), wait: null, selection.TakeProbe, Then(() =>
             _connection.ListMembers(members =>
@@ -265,4 +265,6 @@ internal sealed class RolloutClient : IRolloutReporter
         _connection.Close();
         _ended(this);
     }
+
+    private sealed class Selection(EventTarget target) : MemberSelection(target);
 }
