@@ -155,10 +155,8 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         };
     }
 
-    private static string Json(TopState state)
+    private static void AddFaults(JsonWriter json, TopState state)
     {
-        JsonWriter json = new(isIndented: true);
-        json.BeginObject().Text("node"u8, state.Node).Key("ok"u8).Bool(state.IsOk);
         if (state.Alarms is { } alarms)
         {
             AlarmJson.AddFields(json, alarms);
@@ -183,7 +181,13 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         {
             json.Key("disk_errors"u8).Texts(state.DiskErrors.Entries);
         }
+    }
 
+    private static string Json(TopState state)
+    {
+        JsonWriter json = new(isIndented: true);
+        json.BeginObject().Text("node"u8, state.Node).Key("ok"u8).Bool(state.IsOk);
+        AddFaults(json, state);
         json.Key("members"u8).BeginObject();
         foreach ((string status, int count) in state.Counts(isByCondition: false))
         {
