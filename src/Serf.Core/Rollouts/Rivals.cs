@@ -27,6 +27,9 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
     // A resumed rollout has compared its nodes with the events up to this Lamport time.
     private ulong _resumedAt = ulong.MaxValue;
 
+    // The nodes that earlier parts have finished, and the Lamport time of the first batch of those parts.
+    private (List<string> Nodes, ulong Since) _finished = ([], 0);
+
     /// <summary>See <see cref="RolloutMark"/>. Its time is 0 before the first event.</summary>
     public EventId Rollout { get; private set; } = new(0, number);
 
@@ -36,6 +39,9 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
 
     /// <summary>Whatever others send after this Lamport time is newer than the rollout.</summary>
     public void Resume(ulong time) => _resumedAt = time;
+
+    /// <summary>These nodes must keep what the earlier parts, which began at this Lamport time, have sent.</summary>
+    public void RecordFinished(List<string> nodes, ulong since) => _finished = (nodes, since);
 
     public void RecordNewerQuery(string node, string sender) => _newerQueries.TryAdd(node, sender);
 
@@ -118,6 +124,16 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
         foreach (string node in nodes.Where(_runs.Contains))
         {
             if (survey.LastOf(node)?.Mark is { } last && last.Rollout != Rollout && last.Content != options.Content)
+            {
+                return _disorder ?? StoppedBy("delayed", last);
+            }
+        }
+
+        // A rival that was cut off may reach them only now, with an event from before this part.
+        foreach (string node in _finished.Nodes)
+        {
+            if (survey.LastOf(node)?.Mark is { } last && last.Event.Time >= _finished.Since
+                && last.Content != options.Content)
             {
                 return _disorder ?? StoppedBy("delayed", last);
             }

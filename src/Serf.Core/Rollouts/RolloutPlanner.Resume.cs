@@ -133,6 +133,7 @@ internal sealed partial class RolloutPlanner
         List<RunMark> marks = [.. nodes.SelectMany(_rivals.MarksOf)];
         _rivals.Resume(marks.Select(static mark => mark.Event.Time).Append(last).Max());
         _finished.AddRange(done);
+        _rivals.RecordFinished(state.Since > 0 ? done : [], state.Since);
         _later.AddRange(nodes.Except(done).SelectMany(_rivals.MarksOf)
             .Select(static mark => mark.Event).Where(id => id.Time > last).Distinct());
         if (isChanged)

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Handlers.Records;
 using Serf.Primitives;
 
@@ -118,12 +119,18 @@ internal sealed class KeptRuns(HandlerTable table)
     }
 
     /// <summary>The highest serial that a handler has met for the name of a <see cref="RecordProbe"/>.</summary>
-    public ulong HighestSerial(EventId probe)
+    /// <remarks>After a crash, a handler may run a stored batch that the table of kept events has lost.</remarks>
+    /// <param name="recorded">The names that have a record. A handler for all events names none.</param>
+    public ulong HighestSerial(EventId probe, IEnumerable<ByteString> recorded)
     {
+        IEnumerable<ByteString> handled =
+            table.Queues.SelectMany(static queue => queue.Filters).Select(static filter => filter.Name);
+        ByteString name = _names.Select(static one => one.Name).Concat(handled).Concat(recorded)
+            .FirstOrDefault(one => RecordProbe.For(one) == probe);
         ulong serial = 0;
-        if (_names.Find(one => RecordProbe.For(one.Name) == probe) is { } kept)
+        if (!name.IsEmpty)
         {
-            table.Queues.ForEach(queue => serial = Math.Max(serial, VersionOf(queue, kept.Name)?.Serial ?? 0));
+            table.Queues.ForEach(queue => serial = Math.Max(serial, VersionOf(queue, name)?.Serial ?? 0));
         }
 
         return serial;

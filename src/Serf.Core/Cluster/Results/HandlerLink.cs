@@ -162,7 +162,11 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
         Ask(scheduler => scheduler.Table.HasHandler(probe), found);
 
     void ILocalHandlers.FindRecord(EventId probe, Action<RecordAnswer?> found) => Ask<RecordAnswer?>(
-        scheduler => scheduler.Records.Answer(probe) with { KeptSerial = scheduler.Kept.HighestSerial(probe) }, found);
+        scheduler => scheduler.Records.Answer(probe) with
+        {
+            KeptSerial = scheduler.Kept.HighestSerial(probe, scheduler.Records.Names),
+        },
+        found);
 
     void ILocalHandlers.SummarizeRecords(Action<NodeSummary?> found) => Ask<NodeSummary?>(
         scheduler => new(scheduler.Records.Summarize(), []) { MayLackRecords = scheduler.Records.MayLackRecords },

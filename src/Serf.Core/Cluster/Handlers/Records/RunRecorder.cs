@@ -34,6 +34,9 @@ internal sealed class RunRecorder(
     /// <summary>The node may have run events that no record shows.</summary>
     public bool MayLackRecords => _file is null || _table.HasUnrecordedPast;
 
+    /// <summary>The names that have a record.</summary>
+    public List<ByteString> Names => [.. _table.Slots.Select(static slot => slot.Key)];
+
     /// <summary>Takes over the records of the earlier agent. Without this call, records stay in memory.</summary>
     /// <param name="boot">The boot ID of the machine; empty if it is not known.</param>
     public void Open(StateFile file, RecordTable table, string boot, IRecordHost node)
