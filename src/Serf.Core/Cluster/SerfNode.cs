@@ -295,6 +295,7 @@ internal sealed partial class SerfNode
             _node.Log.Write(LogLevel.Warn, "serf: Shutdown without a Leave");
         }
 
+        _membership.Persisted.Close(now);
         _node.State = LifecycleState.Shutdown;
         Swim.Shutdown();
         _dispatcher.Flush();

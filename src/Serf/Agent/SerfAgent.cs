@@ -1,5 +1,6 @@
 using System;
 using System.Buffers.Binary;
+using System.Collections.Generic;
 using System.IO;
 using System.Threading;
 using Serf.Agent.Addressing;
@@ -45,12 +46,16 @@ internal sealed class SerfAgent
     /// <summary>The environment variable with the path for <see cref="StartReloadSocket"/>.</summary>
     public const string ReloadSocketVariable = "SERF_RELOAD_SOCKET";
 
+    // A stalled disk must not keep the agent from ending.
+    private const int DiskMillisecondsMax = 2000;
+
     private static readonly StartStep _listen = new("Failed to create memberlist: ");
 
     // Timeout for sending the last answers to clients.
     private static readonly TimeSpan _rpcFlushTimeout = TimeSpan.FromSeconds(1);
 
     private readonly AgentOptions _options;
+    private readonly List<DiskWorker> _diskWorkers = [];
     private readonly AgentLog _log;
     private readonly AgentNotices _notices;
     private readonly NodeMailbox _mailbox = new();
@@ -395,6 +400,7 @@ internal sealed class SerfAgent
         done.Wait();
         _router.KeyringWriter?.Finish();
         _snapshot?.Close(_loop, _log);
+        _diskWorkers.ForEach(static worker => worker.Finish(DiskMillisecondsMax));
         if (_store is not null && !_store.Finish())
         {
             _log.Write(LogLevel.Err, "agent: The last user events have not been written to disk yet");
@@ -467,7 +473,17 @@ internal sealed class SerfAgent
     }
 
     // Files in the event store are written by its thread, after the events that they are about.
-    private Action<Action> NewDiskQueue(string name) => _store is null ? new DiskWorker(name).Run : _store.Run;
+    private Action<Action> NewDiskQueue(string name)
+    {
+        if (_store is not null)
+        {
+            return _store.Run;
+        }
+
+        DiskWorker worker = new(name);
+        _diskWorkers.Add(worker);
+        return worker.Run;
+    }
 
     private DiskRunner NewDiskRunner(string name)
     {

@@ -97,6 +97,15 @@ internal sealed class PersistedMembers(
     /// <summary>Something that the file contains has changed.</summary>
     public void Record() => DueAt = _write is null ? Instant.Never : _delayEnd;
 
+    /// <summary>The node shuts down. Its time since the last write must still count towards the absences.</summary>
+    public void Close(Instant now)
+    {
+        if (_write is not null && now != default && absent.ExpectsAny(now))
+        {
+            _write(Collect(now).Encode());
+        }
+    }
+
     // One write is in progress at a time. The next write includes everything that changed in the meantime.
     public override void Advance(Instant now)
     {
