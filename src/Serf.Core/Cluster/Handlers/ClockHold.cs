@@ -69,8 +69,16 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvot
     }
 
     // The time of an unsigned event says as much about the clocks as that of a signed one.
-    private bool IsValid(UserEvent later) => later.Admission is not { Rejection: not null, IsInDoubt: false }
-        && !Doubts(later) && later.SentAt <= wallTime + SignatureGate.LeadMillisecondsMax;
+    private bool IsValid(UserEvent later)
+    {
+        // A kept event is never held, so it would seem valid by any clock. The node's table brings it again.
+        if (later is { Admission: { Rejection: not null, IsInDoubt: false } } or { Keep: not null })
+        {
+            return false;
+        }
+
+        return !Doubts(later) && later.SentAt <= wallTime + SignatureGate.LeadMillisecondsMax;
+    }
 
     private Validity ValidityOf(UserEvent userEvent)
     {
