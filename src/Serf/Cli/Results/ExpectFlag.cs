@@ -44,15 +44,18 @@ internal static class ExpectFlag
         return verdict == OutcomeVerdict.Success ? 0 : 1;
     }
 
-    /// <summary>Explains the counted nodes that have no result because they are missing.</summary>
+    /// <summary>Explains the counted nodes that have failed because they are missing, or have a wrong clock.</summary>
     /// <param name="hasFlag">The command has <c>-expect</c>.</param>
     public static void ExplainMissing(
-        CliContext context, RpcClient client, EventOutcome outcome, bool hasFlag = true) =>
+        CliContext context, RpcClient client, EventOutcome outcome, bool hasFlag = true)
+    {
         MissingHints.Write(
             context,
             client,
             outcome.Nodes(static one => one is NodeOutcome.Down or NodeOutcome.Unknown),
             hasFlag ? RemedyOf(outcome.Expectation) : null);
+        ClockHints.Write(context, client, outcome);
+    }
 
     /// <summary>How to succeed without the nodes that are down.</summary>
     public static string RemedyOf(Expectation expectation) =>

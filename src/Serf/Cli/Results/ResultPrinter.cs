@@ -87,7 +87,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             isOver = false;
         }
 
-        if (isOver && _outcome.Verdict is OutcomeVerdict.TooFew or OutcomeVerdict.NoHandler)
+        if (isOver && _outcome.Verdict is OutcomeVerdict.TooFew or OutcomeVerdict.NoHandler or OutcomeVerdict.JobQueued)
         {
             ExpectFlag.ExplainMissing(context, client, _outcome, HasExpectFlag);
         }
