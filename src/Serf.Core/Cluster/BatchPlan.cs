@@ -16,17 +16,26 @@ internal sealed record BatchPlan(int NodeCount, HealthWait? Health)
 {
     public static ByteString TagName { get; } = ByteString.FromText("\0plan");
 
+    /// <summary>The time between two batches. The rollout has not stopped just because so much has passed.</summary>
+    public int PauseSeconds { get; init; }
+
     public ByteString TagValue
     {
         get
         {
             using ByteBuffer fields = new();
             Varint.Write((ulong)NodeCount, fields);
-            if (Health is { } health)
+            if (Health is not null || PauseSeconds > 0)
             {
+                HealthWait health = Health ?? new("", NodeReturn.None, TimeSpan.Zero);
                 Varint.Write((ulong)health.Return, fields);
                 Varint.Write((ulong)Math.Ceiling(health.Timeout.TotalMilliseconds), fields);
                 Varint.WriteText(ByteText.ToBytes(health.Check), fields);
+            }
+
+            if (PauseSeconds > 0)
+            {
+                Varint.Write((ulong)PauseSeconds, fields);
             }
 
             return ByteString.FromText("^|" + Base64Url.EncodeToString(fields.Written));
@@ -57,7 +66,11 @@ internal sealed record BatchPlan(int NodeCount, HealthWait? Health)
             }
 
             TimeSpan timeout = TimeSpan.FromMilliseconds((long)milliseconds);
-            plan = plan with { Health = new HealthWait(ByteText.FromBytes(check), awaited, timeout) };
+            plan = plan with
+            {
+                Health = milliseconds == 0 ? null : new HealthWait(ByteText.FromBytes(check), awaited, timeout),
+                PauseSeconds = fields.Rest.IsEmpty ? 0 : (int)fields.Number(int.MaxValue),
+            };
         }
 
         return !fields.IsDamaged && plan.TagValue == value ? plan : null;

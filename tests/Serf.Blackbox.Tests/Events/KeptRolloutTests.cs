@@ -103,6 +103,19 @@ public sealed class KeptRolloutTests : KeptCluster
     }
 
     [Fact]
+    public void A_repeat_does_not_count_a_node_that_has_the_version_and_has_never_restarted()
+    {
+        Agent ci = Node("ci", null);
+        Agent web = Web("web", ci);
+        string[] flags = ["-batch=1", "-restart", "-check-timeout=1s"];
+
+        AssertEnds(1, "web: failed: has not restarted", Roll(ci, "v1", flags));
+        AssertEnds(1, "web: failed: has not restarted", Roll(ci, "v1", flags));
+
+        Assert.Equal("v1 v1", Runs(web));
+    }
+
+    [Fact]
     public void The_serial_of_a_fast_clock_blocks_no_later_rollout()
     {
         Agent web1 = Web("web1", null);

@@ -6,14 +6,12 @@ namespace Serf.Simulation.Agents;
 /// <summary>The directory of the file <c>rollouts</c>, which is on the disk of the event store.</summary>
 internal sealed class RecordDisk(Machine machine) : IStateDirectory
 {
-    private IStateDirectory Files => machine.StateFiles;
-
-    public byte[]? ReadAll(string file, int sizeMax) => Files.ReadAll(file, sizeMax);
+    public byte[]? ReadAll(string file, int sizeMax) => ((IStateDirectory)machine.StateFiles).ReadAll(file, sizeMax);
 
     public string? Replace(string file, ReadOnlySpan<byte> content)
     {
         byte[] bytes = content.ToArray();
-        return machine.WriteState(machine.Store!.IsFull, () => Files.Replace(file, bytes));
+        return machine.WriteState(machine.Store!.IsFull, () => machine.StateFiles.Replace(file, bytes));
     }
 
     public string? AppendSynced(string file, ReadOnlySpan<byte> bytes) => throw new NotSupportedException();

@@ -60,6 +60,7 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
             : release.Serial < _floors[run.Agent] ? $"it runs {release}, although all members had a later"
             : last is not null && ReleaseOf(last).Serial > release.Serial ? $"it goes back to {release}"
             : last is { HasSucceeded: true } && last.Agent == run.Agent && ReleaseOf(last).Version == release.Version
+                && !(AwaitsReturn(last) && AwaitsReturn(run))
                 ? $"it runs {release} again"
             : !KeptRelease.Selects(run.Machine.Tags) ? $"it runs {release}, and is not selected"
             : null);
@@ -117,6 +118,9 @@ internal sealed class KeptChecker(SimCluster cluster) : AgentObserver
 
         return complaint;
     }
+
+    // Such a run has not succeeded while its agent goes on, so a batch that expects the return too must repeat it.
+    private static bool AwaitsReturn(SimRun run) => run.Event.Plan?.Health is { AwaitsReturn: true };
 
     private static (Machine, object, string) KeyOf(Machine machine, string handler) =>
         (machine, machine.Checkpoints, handler);

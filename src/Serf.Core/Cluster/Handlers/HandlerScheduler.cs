@@ -353,7 +353,7 @@ internal sealed class HandlerScheduler(
         if (Gate is null || (Gate.Signers.IsEmpty && invocation.Event.Admission is null)
             || Gate.RejectionOf(invocation, Host.WallTime) is not { } reason)
         {
-            return CheckRecord(script, invocation) ?? Kept.Check(script, invocation);
+            return CheckRecord(script, invocation) ?? CheckKept(script, invocation);
         }
 
         Observer.Report(
@@ -467,6 +467,12 @@ internal sealed class HandlerScheduler(
         }
 
         StartSynced(script, invocation, sync);
+    }
+
+    private RunOutcome? CheckKept(HandlerQueue script, HandlerInvocation invocation)
+    {
+        RunOutcome? known = Kept.Check(script, invocation);
+        return known is { IsUnchanged: true } && Records.LacksReturn((UserEvent)invocation.Event) ? null : known;
     }
 
     private RunOutcome? CheckRecord(HandlerQueue script, HandlerInvocation invocation) =>

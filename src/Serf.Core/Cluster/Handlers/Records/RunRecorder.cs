@@ -105,6 +105,27 @@ internal sealed class RunRecorder(
         return RunOutcome.Refused($"a newer {kind} has run here ({last.Event})") with { IsFinal = true };
     }
 
+    /// <summary>
+    /// Whether the batch expects a return that the last run of its version has not brought. To skip the handler would
+    /// then report a restart that has never happened.
+    /// </summary>
+    public bool LacksReturn(UserEvent userEvent)
+    {
+        if (userEvent.Plan?.Health is not { AwaitsReturn: true } || _table.Find(userEvent.Name) is not { } slot)
+        {
+            return false;
+        }
+
+        RecordedRun last = slot.Run;
+        if (last is not { HasStarted: true, HasReturned: false, Event.Plan.Health: { AwaitsReturn: true } earlier })
+        {
+            return false;
+        }
+
+        return last.State == RecordState.Unchecked
+            || last.Failure?.StartsWith(earlier.NotReturned, StringComparison.Ordinal) == true;
+    }
+
     /// <summary>The program is about to start.</summary>
     /// <returns>Work for the disk's thread that must precede the start; null for none.</returns>
     public Action? Begin(UserEvent userEvent, bool isRepeat)
@@ -208,7 +229,8 @@ internal sealed class RunRecorder(
 
     private bool IsRecent(RecordedRun run) => run.State switch
     {
-        RecordState.Ok => host.Now - run.EndedAt < RecentMilliseconds,
+        RecordState.Ok =>
+            host.Now - run.EndedAt < RecentMilliseconds + (1000L * (run.Event?.Plan?.PauseSeconds ?? 0)),
         RecordState.Failed => false,
         _ => true,
     };
