@@ -317,8 +317,8 @@ internal sealed partial class RolloutPlanner
         bool isReadable = _survey.Find(_options.EntryNode) is not { } entry || FleetSurvey.KeepsRecords(entry);
         bool hasPlan = batch.Exists(FleetSurvey.KeepsRecords) && (isReadable || _options.Health is not null);
         int count = _nodes.Count(node => _survey.Find(node) is not { } member || _selection.MayHaveHandler(member));
-        return _options.Target.ForBatch(
-            batch.ConvertAll(static member => member.Name), Id, hasPlan ? new(count, _options.Health) : null);
+        BatchPlan plan = new(count, _options.Health) { PauseSeconds = (int)_options.Pause.TotalSeconds };
+        return _options.Target.ForBatch(batch.ConvertAll(static member => member.Name), Id, hasPlan ? plan : null);
     }
 
     private bool Take(string node, EventReport report)

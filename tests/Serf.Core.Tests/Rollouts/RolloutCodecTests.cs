@@ -31,6 +31,7 @@ public sealed class RolloutCodecTests
         Assert.Equal(PlanOf("0302E807026F6B"), plan.TagValue);
         Assert.Equal(plan, BatchPlan.Parse(plan.TagValue));
         Assert.Equal(new BatchPlan(3, Health: null), BatchPlan.Parse(PlanOf("03")));
+        Assert.Equal(new BatchPlan(3, Health: null) { PauseSeconds = 90 }, BatchPlan.Parse(PlanOf("030000005A")));
     }
 
     [Theory]
@@ -42,7 +43,7 @@ public sealed class RolloutCodecTests
     [InlineData("0301E807", "no check")]
     [InlineData("0301E807056F6B", "a check that is cut short")]
     [InlineData("0301E807026F00", "a check with a NUL")]
-    [InlineData("0301E807026F6B01", "a field of a later release")]
+    [InlineData("0301E807026F6B0101", "a field of a later release")]
     public void A_plan_with_bad_fields_is_none(string hex, string fault) =>
         Assert.True(BatchPlan.Parse(PlanOf(hex)) is null, fault);
 
