@@ -71,10 +71,21 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvot
     // The time of an unsigned event says as much about the clocks as that of a signed one.
     private bool IsValid(UserEvent later)
     {
-        // A kept event is never held, so it would seem valid by any clock. The node's table brings it again.
-        if (later is { Admission: { Rejection: not null, IsInDoubt: false } } or { Keep: not null })
+        if (later.Admission is { Rejection: not null, IsInDoubt: false })
         {
             return false;
+        }
+
+        // A kept batch is never held, so it would seem valid by any clock. It is sent only to live nodes.
+        if (later.Keep is { Step: KeepStep.Batch })
+        {
+            return Math.Abs(wallTime - later.SentAt) <= SignatureGate.LeadMillisecondsMax;
+        }
+
+        // The node has sent itself the kept version, perhaps by an earlier setting of its clock.
+        if (later.Keep is not null)
+        {
+            return true;
         }
 
         return !Doubts(later) && later.SentAt <= wallTime + SignatureGate.LeadMillisecondsMax;
