@@ -77,7 +77,7 @@ internal sealed class RolloutClients
             return $"{_open[0]} has not ended";
         }
 
-        return _programs.PendingCount > 0 ? "a restart is pending" : null;
+        return _programs.IsRestartPending ? "a restart is pending" : null;
     }
 
     private void Examine(RolloutPart part, RolloutClient client)

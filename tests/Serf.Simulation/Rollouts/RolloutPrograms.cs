@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Simulation.Agents;
@@ -8,8 +9,12 @@ namespace Serf.Simulation.Rollouts;
 /// <summary>What the commands, handlers and checks of rollouts do. Times are in seconds.</summary>
 internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker) : AgentObserver
 {
-    /// <summary>The restarts that programs have asked for, and that have not begun.</summary>
-    public int PendingCount { get; private set; }
+    private readonly List<SimRun> _restartingHandlers = [];
+    private int _pendingCount;
+
+    /// <summary>A run is about to restart its agent. A handler may be retried, and do so after its client has ended.</summary>
+    public bool IsRestartPending => _pendingCount > 0
+        || _restartingHandlers.Exists(static run => run.Machine.Agent?.Handlers.IsPending(run.Event) == true);
 
     private SimRandom Random => cluster.Random;
 
@@ -42,6 +47,11 @@ internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker
     // A stopping agent waits for a command, unless the service manager ends that too.
     private void PlanRestart(SimRun run, bool reboots)
     {
+        if (!run.IsCommand)
+        {
+            _restartingHandlers.Add(run);
+        }
+
         if (run.IsCommand && Random.Below(3) == 0)
         {
             run.Failure ??= Random.Below(2) == 0 ? "signal: terminated" : null;
@@ -55,10 +65,10 @@ internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker
 
     private void RestartSoon(SimRun run, bool reboots)
     {
-        PendingCount++;
+        _pendingCount++;
         cluster.After(Random.Between(0, 0.5), () =>
         {
-            PendingCount--;
+            _pendingCount--;
 
             // Of two handlers, the one that ends last restarts the agent.
             bool isLast = run.IsCommand || !run.Agent.Handlers.IsPending(run.Event);
