@@ -29,6 +29,17 @@ public sealed class AlarmTests : CommandCluster
     }
 
     [Fact]
+    public void A_rollout_that_a_node_has_refused_is_an_alarm_at_once()
+    {
+        Agent[] webs = Webs(2);
+        Node("web3", webs[0]);
+
+        // With this pause, no time that the test waits could raise the alarm.
+        AssertEnds(1, "web3: refused", RunAsAnna(webs[0], "-batch=3", "-pause=1h", "true"));
+        AwaitAlarms(webs[0], "Rollout of 'true' has reached only 2 of 3 nodes");
+    }
+
+    [Fact]
     public void A_failed_job_outlives_a_restart_until_a_later_period_succeeds()
     {
         Agent web = Node("web", null);

@@ -50,6 +50,18 @@ internal sealed class AlarmRules(
         _ => "version " + node.Version,
     };
 
+    private static bool IsTooEarly(List<Run> reached)
+    {
+        // A node that refuses its batch has no record of it, so no other alarm shows that failure.
+        if (reached.Exists(static run => run.Record.HasRolloutFailed)
+            && reached.TrueForAll(static run => run.Record.State != RecordState.Failed))
+        {
+            return false;
+        }
+
+        return reached.Exists(static run => run.Record.IsRecent);
+    }
+
     private IEnumerable<Alarm> FailedRollouts(List<Run> runs)
     {
         IEnumerable<Run> failed = runs.Where(run => IsFailedBatch(run.Record));
@@ -87,7 +99,7 @@ internal sealed class AlarmRules(
         }
 
         List<Run> reached = runs.FindAll(run => run.Record.Mark.Rollout == newest.Mark.Rollout);
-        if (reached.Exists(static run => run.Record.IsRecent) || reached.Count >= newest.NodeCount)
+        if (IsTooEarly(reached) || reached.Count >= newest.NodeCount)
         {
             return null;
         }

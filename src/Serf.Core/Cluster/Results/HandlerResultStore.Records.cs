@@ -59,11 +59,31 @@ internal sealed partial class HandlerResultStore
 
     private void AnswerSummary(Action<EventReport> found) => handlers.SummarizeRecords(summary =>
     {
-        List<HandlerResult> results = summary is null
-            ? []
-            : [(summary with { OnceEnds = OnceEnds.List(clock.WallTime), NewSince = node.NewSince }).ToResult()];
+        List<HandlerResult> results = summary is null ? [] : [Complete(summary).ToResult()];
         found(new EventReport(RunState.NotRun, results, IsDurable));
     });
+
+    // Adds what only the node's thread knows.
+    private NodeSummary Complete(NodeSummary summary)
+    {
+        HashSet<EventId> failed = [];
+        foreach (EventRuns entry in _entries.Values)
+        {
+            if (entry.Event is { IsClosing: true } and not { Admission.Rejection: not null }
+                && ClosingEvent.Parse(entry.Event.Payload) is { Verdict.State: RolloutVerdict.Failed } end)
+            {
+                failed.Add(end.Rollout);
+            }
+        }
+
+        return summary with
+        {
+            Records = summary.Records.ConvertAll(
+                record => record with { HasRolloutFailed = failed.Contains(record.Mark.Rollout) }),
+            OnceEnds = OnceEnds.List(clock.WallTime),
+            NewSince = node.NewSince,
+        };
+    }
 
     private RecordAnswer WithNewest(RecordAnswer record, EventId probe)
     {

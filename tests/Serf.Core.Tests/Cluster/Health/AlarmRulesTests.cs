@@ -115,7 +115,7 @@ public sealed class AlarmRulesTests
     [Fact]
     public void A_summary_that_is_too_long_keeps_its_first_records()
     {
-        RecordSummary record = Batch(2) with { Failure = new string('x', 200) };
+        RecordSummary record = Batch(2) with { Failure = new string('x', 200), HasRolloutFailed = true };
 
         NodeSummary read = NodeSummary.In([new NodeSummary([.. Enumerable.Repeat(record, 64)], [], 7).ToResult()])!;
 

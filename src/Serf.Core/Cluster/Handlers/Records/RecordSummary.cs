@@ -27,6 +27,9 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
     /// <summary>The run is not over, or has ended so recently that the next batch may follow.</summary>
     public bool IsRecent { get; init; }
 
+    /// <summary>The client has closed the run's rollout as failed, so no batch follows.</summary>
+    public bool HasRolloutFailed { get; init; }
+
     public static RecordSummary Of(ByteString key, RecordedRun run, bool isRecent)
     {
         RecordSummary summary = new(key, run.Mark with { Sender = "" }, run.State) { IsRecent = isRecent };
@@ -60,6 +63,7 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
         NodeCount = (int)fields.Number(int.MaxValue),
         Filters = ByteString.Copy(fields.Text()),
         IsRecent = fields.Number() != 0,
+        HasRolloutFailed = fields.Number() != 0,
     };
 
     /// <summary>The start of a text, on one line. Bytes that are not UTF-8 are replaced.</summary>
@@ -79,5 +83,6 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
         Varint.Write((ulong)NodeCount, output);
         Varint.WriteText(Filters.Span, output);
         Varint.Write(IsRecent ? 1UL : 0, output);
+        Varint.Write(HasRolloutFailed ? 1UL : 0, output);
     }
 }
