@@ -36,6 +36,22 @@ public sealed class CheckTests : CommandCluster
     }
 
     [Fact]
+    public void A_stop_does_not_report_the_end_of_a_command_whose_check_goes_on()
+    {
+        Agent[] webs = Webs(2);
+        string check = $"-check=echo $SERF_EVENT_ID >> {PathOf("checks")}; false";
+        SerfProcess run = BeginAsAnna(webs[0], "-batch=1", check, "true");
+        AwaitRecorded("checks", 1, Patience);
+        string stop = $"-stop={Recorded("checks")[0]}";
+
+        AssertEnds(1, "Still being checked on 1 node: web2", RunAsAnna(webs[0], stop));
+
+        AssertEnds(0, "2 of 2", RunAsAnna(webs[0], "-batch=1", "true"));
+        Assert.Equal(1, ResultOf(run).ExitCode);
+        AssertEnds(0, "Was not running on 1 node: web2", RunAsAnna(webs[0], stop));
+    }
+
+    [Fact]
     public void A_failed_check_costs_one_batch_and_prints_its_last_output_and_a_failed_command_is_not_checked()
     {
         Agent[] webs = Webs(3);

@@ -41,6 +41,8 @@ public sealed class CommandLineTests : CommandCluster
             (["-batch=1", "-after=", command], "-after needs a node name"),
             ([command, "-dry-run"], "-dry-run follows the command"),
             ([command, Archive()], "-file follows the command"),
+            (["-batch=1", command, "-check=false"], "-check follows the command"),
+            (["-batch=1", command, "-reboot"], "-reboot follows the command"),
         ];
         (string[] Words, string Advice)[] events =
         [

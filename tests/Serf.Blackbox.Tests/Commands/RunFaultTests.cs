@@ -108,7 +108,9 @@ public sealed class RunFaultTests : CommandCluster
         AwaitRecorded("children", 2, Patience);
 
         run.Send(Signal.Hangup);
-        string id = Regex.Match(ResultOf(run).Error, @"serf history -id=(\S+) -follow").Groups[1].Value;
+        string hint = ResultOf(run).Error;
+        string id = Regex.Match(hint, @"serf history -id=(\S+) -follow").Groups[1].Value;
+        Assert.Matches($"serf run -stop={id} .*-sign={Regex.Escape(PathOf("anna"))}", hint);
         SerfProcess follow = Begin(webs[1], "history", $"-id={id}", "-follow");
         follow.WaitForOutput("web1 | begun");
         AssertEnds(1, "Still running on 2 nodes", webs[1].Cli("run", $"-sign={PathOf("bob")}", $"-stop={id}"));

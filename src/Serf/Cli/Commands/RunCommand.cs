@@ -101,6 +101,8 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
 
     public override bool TakesProgram => true;
 
+    private NextCommands Next => new(Flags, Words[..^Flags.Arguments.Length]);
+
     protected override int Run(CliContext context)
     {
         bool isJson = IsJson(_format);
@@ -141,7 +143,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
     {
         _ = EventId.TryParse(_stop.Value, out EventId id);
         CommandStop stop = new(new ReportStreams(SharedClient(context, "Error stopping command: ")), _sign, id);
-        bool isOver = stop.Await(context, isJson, command: null);
+        bool isOver = stop.Await(context, isJson, command: null, Next);
         if (isOver)
         {
             Hint.Write(context, "this covers no node that was removed from the cluster before this agent started");
@@ -193,6 +195,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         using CommandSender sender = new(context, client, () => Connect(context, SendFailure), _sign)
         {
             AllowsLateStarts = _expires.IsSet,
+            Next = Next,
         };
         EventBatches batches = new(context, client, request, Follow(), _sign, isJson)
         {
@@ -313,6 +316,6 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         _input.Check();
-        CommandWords.CheckFlags(Flags);
+        CommandWords.CheckFlags(Flags, isRollout);
     }
 }

@@ -53,6 +53,8 @@ internal sealed class CommandSender : IDisposable
     /// <summary>A command is sent even if it has no room to exclude all failed members.</summary>
     public bool AllowsLateStarts { get; init; }
 
+    public required NextCommands Next { get; init; }
+
     /// <summary>The commands that may still run somewhere.</summary>
     private List<SentCommand> Open => _sent.FindAll(static one => !one.IsOver);
 
@@ -195,7 +197,7 @@ internal sealed class CommandSender : IDisposable
         (SentCommand command, CommandStop stop) = _stops[index];
         try
         {
-            _ = stop.Await(_context, isJson, command);
+            _ = stop.Await(_context, isJson, command, Next);
         }
         catch (RpcClientException exception) when (exception.IsAway && _client.Ssh is not null)
         {
@@ -209,7 +211,7 @@ internal sealed class CommandSender : IDisposable
                 _stops[later] = NewStop(streams, _stops[later].Command);
             }
 
-            _ = _stops[index].Stop.Await(_context, isJson, command);
+            _ = _stops[index].Stop.Await(_context, isJson, command, Next);
         }
     }
 
@@ -224,7 +226,7 @@ internal sealed class CommandSender : IDisposable
         _context.Error.Write(_stopError is null ? "" : $"Error stopping the command: {_stopError}\n");
         foreach (SentCommand command in isCutShort || _client.IsInterrupted ? Open : [])
         {
-            _context.Error.Write(command.OpenHint);
+            _context.Error.Write(command.OpenHint(Next));
         }
     }
 

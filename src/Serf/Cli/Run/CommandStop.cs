@@ -48,7 +48,7 @@ internal sealed class CommandStop
 
     /// <param name="command">Null unless this process has signed the command, with the same key.</param>
     /// <returns>Whether the command is known to run nowhere.</returns>
-    public bool Await(CliContext context, bool isJson, SentCommand? command)
+    public bool Await(CliContext context, bool isJson, SentCommand? command, NextCommands next)
     {
         EventOutcome outcome = Outcome;
         _streams.Read(_sequence, _timeout, (node, report) => outcome.Add(node, report));
@@ -56,8 +56,9 @@ internal sealed class CommandStop
             outcome.Nodes(static one => one != NodeOutcome.Excused).FindAll(node => command?.Excludes(node) != true);
         nodes.ForEach(node => context.Output.Write(isJson ? RunJson.Line(node, outcome) : ""));
         List<string> replaced = nodes.FindAll(node => outcome.Reports[node].IsFromNewAgent);
-        List<string> ended =
-            nodes.FindAll(node => outcome.Reports[node].State == RunState.Ended && !replaced.Contains(node));
+        List<string> checking = nodes.FindAll(node => outcome.Reports[node].IsUnchecked);
+        List<string> ended = nodes.FindAll(node =>
+            outcome.Reports[node].State == RunState.Ended && !replaced.Contains(node) && !checking.Contains(node));
         List<string> stopped = ended.FindAll(
             node => outcome.Reports[node].LastResults.Exists(static result => result.Kind.IsStop));
         List<string> running = nodes.FindAll(node => outcome.Reports[node].State == RunState.Waiting);
@@ -69,17 +70,19 @@ internal sealed class CommandStop
         Print(context, "Still running on", running, command is null
             ? "; they are slow to end it, your key is not in their run_signers, or it is not a command of serf run"
             : "; they have received the stop");
+        Print(context, "Still being checked on", checking, "; the command has ended, and the check goes on until it "
+            + "passes, -check-timeout ends, or another 'serf run -batch' reaches the node");
         Print(context, "Not known to", unaware, command is null
             ? "; the ID is wrong, or the command has not arrived there"
             : "; they have received the stop before the command");
         Print(context, "Not confirmed by", unconfirmed, "; it may run there until the stop arrives, "
             + "which the agent keeps sending to those that have not answered");
         Print(context, "No record on", replaced, "; the agent is new, and cannot stop what an earlier one has started");
-        context.Error.Write(command is null || stopped.Count == 0 ? "" : command.StoppedHint);
+        context.Error.Write(command is null || stopped.Count == 0 ? "" : command.StoppedHint(next));
         bool isOver = nodes.Count > 0 && ended.Count == nodes.Count;
         context.Error.Write(isOver ? ""
             : nodes.Count == 0 ? $"Error: no node knows a command {_request.Id}\n"
-            : $"To check again:\n  serf run -stop={_request.Id}\n");
+            : "To check again:\n" + next.Stop(_request.Id));
         return isOver;
     }
 

@@ -57,16 +57,17 @@ internal static class CommandWords
     }
 
     /// <exception cref="CommandException">
-    /// A flag follows the command, which would then run on all nodes, without its files, or show a secret.
+    /// A flag follows the command, which would then run on all nodes, without its files or its check, or show a secret.
     /// </exception>
-    public static void CheckFlags(FlagSet flags)
+    public static void CheckFlags(FlagSet flags, bool isRollout)
     {
         string? name = flags.FindMisplaced("node", "tag", "batch", "sign", "rpc-auth", "rpc-addr");
 
         // Many programs have --file and --dry-run, so only our own spelling is refused.
         foreach (string word in flags.Arguments)
         {
-            if (word == "-dry-run" || word.StartsWith("-file=", StringComparison.Ordinal))
+            bool isOfCheck = word.Split('=')[0] is "-check" or "-check-timeout" or "-restart" or "-reboot";
+            if (word == "-dry-run" || word.StartsWith("-file=", StringComparison.Ordinal) || (isRollout && isOfCheck))
             {
                 name ??= flags.FindMisplaced(word[1..].Split('=')[0]);
             }

@@ -25,14 +25,13 @@ internal sealed class SentCommand(string id, EventTarget target, DateTime starts
     public string Subject => IsFetchOnly ? "the transfer of the files; the command was not sent" : id;
 
     /// <summary>Tells how to go on if the client ends before the command.</summary>
-    public string OpenHint => IsFetchOnly
-        ? $"The command was not sent. To stop the transfer of its files:\n  serf run -stop={id}\n"
-        : "The command may still be running. To follow it, or to stop it:\n"
-            + $"  serf history -id={id} -follow\n  serf run -stop={id}\n";
+    public string OpenHint(NextCommands next) => IsFetchOnly
+        ? "The command was not sent. To stop the transfer of its files:\n" + next.Stop(id)
+        : "The command may still be running. To follow it, or to stop it:\n" + next.Follow(id) + next.Stop(id);
 
     /// <summary>Tells how to read the last output after a stop; empty if there can be none.</summary>
-    public string StoppedHint =>
-        IsFetchOnly ? "" : $"To read what it has printed since:\n  serf history -id={id} -follow\n";
+    public string StoppedHint(NextCommands next) =>
+        IsFetchOnly ? "" : "To read what it has printed since:\n" + next.Follow(id);
 
     /// <summary>The request to stop the command has the later news.</summary>
     public override bool ReportsAfterInterrupt => false;

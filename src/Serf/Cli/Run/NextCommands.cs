@@ -1,0 +1,32 @@
+using System.Collections.Generic;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+
+namespace Serf.Cli.Run;
+
+/// <summary>The lines that follow or stop a command, with the agent and the key that the user has named.</summary>
+/// <param name="words">The flags of <c>serf run</c>, as they were typed.</param>
+internal sealed class NextCommands(FlagSet flags, string[] words)
+{
+    public string Follow(string id) => $"  serf history -id={id} -follow{Typed("rpc-addr", "rpc-auth-file")}\n";
+
+    public string Stop(string id) => $"  serf run -stop={id}{Typed("rpc-addr", "rpc-auth-file", "sign")}\n";
+
+    private string Typed(params List<string> names)
+    {
+        List<string> typed = [];
+        for (int index = 0; index < words.Length && words[index] != "--"; index++)
+        {
+            string name = words[index].TrimStart('-').Split('=')[0];
+            int count = !words[index].Contains('=') && flags.TakesNext(name) ? 2 : 1;
+            if (names.Contains(name))
+            {
+                typed.AddRange(words[index..(index + count)]);
+            }
+
+            index += count - 1;
+        }
+
+        return string.Concat(typed.ConvertAll(static word => " " + ShellWord.Of(word)));
+    }
+}
