@@ -68,6 +68,9 @@ public sealed class JobScriptTests
             script.Start(1);
         }
 
+        // The handler gets the job once the journal has the lease. The other node must hear of it before.
+        script.Run(3);
+        script.Agent(1).Store!.Stall(TimeSpan.FromSeconds(3));
         script.RunUntil(() => script.Host(0).Serf.Jobs.Find(job.Ids.Single())?.State is { Turn: 3 });
         Assert.Equal(2, job.Grants.Count);
         script.Agent(1).Kill(isPowerLost: false);
