@@ -5,7 +5,7 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Where a user event comes from, as reported by its sender. The original does not send an origin, and its
-/// state exchange drops it (<c>docs/protocol/extensions.md#event-origin</c>).
+/// state exchange drops it (<c>docs/protocol/events.md#event-origin</c>).
 /// </summary>
 /// <param name="Sender">The hash of the sender's name, see <see cref="HashOf"/>; 0 if it is not
 /// known.</param>
@@ -20,7 +20,7 @@ internal readonly record struct EventOrigin(uint Sender, long SentAt, ulong Prev
 
     /// <summary>
     /// The event is a copy of the one that its sender has sent under this Lamport time in a provisional cluster
-    /// (<c>docs/protocol/extensions.md#provisional-clusters</c>). 0 if it is no copy.
+    /// (<c>docs/protocol/events.md#provisional-clusters</c>). 0 if it is no copy.
     /// </summary>
     public ulong FirstTime { get; init; }
 

@@ -9,7 +9,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The nodes whose handlers run for a user event (<c>docs/protocol/extensions.md#event-targets</c>). The
+/// The nodes whose handlers run for a user event (<c>docs/protocol/events.md#event-targets</c>). The
 /// target is appended to the event's name, because state exchanges carry nothing else: an event that lost its
 /// target would run everywhere.
 /// </summary>

@@ -131,7 +131,7 @@ internal sealed class NodeContext
 
     /// <summary>
     /// Refuses Lamport times that no honest node can have reached
-    /// (<c>docs/protocol/extensions.md#refused-lamport-times</c>).
+    /// (<c>docs/protocol/cluster.md#refused-lamport-times</c>).
     /// </summary>
     /// <param name="clock">The time of the node's own clock.</param>
     public bool IsPlausible(ulong time, ulong clock, Instant now)

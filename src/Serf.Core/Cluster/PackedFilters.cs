@@ -6,7 +6,7 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Carries the filters that a plain target cannot: a second one on the same tag, and a very long list of nodes
-/// (<c>docs/protocol/extensions.md#event-targets</c>). They are compressed into the value of a reserved tag.
+/// (<c>docs/protocol/events.md#event-targets</c>). They are compressed into the value of a reserved tag.
 /// </summary>
 internal static class PackedFilters
 {

@@ -72,7 +72,7 @@ internal sealed record SerfOptions
     public int QueueDepthMax { get; init; } = Limits.BroadcastCountMax;
 
     /// <summary>
-    /// Lamport times whose user events the node remembers (<c>docs/protocol/extensions.md#event-history</c>).
+    /// Lamport times whose user events the node remembers (<c>docs/protocol/events.md#event-history</c>).
     /// The original's 512 are too few in a burst, or after a partition.
     /// </summary>
     public int EventBufferCount { get; init; } = Limits.EventTimeCount;

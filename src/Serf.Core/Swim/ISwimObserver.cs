@@ -69,7 +69,7 @@ internal interface ISwimObserver
 
     /// <summary>
     /// Returns whether a regular state exchange with the member begins with digests
-    /// (<c>docs/protocol/extensions.md#exchange-by-difference</c>).
+    /// (<c>docs/protocol/gossip.md#exchange-by-difference</c>).
     /// </summary>
     bool ComparesStates(SwimMember member) => false;
 

@@ -88,7 +88,7 @@ internal sealed record SwimOptions
 
     /// <summary>
     /// Allows a member to fail without a suspicion timer if its host refuses UDP and TCP
-    /// (<c>docs/protocol/extensions.md#refused-packets</c>).
+    /// (<c>docs/protocol/detection.md#refused-packets</c>).
     /// </summary>
     public bool FastDetection { get; init; } = true;
 
@@ -112,7 +112,7 @@ internal sealed record SwimOptions
 
     /// <summary>
     /// Exchanges new messages at once with members that support it
-    /// (<c>docs/protocol/extensions.md#eager-gossip</c>).
+    /// (<c>docs/protocol/gossip.md#eager-gossip</c>).
     /// </summary>
     public bool EagerGossip { get; init; } = true;
 

@@ -29,7 +29,7 @@ public sealed class PartitionReport : BlackboxTest
     private static readonly TimeSpan _cut = Seconds("SERF_CUT", 120);
     private static readonly TimeSpan _reap = Seconds("SERF_REAP", 0);
 
-    // The limit of docs/protocol/extensions.md#finding-lost-members for two halves without other failures, after any cut.
+    // The limit of docs/protocol/absence.md#finding-lost-members for two halves without other failures, after any cut.
     private static readonly TimeSpan _limit = Seconds("SERF_LIMIT", 396);
     private static readonly int _roundCount = (int)Seconds("SERF_ROUNDS", 3).TotalSeconds;
 

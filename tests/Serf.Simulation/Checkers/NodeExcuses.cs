@@ -17,7 +17,6 @@ internal static class NodeExcuses
     public const string Receivers = "pairs of a node without a store and an event";
 
     private const string Handlers = "docs/event-handlers.md";
-    private const string Extensions = "docs/protocol/extensions.md";
     private const string QueryPromise = "rarely one that gossip does not bring it";
 
     public static readonly Excuse QueryMissed =
@@ -41,7 +40,8 @@ internal static class NodeExcuses
         WorldsWithForcedLeaves, 0.02);
 
     public static readonly Excuse SharedBucket = new(
-        nameof(SharedBucket), Extensions, "they exchange that bucket's status times without effect", Comparisons, 0.02);
+        nameof(SharedBucket), "docs/protocol/gossip.md",
+        "they exchange that bucket's status times without effect", Comparisons, 0.02);
 
     public static readonly Excuse OutOfOrderAfterWait = new(
         nameof(OutOfOrderAfterWait), Handlers,
@@ -49,7 +49,8 @@ internal static class NodeExcuses
         Arrivals, 0.01);
 
     public static readonly Excuse OutOfOrderBeforeMeeting = new(
-        nameof(OutOfOrderBeforeMeeting), Extensions, "their past events stay separate", Arrivals, 0.002);
+        nameof(OutOfOrderBeforeMeeting), "docs/protocol/event-store.md",
+        "their past events stay separate", Arrivals, 0.002);
 
     /// <summary>A node does not wait for an event that the store it fetches from has dropped.</summary>
     public static readonly Excuse OutOfOrderAfterDrop = new(

@@ -48,7 +48,7 @@ internal static class RestChecker
 
     /// <returns>
     /// A number that is equal on all nodes that agree on members and intents
-    /// (<c>docs/protocol/extensions.md#exchange-by-difference</c>).
+    /// (<c>docs/protocol/gossip.md#exchange-by-difference</c>).
     /// </returns>
     public static ulong StateSum(SerfNode node)
     {

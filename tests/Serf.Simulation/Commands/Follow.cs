@@ -20,7 +20,7 @@ internal sealed class Follow(SimCluster cluster, SimAgent agent, EventId id, dou
 
     /// <summary>The agent was killed before it had kept the output, and the next run was silent.</summary>
     public static readonly Excuse OutputLostWithAgent = new(
-        nameof(OutputLostWithAgent), "docs/protocol/extensions.md",
+        nameof(OutputLostWithAgent), "docs/protocol/results.md",
         "the run was interrupted, and its output is missing", FollowedRuns, 0.001);
 
     private const int RoomSize = 100_000;

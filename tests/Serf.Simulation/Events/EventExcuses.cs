@@ -24,7 +24,7 @@ internal static class EventExcuses
 
     /// <summary>Its sender had not joined yet, and no founder has received it.</summary>
     public static readonly Excuse EarlyEventNotSent = new(
-        nameof(EarlyEventNotSent), "docs/protocol/extensions.md",
+        nameof(EarlyEventNotSent), "docs/protocol/events.md",
         "a new node that joins the sender must not run these events", NewMachines, 0.02);
 
     /// <summary>The power of a new machine has failed before any progress of the handler was on its disk.</summary>

@@ -10,7 +10,7 @@ internal static class Healing
 {
     /// <summary>
     /// The longest time from the end of a partition until a node of one part exchanges states with one of the
-    /// other, if no packet is lost (<c>docs/protocol/extensions.md#finding-lost-members</c>). It does not depend on
+    /// other, if no packet is lost (<c>docs/protocol/absence.md#finding-lost-members</c>). It does not depend on
     /// the length of the partition.
     /// </summary>
     /// <param name="partSize">Nodes of one part. To them all others are failed or lost.</param>

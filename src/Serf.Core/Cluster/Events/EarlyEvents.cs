@@ -10,7 +10,7 @@ namespace Serf.Cluster.Events;
 
 /// <summary>
 /// Events that a node sends before its first contact with a peer
-/// (<c>docs/protocol/extensions.md#early-events</c>). Their Lamport times come from a clock that has never
+/// (<c>docs/protocol/events.md#early-events</c>). Their Lamport times come from a clock that has never
 /// synced with a cluster, so a cluster would refuse them as old. The node keeps them until it is clear which
 /// side joins the other.
 /// </summary>

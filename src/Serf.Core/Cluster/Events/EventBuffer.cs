@@ -7,7 +7,7 @@ namespace Serf.Cluster.Events;
 
 /// <summary>
 /// Recent user events, to recognise duplicates and to replay
-/// (<c>docs/protocol/extensions.md#event-history</c>). When the buffer is full, the oldest events make room
+/// (<c>docs/protocol/events.md#event-history</c>). When the buffer is full, the oldest events make room
 /// for new ones. Events of times that peers also remember stay.
 /// </summary>
 /// <param name="timeCount">Lamport times that are remembered.</param>

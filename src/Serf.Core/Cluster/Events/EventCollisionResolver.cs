@@ -8,7 +8,7 @@ namespace Serf.Cluster.Events;
 
 /// <summary>
 /// Finds equal events that several nodes sent with the same Lamport time
-/// (<c>docs/protocol/extensions.md#equal-events</c>). These events share one ID, so each node runs only the
+/// (<c>docs/protocol/events.md#equal-events</c>). These events share one ID, so each node runs only the
 /// first one it receives. All nodes forward the messages of all senders. The sender with the lowest hash
 /// keeps the time, and the remaining senders resend their events.
 /// </summary>

@@ -9,7 +9,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Events;
 
 /// <summary>
-/// Finds user events that exist and have not arrived (<c>docs/protocol/extensions.md#missing-events</c>).
+/// Finds user events that exist and have not arrived (<c>docs/protocol/events.md#missing-events</c>).
 /// Each event uses one Lamport time, so a time without an event is a gap. In a burst gossip misses an event
 /// here and there, and by the next state exchange it is older than the 512 times that an exchange carries.
 /// While there is a gap, the node therefore asks other members for all events since the gap.

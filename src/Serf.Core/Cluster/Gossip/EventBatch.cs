@@ -6,7 +6,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Gossip;
 
 /// <summary>
-/// Long user events in one call (<c>docs/protocol/extensions.md#long-events</c>). The content is their messages, each
+/// Long user events in one call (<c>docs/protocol/events.md#long-events</c>). The content is their messages, each
 /// after its length.
 /// </summary>
 internal static class EventBatch

@@ -13,7 +13,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Gossip;
 
 /// <summary>
-/// Sends user events that no packet can carry (<c>docs/protocol/extensions.md#long-events</c>). They travel
+/// Sends user events that no packet can carry (<c>docs/protocol/events.md#long-events</c>). They travel
 /// over connections: from the sender to all members, or to some at random where there are many, and then from
 /// each receiver to as many members as gossip would reach. One request is open for each member, and the next one
 /// carries the events that have waited for it.

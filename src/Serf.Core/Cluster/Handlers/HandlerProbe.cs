@@ -5,7 +5,7 @@ namespace Serf.Cluster.Handlers;
 /// <summary>
 /// Asks which nodes have a handler for a name, before anything is sent. It is a request for the
 /// results of an event with the Lamport time 0, which no event has
-/// (<c>docs/protocol/extensions.md#results</c>).
+/// (<c>docs/protocol/results.md</c>).
 /// </summary>
 internal static class HandlerProbe
 {

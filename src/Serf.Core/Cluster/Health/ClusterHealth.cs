@@ -15,7 +15,7 @@ namespace Serf.Cluster.Health;
 
 /// <summary>
 /// Which members have a wrong clock, or cannot write, by their acks
-/// (<c>docs/protocol/extensions.md#clocks-and-disks</c>). It is shown to operators, and can only prolong the wait for
+/// (<c>docs/protocol/detection.md#clocks-and-disks</c>). It is shown to operators, and can only prolong the wait for
 /// a clock (<see cref="SignatureGate.IsClockOutvoted"/>).
 /// </summary>
 /// <param name="store">Null without an event store.</param>

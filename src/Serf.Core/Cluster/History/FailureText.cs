@@ -6,7 +6,7 @@ namespace Serf.Cluster.History;
 /// <summary>
 /// Writes and decodes the failures that have a <see cref="FailureKind"/>. Stored results, members and clients of all
 /// releases carry the kind only in these texts, so their wording is a part of the protocol
-/// (<c>docs/protocol/extensions.md#failures</c>). No other code may look into a failure.
+/// (<c>docs/protocol/results.md#failures</c>). No other code may look into a failure.
 /// </summary>
 internal static class FailureText
 {

@@ -18,7 +18,7 @@ internal enum Presence : byte
 }
 
 /// <summary>
-/// Decides which absent nodes are expected back (<c>docs/protocol/extensions.md#absent-members</c>), and owns what
+/// Decides which absent nodes are expected back (<c>docs/protocol/absence.md#absent-members</c>), and owns what
 /// is known about nodes that the member list lacks. Results, voters, key rotation, reconnects and the files ask it.
 /// </summary>
 internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members)

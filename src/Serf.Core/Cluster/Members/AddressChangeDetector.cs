@@ -8,7 +8,7 @@ namespace Serf.Cluster.Members;
 
 /// <summary>
 /// Finds out whether a member has moved when another address claims its name
-/// (<c>docs/protocol/extensions.md#moved-members</c>). The member is pinged at its old address, and if it is
+/// (<c>docs/protocol/absence.md#moved-members</c>). The member is pinged at its old address, and if it is
 /// silent there, at the new one. If only the new address answers, the old one is suspected, and the suspicion
 /// is treated as confirmed: nodes that moved together would wait for a confirmation in vain. A member that
 /// has not moved refutes the suspicion and keeps its name.

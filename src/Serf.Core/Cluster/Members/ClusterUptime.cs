@@ -4,7 +4,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Members;
 
 /// <summary>
-/// How long at least one node of the cluster has run (<c>docs/protocol/extensions.md#uptime</c>). It advances with the
+/// How long at least one node of the cluster has run (<c>docs/protocol/absence.md#uptime</c>). It advances with the
 /// monotonic clock, is stored across restarts, and takes the highest value that a peer shows. A node that returns
 /// learns from it whether the others have run meanwhile, or were switched off too.
 /// </summary>

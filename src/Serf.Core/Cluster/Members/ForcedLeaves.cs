@@ -9,7 +9,7 @@ namespace Serf.Cluster.Members;
 
 /// <summary>
 /// Records who forced which member to leave, and remembers it for a day
-/// (<c>docs/protocol/extensions.md#forced-leaves</c>). A running member refutes the leave, and its record
+/// (<c>docs/protocol/absence.md#forced-leaves</c>). A running member refutes the leave, and its record
 /// then shows nothing of it.
 /// </summary>
 internal sealed class ForcedLeaves(NodeContext node)

@@ -6,7 +6,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Members;
 
 /// <summary>
-/// A member that has failed or left, in a state exchange (<c>docs/protocol/extensions.md#selected-nodes</c>).
+/// A member that has failed or left, in a state exchange (<c>docs/protocol/results.md#selected-nodes</c>).
 /// A node that starts later hears only its name otherwise, and cannot tell whether an event is for it.
 /// </summary>
 /// <param name="GoneAt">See <see cref="ClusterMember.GoneAt"/>.</param>

@@ -6,7 +6,7 @@ namespace Serf.Cluster.Members;
 
 /// <summary>
 /// Sums over the intents that a node knows, by which two nodes find out whether they have updates for each other
-/// (<c>docs/protocol/extensions.md#exchange-by-difference</c>). Two nodes may remember different members that
+/// (<c>docs/protocol/gossip.md#exchange-by-difference</c>). Two nodes may remember different members that
 /// are gone. The difference matters only if one node lists a member as failed and the other as left.
 /// </summary>
 internal sealed class IntentChecksums

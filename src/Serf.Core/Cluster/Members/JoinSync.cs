@@ -6,7 +6,7 @@ using Serf.Swim.Membership;
 namespace Serf.Cluster.Members;
 
 /// <summary>
-/// Brings new and returned members up to date (<c>docs/protocol/extensions.md#new-and-returning-members</c>).
+/// Brings new and returned members up to date (<c>docs/protocol/absence.md#new-and-returning-members</c>).
 /// A joining node receives the state of one peer, but receives gossip only once the other members know it. It
 /// misses what is gossiped in between. Some peers therefore exchange state with it once more if there were
 /// events at that moment. Members that are not eager are announced more slowly, so that they may miss changes

@@ -5,7 +5,7 @@ using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Members;
 
-/// <summary>What a node's absence means (<c>docs/protocol/extensions.md#absent-members</c>).</summary>
+/// <summary>What a node's absence means (<c>docs/protocol/absence.md#absent-members</c>).</summary>
 internal enum NodeLifetime : byte
 {
     /// <summary>As in the original: it is expected back after a failure, and not after a leave.</summary>

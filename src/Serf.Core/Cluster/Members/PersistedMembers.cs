@@ -10,7 +10,7 @@ namespace Serf.Cluster.Members;
 
 /// <summary>
 /// Keeps the members that are present or expected back, the removals, and this node's former tags, across restarts
-/// (<c>docs/protocol/extensions.md#file-of-members</c>). Without the file, a crashed member would stop
+/// (<c>docs/protocol/absence.md#file-of-members</c>). Without the file, a crashed member would stop
 /// counting as soon as all nodes that knew it had restarted.
 /// </summary>
 internal sealed class PersistedMembers(

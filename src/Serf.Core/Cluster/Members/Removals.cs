@@ -7,7 +7,7 @@ namespace Serf.Cluster.Members;
 
 /// <summary>
 /// The nodes that have retired or were forced to leave, and that have not announced a return
-/// (<c>docs/protocol/extensions.md#removals</c>). Without these, a peer that missed the intent would expect such a
+/// (<c>docs/protocol/absence.md#removals</c>). Without these, a peer that missed the intent would expect such a
 /// node back, and would teach it to all others again.
 /// </summary>
 internal sealed class Removals(NodeContext node)

@@ -6,7 +6,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Members;
 
 /// <summary>
-/// The body of the file of members (<c>docs/protocol/extensions.md#file-of-members</c>). Times are in milliseconds
+/// The body of the file of members (<c>docs/protocol/absence.md#file-of-members</c>). Times are in milliseconds
 /// since 1970, for earlier releases. This one uses only their distance from <see cref="WrittenAt"/>.
 /// </summary>
 internal sealed class StoredMembers

@@ -7,7 +7,7 @@ namespace Serf.Cluster.Operations;
 
 /// <summary>
 /// Decides what becomes of the name under which this node's data was last used
-/// (<c>docs/protocol/extensions.md#renamed-nodes-and-clones</c>). If the data is in another place, or a node of that
+/// (<c>docs/protocol/absence.md#renamed-nodes-and-clones</c>). If the data is in another place, or a node of that
 /// name answers, it is a copy, and this node is a new one. Otherwise this node is the successor, and removes the name.
 /// </summary>
 /// <param name="storeOwner">The event store's former name; empty for none. Earlier releases store no other.</param>

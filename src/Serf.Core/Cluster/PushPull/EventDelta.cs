@@ -6,7 +6,7 @@ namespace Serf.Cluster.PushPull;
 
 /// <summary>
 /// Finds the Lamport times for which one node has user events that the other node lacks
-/// (<c>docs/protocol/extensions.md#exchange-by-difference</c>). Each exchange looks at the times that every
+/// (<c>docs/protocol/gossip.md#exchange-by-difference</c>). Each exchange looks at the times that every
 /// state carries.
 /// </summary>
 internal sealed class EventDelta(UserEventState eventState)

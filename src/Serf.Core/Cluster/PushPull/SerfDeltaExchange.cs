@@ -11,7 +11,7 @@ namespace Serf.Cluster.PushPull;
 
 /// <summary>
 /// The Serf layer's part of a state exchange by difference
-/// (<c>docs/protocol/extensions.md#exchange-by-difference</c>): clocks and the digest of an event store are
+/// (<c>docs/protocol/gossip.md#exchange-by-difference</c>): clocks and the digest of an event store are
 /// always sent, intents and user events only if the other node lacks them.
 /// </summary>
 internal sealed class SerfDeltaExchange(

@@ -45,7 +45,7 @@ internal interface IQuerySink
 }
 
 /// <summary>
-/// Why a node has no answer to a query (<c>docs/protocol/extensions.md#reports-on-queries</c>).
+/// Why a node has no answer to a query (<c>docs/protocol/cluster.md#reports-on-queries</c>).
 /// </summary>
 internal enum QuerySilence : byte
 {

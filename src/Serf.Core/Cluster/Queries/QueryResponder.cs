@@ -13,7 +13,7 @@ namespace Serf.Cluster.Queries;
 /// Sends the responses of this node, and forwards those of other nodes
 /// (<c>docs/protocol/cluster.md#query-responses</c>). A forged query may name the address of a victim, so the
 /// number of responses to non-member addresses is limited
-/// (<c>docs/protocol/extensions.md#limited-answers</c>).
+/// (<c>docs/protocol/wire.md#limited-answers</c>).
 /// </summary>
 internal sealed class QueryResponder(
     NodeContext node, IMemberView members, QueryResponseCollector open, PeerClient peers)

@@ -9,7 +9,7 @@ namespace Serf.Cluster.Queries;
 
 /// <summary>
 /// The queries that one client sends as the batches of a rollout, and the nodes that other rollouts of the
-/// same name have asked since (<c>docs/protocol/extensions.md#query-rollouts</c>).
+/// same name have asked since (<c>docs/protocol/cluster.md#query-rollouts</c>).
 /// </summary>
 internal sealed class QueryRollout
 {

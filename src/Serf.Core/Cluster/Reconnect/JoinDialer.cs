@@ -11,7 +11,7 @@ namespace Serf.Cluster.Reconnect;
 /// <summary>
 /// Joins nodes that were members before, or should be. After a join that brings a member back, this node
 /// announces itself again, because members on the other side may list it as left
-/// (<c>docs/protocol/extensions.md#finding-lost-members</c>).
+/// (<c>docs/protocol/absence.md#finding-lost-members</c>).
 /// </summary>
 internal sealed class JoinDialer(NodeContext node, PeerClient peers, MembershipTracker members, IntentTracker intents)
 {

@@ -4,7 +4,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Reconnect;
 
 /// <summary>
-/// How often a node looks for nodes that are gone (<c>docs/protocol/extensions.md#finding-lost-members</c>).
+/// How often a node looks for nodes that are gone (<c>docs/protocol/absence.md#finding-lost-members</c>).
 /// </summary>
 internal static class ReconnectSchedule
 {

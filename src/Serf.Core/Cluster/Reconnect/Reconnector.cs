@@ -9,7 +9,7 @@ namespace Serf.Cluster.Reconnect;
 
 /// <summary>
 /// Looks for failed members and lost peers, so that the parts of a cluster find each other after a partition
-/// (<c>docs/protocol/extensions.md#finding-lost-members</c>). In each round a node tries only a few of them:
+/// (<c>docs/protocol/absence.md#finding-lost-members</c>). In each round a node tries only a few of them:
 /// the cluster as a whole then tries each of them about once per round.
 /// </summary>
 internal sealed class Reconnector(

@@ -8,7 +8,7 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Cluster.Reconnect;
 
 /// <summary>
-/// Rejoins the peers from the node's last run (<c>docs/protocol/extensions.md#rejoining</c>). While the node is
+/// Rejoins the peers from the node's last run (<c>docs/protocol/absence.md#rejoining</c>). While the node is
 /// alone it dials them, more and more at a time, and retries for ever. Then it pings the last peers that are still
 /// missing, because nodes that start together may have formed several clusters.
 /// </summary>

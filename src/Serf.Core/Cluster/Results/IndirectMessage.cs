@@ -8,7 +8,7 @@ namespace Serf.Cluster.Results;
 
 /// <summary>
 /// A message about results or output that passes through a third member, the relay
-/// (<c>docs/protocol/extensions.md#indirect-requests</c>).
+/// (<c>docs/protocol/results.md#indirect-requests</c>).
 /// </summary>
 internal readonly ref struct IndirectMessage
 {

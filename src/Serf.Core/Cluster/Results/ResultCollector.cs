@@ -16,7 +16,7 @@ namespace Serf.Cluster.Results;
 
 /// <summary>
 /// Polls all members for the results of their handlers for one event, until all handlers have ended
-/// (<c>docs/protocol/extensions.md#results</c>).
+/// (<c>docs/protocol/results.md</c>).
 /// </summary>
 internal sealed class ResultCollector(
     NodeContext node, IMemberView members, MembershipParts membership, UserEventState eventState, PeerClient peers,

@@ -10,7 +10,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Results;
 
 /// <summary>
-/// Asks a node for the results of its handlers for an event (<c>docs/protocol/extensions.md#results</c>).
+/// Asks a node for the results of its handlers for an event (<c>docs/protocol/results.md</c>).
 /// </summary>
 internal readonly struct ResultRequest : IMemberMessage
 {

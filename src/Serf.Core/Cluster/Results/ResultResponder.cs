@@ -13,7 +13,7 @@ using Serf.Swim.PushPull;
 namespace Serf.Cluster.Results;
 
 /// <summary>
-/// Reports the results of this node's handlers for an event (<c>docs/protocol/extensions.md#results</c>). If
+/// Reports the results of this node's handlers for an event (<c>docs/protocol/results.md</c>). If
 /// they have not ended, the last member that asked receives another answer when they end. That is only a
 /// shortcut: members ask again, so this state need not survive a restart.
 /// </summary>

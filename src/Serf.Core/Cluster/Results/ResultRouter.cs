@@ -9,7 +9,7 @@ namespace Serf.Cluster.Results;
 
 /// <summary>
 /// Sends the packets of results, stops and output, through a relay if the link to a member is broken
-/// (<c>docs/protocol/extensions.md#indirect-requests</c>). Indirect pings keep such a member alive, and gossip
+/// (<c>docs/protocol/results.md#indirect-requests</c>). Indirect pings keep such a member alive, and gossip
 /// brings it each command, so the stop must reach it too. The same holds for a member that only TCP reaches.
 /// </summary>
 internal sealed class ResultRouter(NodeContext node, IMemberView members, MemberSender sender)

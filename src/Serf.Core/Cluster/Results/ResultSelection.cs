@@ -11,7 +11,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Results;
 
 /// <summary>
-/// Decides which nodes owe a result for an event (<c>docs/protocol/extensions.md#selected-nodes</c>). The
+/// Decides which nodes owe a result for an event (<c>docs/protocol/results.md#selected-nodes</c>). The
 /// member list shows the present, so its changes are compared with the event's Lamport time.
 /// </summary>
 internal sealed class ResultSelection(

@@ -7,7 +7,7 @@ namespace Serf.Cluster.Snapshot;
 /// <summary>
 /// An earlier stay of the node in a cluster, as its snapshot records it. When the node comes back to that
 /// cluster, it gets the user events that were sent meanwhile
-/// (<c>docs/protocol/extensions.md#return-after-a-leave</c>).
+/// (<c>docs/protocol/events.md#return-after-a-leave</c>).
 /// </summary>
 /// <param name="Peers">The members at the end of the stay; empty if they are not known.</param>
 /// <param name="EventTime">The node needs no events up to this time; 0 if the cluster had none.</param>

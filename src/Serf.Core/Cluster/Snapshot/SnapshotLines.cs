@@ -18,7 +18,7 @@ internal static class SnapshotLines
 
     /// <summary>
     /// A failed member, which the node looks for after its next start. To the original, the line is a comment
-    /// (<c>docs/protocol/extensions.md#snapshot-comments</c>).
+    /// (<c>docs/protocol/cluster.md#snapshot-comments</c>).
     /// </summary>
     public static ReadOnlySpan<byte> Failed => "# failed: "u8;
 

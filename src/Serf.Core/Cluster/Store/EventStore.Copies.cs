@@ -6,7 +6,7 @@ using Serf.Cluster.Store.Replication;
 namespace Serf.Cluster.Store;
 
 /// <summary>
-/// Copies of the events of a provisional cluster (<c>docs/protocol/extensions.md#provisional-clusters</c>). Of an
+/// Copies of the events of a provisional cluster (<c>docs/protocol/events.md#provisional-clusters</c>). Of an
 /// event and its copies, only the first to arrive gets a position.
 /// </summary>
 internal sealed partial class EventStore

@@ -8,7 +8,7 @@ namespace Serf.Swim.FailureDetection;
 /// <summary>
 /// A host whose agent is gone refuses packets and connections. A refused packet is evidence, but no proof:
 /// the agent may be restarting, or the host's firewall may reject UDP. The member is therefore probed again
-/// one second later, over TCP too (<c>docs/protocol/extensions.md#refused-packets</c>).
+/// one second later, over TCP too (<c>docs/protocol/detection.md#refused-packets</c>).
 /// </summary>
 internal sealed class ConfirmationProbes(SwimContext node, Prober probes) : SwimPart(node), IProbeOwner
 {

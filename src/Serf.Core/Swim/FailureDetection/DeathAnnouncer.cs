@@ -9,7 +9,7 @@ namespace Serf.Swim.FailureDetection;
 
 /// <summary>
 /// Announces to all members which members are dead because their hosts refuse packets
-/// (<c>docs/protocol/extensions.md#announcer</c>). Gossip reaches a few members at a time, and most of those
+/// (<c>docs/protocol/detection.md#announcer</c>). Gossip reaches a few members at a time, and most of those
 /// may have died as well. All nodes leave the announcement to the same member, the announcer. The deaths that
 /// many nodes have noticed then share packets.
 /// </summary>

@@ -122,7 +122,7 @@ internal sealed class IndirectPingHandler(SwimContext node, GossipPeerSet gossip
         }
     }
 
-    // The requester must still be waiting (docs/protocol/extensions.md#other-differences).
+    // The requester must still be waiting (docs/protocol/membership.md#relayed-pings).
     private TimeSpan NackDelay()
     {
         TimeSpan timeout = Node.Options.ProbeTimeout;

@@ -6,7 +6,7 @@ namespace Serf.Swim.Gossip;
 
 /// <summary>
 /// The members to gossip with, and how often each kind of them gets a message. Eager members take new
-/// messages at once, and all other members wait for ticks (<c>docs/protocol/extensions.md#eager-gossip</c>).
+/// messages at once, and all other members wait for ticks (<c>docs/protocol/gossip.md#eager-gossip</c>).
 /// </summary>
 internal sealed class GossipPeerSet(SwimContext node)
 {

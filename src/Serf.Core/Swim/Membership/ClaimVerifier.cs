@@ -8,7 +8,7 @@ namespace Serf.Swim.Membership;
 
 /// <summary>
 /// Asks a member itself about claims that no other node can verify
-/// (<c>docs/protocol/extensions.md#doubtful-claims</c>).
+/// (<c>docs/protocol/membership.md#doubtful-claims</c>).
 /// </summary>
 internal sealed class ClaimVerifier(
     SwimContext node, LocalClaims own, OutgoingPacket packet, PushPullScheduler exchanges)
@@ -88,7 +88,7 @@ internal sealed class ClaimVerifier(
     /// <summary>
     /// Returns whether an alive claim may be compared with the known record. If an incarnation is too high
     /// for that, the node itself is asked for its record
-    /// (<c>docs/protocol/extensions.md#refused-incarnations</c>).
+    /// (<c>docs/protocol/membership.md#refused-incarnations</c>).
     /// </summary>
     /// <param name="source">As for <see cref="AliveClaimHandler.HandleAlive"/>.</param>
     public bool IsComparable(

@@ -6,7 +6,7 @@ using Serf.Wire.Messages;
 namespace Serf.Swim.Membership;
 
 /// <summary>
-/// Changes this node's address while it runs (<c>docs/protocol/extensions.md#moved-members</c>). Members
+/// Changes this node's address while it runs (<c>docs/protocol/absence.md#moved-members</c>). Members
 /// accept a new address only after a leave. The node therefore announces itself at the old address, leaves
 /// there, and returns at the new address. Each step goes to every member directly, because in the queues the
 /// last claim would replace the earlier claims.

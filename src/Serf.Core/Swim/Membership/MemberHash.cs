@@ -6,7 +6,7 @@ namespace Serf.Swim.Membership;
 
 /// <summary>
 /// The hash of a member's record, by which nodes find out whose records differ
-/// (<c>docs/protocol/extensions.md#exchange-by-difference</c>). It covers only facts that a state exchange
+/// (<c>docs/protocol/gossip.md#exchange-by-difference</c>). It covers only facts that a state exchange
 /// could change at the other node.
 /// </summary>
 internal static class MemberHash

@@ -5,7 +5,7 @@ using Serf.Swim.PushPull;
 namespace Serf.Swim.Membership;
 
 /// <summary>
-/// Brings back members that were unreachable (<c>docs/protocol/extensions.md#new-and-returning-members</c>).
+/// Brings back members that were unreachable (<c>docs/protocol/absence.md#new-and-returning-members</c>).
 /// </summary>
 internal sealed class RejoinSync(
     SwimContext node, LocalClaims own, ClaimVerifier verifier, OutgoingPacket packet, PushPullScheduler exchanges)

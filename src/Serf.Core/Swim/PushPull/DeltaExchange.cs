@@ -12,7 +12,7 @@ namespace Serf.Swim.PushPull;
 
 /// <summary>
 /// Regular state exchanges between nodes of this program: a digest goes first, and then only what differs
-/// (<c>docs/protocol/extensions.md#exchange-by-difference</c>). If a comparison is not possible, the dialling
+/// (<c>docs/protocol/gossip.md#exchange-by-difference</c>). If a comparison is not possible, the dialling
 /// side exchanges whole states.
 /// </summary>
 internal sealed class DeltaExchange(

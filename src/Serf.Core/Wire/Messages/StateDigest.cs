@@ -6,7 +6,7 @@ namespace Serf.Wire.Messages;
 
 /// <summary>
 /// The first message of a state exchange by difference
-/// (<c>docs/protocol/extensions.md#exchange-by-difference</c>).
+/// (<c>docs/protocol/gossip.md#exchange-by-difference</c>).
 /// </summary>
 internal readonly ref struct StateDigest
 {
@@ -44,7 +44,7 @@ internal readonly ref struct StateDigest
 
 /// <summary>
 /// The second and the third message of a state exchange by difference
-/// (<c>docs/protocol/extensions.md#exchange-by-difference</c>).
+/// (<c>docs/protocol/gossip.md#exchange-by-difference</c>).
 /// </summary>
 internal readonly ref struct StateDifference
 {

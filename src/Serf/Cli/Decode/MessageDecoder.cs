@@ -423,7 +423,7 @@ internal static class MessageDecoder
     }
 
     /// <summary>
-    /// Messages specific to Serf.Native (<c>docs/protocol/extensions.md</c>). They are not encoded as maps,
+    /// Messages specific to Serf.Native (<c>docs/protocol/README.md</c>). They are not encoded as maps,
     /// so their field names are defined here.
     /// </summary>
     private static string? ReadOwn(SerfMessageType type, ReadOnlySpan<byte> body, DecodedObject decoded, int depth = 0)

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Reconnect;
 
-/// <summary>A cluster finds its missing parts again (docs/protocol/extensions.md#finding-lost-members).</summary>
+/// <summary>A cluster finds its missing parts again (docs/protocol/absence.md#finding-lost-members).</summary>
 public sealed class ClusterHealingTests
 {
     private static readonly SwimOptions Fast = SwimOptions.Lan with { SuspicionMultiplier = 1 };

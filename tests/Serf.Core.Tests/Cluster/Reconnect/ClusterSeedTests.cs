@@ -10,7 +10,9 @@ using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Reconnect;
 
-/// <summary>Configured join addresses are tried again for ever (docs/protocol/extensions.md#finding-lost-members).</summary>
+/// <summary>
+/// Configured join addresses are tried again for ever (docs/protocol/absence.md#finding-lost-members).
+/// </summary>
 public sealed class ClusterSeedTests
 {
     private const string Missed = "A configured join address does not answer, will retry";

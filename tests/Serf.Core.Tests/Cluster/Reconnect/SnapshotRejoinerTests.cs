@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Reconnect;
 
-/// <summary>A restarted node finds its cluster (docs/protocol/extensions.md#rejoining).</summary>
+/// <summary>A restarted node finds its cluster (docs/protocol/absence.md#rejoining).</summary>
 public sealed class SnapshotRejoinerTests
 {
     private const string Attempt = "Attempting re-join to previously known node: ";

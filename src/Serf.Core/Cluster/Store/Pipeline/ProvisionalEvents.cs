@@ -9,7 +9,7 @@ namespace Serf.Cluster.Store.Pipeline;
 
 /// <summary>
 /// When a cluster of new nodes finds an older one, sends it copies of the events that this node has sent so far
-/// (<c>docs/protocol/extensions.md#provisional-clusters</c>). Later events of this node wait for the copies. The
+/// (<c>docs/protocol/events.md#provisional-clusters</c>). Later events of this node wait for the copies. The
 /// store shows which events have a copy, so a restart neither loses nor repeats any.
 /// </summary>
 /// <param name="sender">This node, as in <see cref="EventOrigin.Sender"/>.</param>

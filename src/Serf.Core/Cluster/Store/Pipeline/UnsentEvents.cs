@@ -9,7 +9,7 @@ namespace Serf.Cluster.Store.Pipeline;
 
 /// <summary>
 /// Sends the events that were stored before this node had met any peer
-/// (<c>docs/protocol/extensions.md#early-events</c>). Until it has sent them all, later events wait. A
+/// (<c>docs/protocol/events.md#early-events</c>). Until it has sent them all, later events wait. A
 /// cluster whose event clock is ahead gets them under new Lamport times, since it would refuse the old ones.
 /// The store notes these times first, so that a restart does not turn them into different events.
 /// </summary>

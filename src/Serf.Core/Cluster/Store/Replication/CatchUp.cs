@@ -11,7 +11,7 @@ namespace Serf.Cluster.Store.Replication;
 
 /// <summary>
 /// Fetches the events that this node has missed from the stores of other members
-/// (<c>docs/protocol/extensions.md#event-stores</c>). Each state exchange reveals which blocks of Lamport
+/// (<c>docs/protocol/event-store.md#replication</c>). Each state exchange reveals which blocks of Lamport
 /// times differ. While the node is far behind, live events wait, so that handlers get everything in order.
 /// </summary>
 internal sealed class CatchUp(

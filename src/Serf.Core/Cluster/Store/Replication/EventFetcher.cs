@@ -13,7 +13,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Store.Replication;
 
 /// <summary>
-/// Fetches events from the stores of other members (<c>docs/protocol/extensions.md#event-stores</c>). They
+/// Fetches events from the stores of other members (<c>docs/protocol/event-store.md#replication</c>). They
 /// are handled like live events: each waits for its sender's previous event, and the store keeps the events
 /// that it lacks. One request is open at a time, unless its member is silent, and it names the events that this node
 /// has. So each event crosses the link once, whichever parts want it.

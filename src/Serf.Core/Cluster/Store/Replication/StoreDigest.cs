@@ -6,7 +6,7 @@ namespace Serf.Cluster.Store.Replication;
 
 /// <summary>
 /// The summary of its event store that a node sends in a state exchange
-/// (<c>docs/protocol/extensions.md#event-stores</c>). The original ignores it.
+/// (<c>docs/protocol/event-store.md#replication</c>). The original ignores it.
 /// </summary>
 internal sealed class StoreDigest
 {

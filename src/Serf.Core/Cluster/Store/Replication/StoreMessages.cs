@@ -6,7 +6,7 @@ namespace Serf.Cluster.Store.Replication;
 
 /// <summary>
 /// Asks a peer for the events of a range of Lamport times
-/// (<c>docs/protocol/extensions.md#event-stores</c>).
+/// (<c>docs/protocol/event-store.md#replication</c>).
 /// </summary>
 internal readonly ref struct StoreRequest
 {

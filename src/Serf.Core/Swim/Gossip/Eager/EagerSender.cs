@@ -8,7 +8,7 @@ namespace Serf.Swim.Gossip.Eager;
 
 /// <summary>
 /// Sends new messages to eager members without waiting for a tick, at a limited rate
-/// (<c>docs/protocol/extensions.md#eager-gossip</c>). Messages that are queued within a millisecond share
+/// (<c>docs/protocol/gossip.md#eager-gossip</c>). Messages that are queued within a millisecond share
 /// packets.
 /// </summary>
 /// <param name="pace">Decides how long messages are gathered; null for those that never wait.</param>
