@@ -15,6 +15,8 @@ namespace Serf.Simulation.Agents;
 /// </summary>
 internal sealed class SimCluster(SimWorld world)
 {
+    private Instant _joinsAt;
+
     public SimWorld World => world;
 
     public SimRandom Random => World.Random;
@@ -235,12 +237,16 @@ internal sealed class SimCluster(SimWorld world)
         }
     }
 
+    /// <summary>Runs until just after the next round in which nodes that miss a member join again.</summary>
+    public void RunPastJoins() => Run((_joinsAt - World.Now).TotalSeconds + 0.01);
+
     // A node that misses a member joins again.
     private void KeepJoining()
     {
         List<SimAgent> agents = [.. Agents];
         agents.FindAll(agent => agent.IsAvailable && agent.Host.Serf.Swim.AliveCount < agents.Count)
             .ForEach(agent => Join(agent.Machine));
+        _joinsAt = World.Now + TimeSpan.FromSeconds(2);
         After(2, KeepJoining);
     }
 

@@ -166,6 +166,9 @@ internal sealed class LinkWorld : AgentObserver, IResultSink
                 CatchUp(LimitFor(size));
                 break;
             case LinkWork.Backlog:
+                // Otherwise the world might join the machine by hand while its own join is under way, and each of
+                // those joins would send a whole state over the link.
+                _cluster.RunPastJoins();
                 Measure(LimitFor(size), () => _cluster.Start(Distant), HasBacklog);
                 break;
             case LinkWork.Restart:
