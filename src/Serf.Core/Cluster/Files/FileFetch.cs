@@ -28,10 +28,18 @@ internal sealed class FileFetch : TimedPart
 
     // Members that have not begun to fetch say that they lack the files.
     private static readonly TimeSpan _lackTime = TimeSpan.FromSeconds(3);
+
+    // The sender leaves further copies to the receivers, unless a lane insists after this time without a piece.
     private static readonly TimeSpan _insistTime = TimeSpan.FromSeconds(2);
+
+    // After this time without progress, a lane asks only at the longer delay.
     private static readonly TimeSpan _slowTime = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _slowDelay = TimeSpan.FromMilliseconds(500);
+
+    // The first request waits up to this time for each member, so that not all ask the sender at once.
     private static readonly TimeSpan _spread = TimeSpan.FromMicroseconds(100);
+
+    // The delay after a member was busy, or had nothing yet.
     private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(50));
 
     private readonly NodeContext _node;

@@ -35,8 +35,11 @@ internal sealed record PieceFetch(ClusterMember Member, string Subject, Action<I
 /// </summary>
 internal sealed class PeerTransfers(NodeContext node, PeerClient peers) : NodePart(node)
 {
+    // The speed of the link is not known yet. Later pieces are sized to it.
     private const int FirstPieceSize = 64 * 1024;
     private const int PieceSizeMin = 16 * 1024;
+
+    // The late answer of another member is still used, so a large piece might cross the link twice.
     private const int HedgedPieceSize = 2 * 1024;
     private const int GrowthMax = 16;
 

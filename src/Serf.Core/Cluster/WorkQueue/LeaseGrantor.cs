@@ -10,6 +10,10 @@ namespace Serf.Cluster.WorkQueue;
 /// (<c>docs/protocol/queue.md#asking-the-sender</c>). Nothing here outlives the agent: a job that its
 /// sender does not give out is claimed from all members.
 /// </summary>
+/// <remarks>
+/// A new job is not granted against the unused credit of a waiting node. That would save two packets, but a lost
+/// confirmation looks like a frozen node, so the job would wait for the lease to expire and the failure to be detected.
+/// </remarks>
 internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePart(node)
 {
     /// <summary>

@@ -30,6 +30,8 @@ internal sealed class RequestPolicy(SwimContext node)
     // As in RFC 6298.
     private static readonly TimeSpan _unmeasuredTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _timeoutMax = TimeSpan.FromSeconds(3);
+
+    // A transfer fails when no byte has come for this time and two timeouts. It is longer after a failure.
     private static readonly Backoff _stall = new(TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(6));
     private static readonly TimeSpan _linkLifetime = TimeSpan.FromMinutes(5);
 

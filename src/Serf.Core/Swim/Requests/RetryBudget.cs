@@ -12,6 +12,7 @@ internal sealed class RetryBudget(LocalLag lag)
 {
     public const int ConnectionCost = 10;
 
+    // The size of the bucket, its steady gain, and its gain for each first attempt.
     private const double TokenCountMax = 1000 + ProbeTokenCount;
     private const double TokensPerSecond = 200;
     private const double TokensPerRequest = 0.2;

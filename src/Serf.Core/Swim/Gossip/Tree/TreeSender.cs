@@ -26,7 +26,11 @@ internal sealed class TreeSender(
 
     // Messages that are queued within this time share packets.
     private static readonly TimeSpan _roundInterval = TimeSpan.FromMilliseconds(1);
+
+    // The least time that the timeout adds to the smoothed time until a batch is stable (RFC 6298).
     private static readonly TimeSpan _margin = TimeSpan.FromMilliseconds(30);
+
+    // After a fault the sender gossips for this time, which doubles while faults go on.
     private static readonly Backoff _pause = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
 
     private readonly EagerQueue _queue = new(gossip.CountMax, int.MaxValue);
