@@ -26,7 +26,10 @@ internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
     /// </summary>
     private const int PeerCountMax = 4096;
 
+    // The pause after a failed join doubles up to 32 polls, so that a foreign node does not fill the log.
     private const int RetryShiftMax = 5;
+
+    // The answers to one poll arrive close together, and share one join.
     private static readonly TimeSpan _quietTime = TimeSpan.FromMilliseconds(100);
 
     private readonly List<NodeAddress> _batch = [];
