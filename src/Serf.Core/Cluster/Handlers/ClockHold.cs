@@ -35,6 +35,11 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvot
         return validity.IsEarlyAt(wallTime);
     }
 
+    /// <summary>
+    /// Whether kept events run ahead of the held event. They are never held, so they say nothing about the clock.
+    /// </summary>
+    public static bool LetsKeptPass(TimeSpan heldFor) => heldFor >= _blockingMax;
+
     /// <summary>Whether a stored event that is in doubt goes on waiting, with the handler's later events.</summary>
     /// <param name="heldFor">How long the handler has been waiting for the clock.</param>
     public bool HoldsStored(UserEvent userEvent, StoredEventQueue queue, TimeSpan heldFor)
@@ -76,13 +81,7 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvot
             return false;
         }
 
-        // A kept batch is never held, so it would seem valid by any clock. It is sent only to live nodes.
-        if (later.Keep is { Step: KeepStep.Batch })
-        {
-            return Math.Abs(wallTime - later.SentAt) <= SignatureGate.LeadMillisecondsMax;
-        }
-
-        // The node has sent itself the kept version, perhaps by an earlier setting of its clock.
+        // A kept event that cannot pass replaces an earlier event of its name.
         if (later.Keep is not null)
         {
             return true;
@@ -93,8 +92,8 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvot
 
     private Validity ValidityOf(UserEvent userEvent)
     {
-        // No clock helps an event that is refused for another reason. The table of kept events brings its own again.
-        if (userEvent is { Admission: { Rejection: not null, IsInDoubt: false } } or { Keep: not null })
+        // No clock helps an event that is refused for another reason.
+        if (userEvent is { Admission: { Rejection: not null, IsInDoubt: false } })
         {
             return Validity.Always;
         }

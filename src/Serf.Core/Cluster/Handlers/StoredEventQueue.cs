@@ -306,6 +306,13 @@ internal sealed class StoredEventQueue : HandlerSource
     public bool TryHold(HandlerInvocation invocation, ClockHold hold)
     {
         UserEvent userEvent = (UserEvent)invocation.Event;
+
+        // The table of kept events brings its own again.
+        if (userEvent.Keep is not null)
+        {
+            return false;
+        }
+
         if (!hold.Doubts(userEvent) || userEvent.Position < _skippedEnd)
         {
             _doubtedAt = null;
@@ -314,7 +321,9 @@ internal sealed class StoredEventQueue : HandlerSource
 
         long now = Host.Now;
         _doubtedAt ??= now;
-        if (!hold.HoldsStored(userEvent, this, TimeSpan.FromMilliseconds(now - _doubtedAt.Value)))
+        TimeSpan heldFor = TimeSpan.FromMilliseconds(now - _doubtedAt.Value);
+        LinkedListNode<HandlerInvocation>? passing = ClockHold.LetsKeptPass(heldFor) ? FindPassing(userEvent) : null;
+        if (passing is null && !hold.HoldsStored(userEvent, this, heldFor))
         {
             return false;
         }
@@ -323,7 +332,13 @@ internal sealed class StoredEventQueue : HandlerSource
         _hasBegun &= !MustSync;
         _running = null;
         Progress.Unbegin(userEvent.Position, _interruptedAge);
-        ScheduleRetry(invocation, now + ClockPollMilliseconds, waits: true);
+        ScheduleRetry(invocation, passing is null ? now + ClockPollMilliseconds : now, waits: true);
+        if (passing is not null)
+        {
+            _waiting.Remove(passing);
+            _waiting.AddFirst(passing);
+        }
+
         return true;
     }
 
@@ -432,6 +447,22 @@ internal sealed class StoredEventQueue : HandlerSource
         Orphan = null;
         Cursor = next;
         IsBehind = false;
+    }
+
+    // The first kept event that passes no plain event of its name, which would later replace its version.
+    private LinkedListNode<HandlerInvocation>? FindPassing(UserEvent held)
+    {
+        HashSet<ByteString> passed = [held.Name];
+        for (LinkedListNode<HandlerInvocation>? node = _waiting.First; node is not null; node = node.Next)
+        {
+            UserEvent later = (UserEvent)node.Value.Event;
+            if (passed.Add(later.Name) && later.Keep is not null)
+            {
+                return node;
+            }
+        }
+
+        return null;
     }
 
     private void EndDoubtIfIdle()
