@@ -32,7 +32,7 @@ internal sealed class RetirementFile(AgentConfig config)
     /// Only such a start ends a retirement while the file exists. The terminal of a container's process 1 does not
     /// count, because the engine provides it at each automatic restart too.
     /// </summary>
-    public static bool IsStartFromTerminal => Terminal.HasControlling() && Libc.SessionOf(0) > 1;
+    public static bool IsStartFromTerminal => Terminal.HasControlling() && Libc.SessionOf(0) != 1;
 
     private bool IsKept => config.Lifetime == NodeLifetime.Lasting && _path.Length > 0;
 
