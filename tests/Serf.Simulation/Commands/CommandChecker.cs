@@ -63,7 +63,13 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
 
     public override void OnRunStarted(SimRun run)
     {
-        // Batches and their checks belong to the checker of rollouts.
+        if (run.IsCommand && !run.Invocation.IsCheck)
+        {
+            run.Agent.Host.Require(
+                ComplaintAboutStart(run) is { } complaint ? $"it starts the command {run.Event.Id} {complaint}" : null);
+        }
+
+        // What a batch runs, and where, belongs to the checker of rollouts.
         if (run.IsCommand && run.Event.Rollout == default)
         {
             run.Agent.Host.Require(
@@ -91,23 +97,37 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
         }
     }
 
+    private string? ComplaintAboutStart(SimRun run)
+    {
+        if (run.Event.Signature is not { } signature)
+        {
+            return "without a signature";
+        }
+
+        SimAgent agent = run.Agent;
+        long age = agent.WallTime - signature.SignedAt;
+        int runningCount = agent.Handlers.Processes.Running.Count(static one => one.IsCommand && !one.Invocation.IsCheck);
+        (bool IsBroken, string Text)[] rules =
+        [
+            (!run.Machine.AllowsCommands, "without run_signers"),
+            (Math.Abs(age) > signature.ExpiresAt - signature.SignedAt, $"{age} ms after its signing"),
+            (age > (agent.Now - agent.StartedAt).TotalMilliseconds + 1, "although it is older than the agent"),
+            (_refused.Contains((agent, run.Event.Id)), "after it has refused it"),
+            (agent.Handlers.IsDraining, "during its shutdown"),
+            (runningCount >= CommandAdmission.CountMax, $"while {runningCount} commands run"),
+        ];
+        return Array.Find(rules, static rule => rule.IsBroken).Text;
+    }
+
     private string? ComplaintAbout(SimRun run, SentCommand send)
     {
-        (SimAgent agent, Machine machine) = (run.Agent, run.Machine);
-        long age = agent.WallTime - send.SignedAt;
-        int runningCount = agent.Handlers.Processes.Running.Count(static one => one.IsCommand && !one.Invocation.IsCheck);
+        Machine machine = run.Machine;
         (bool IsBroken, string Text)[] rules =
         [
             (machine.Runs.Exists(other => other.IsOf(send)), "again"),
             (send.IsFetchOnly, "although it only fetches files"),
-            (!machine.AllowsCommands, "without run_signers"),
             (!send.IsFor(machine) || send.Excluded.Contains(machine.Slot), "although it is for other nodes"),
-            (Math.Abs(age) > send.LifetimeSeconds * 1000, $"{age} ms after its signing"),
-            (age > (agent.Now - agent.StartedAt).TotalMilliseconds + 1, "although it is older than the agent"),
-            (_stopped.Contains((agent, send.Number)), "after its stop"),
-            (_refused.Contains((agent, run.Event.Id)), "after it has refused it"),
-            (agent.Handlers.IsDraining, "during its shutdown"),
-            (runningCount >= CommandAdmission.CountMax, $"while {runningCount} commands run"),
+            (_stopped.Contains((run.Agent, send.Number)), "after its stop"),
         ];
         return Array.Find(rules, static rule => rule.IsBroken).Text;
     }

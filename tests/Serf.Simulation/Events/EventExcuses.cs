@@ -37,6 +37,16 @@ internal static class EventExcuses
         nameof(EventBetweenWrongClocks), "docs/protocol/signatures.md",
         "a later event waits behind it that is valid by the node's clock", NodeExcuses.Runs, 0.002);
 
+    /// <summary>Its signer's clock was ahead, and the handler has an event from a better clock to run.</summary>
+    public static readonly Excuse EventFromFastClock = new(
+        nameof(EventFromFastClock), "docs/protocol/signatures.md",
+        "The last rule keeps a signer with a wrong clock from holding up a handler.", NodeExcuses.Runs, 0.01);
+
+    /// <summary>A client has asked for a retry, and the clock of the node or of a signer is wrong.</summary>
+    public static readonly Excuse RetryUnderWrongClock = new(
+        nameof(RetryUnderWrongClock), "docs/protocol/signatures.md",
+        "Queries, retries, commands and kept events do not wait", NodeExcuses.Runs, 0.002);
+
     /// <summary>No remaining machine must have it on its disk.</summary>
     public static readonly Excuse EventLostWithSender =
         new(nameof(EventLostWithSender), Store, Acceptance, VanishedMachines, 0.2);

@@ -33,6 +33,7 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
     private readonly Dictionary<Machine, Instant> _powerLostAt = [];
     private readonly Dictionary<(Machine Machine, string Handler), Instant> _progressLostAt = [];
     private readonly HashSet<Machine> _vanished = [];
+    private readonly HashSet<(Machine Machine, string Handler)> _refusedFastClock = [];
     private readonly List<Debt> _debts = [];
 
     public List<SentEvent> Sends { get; } = [];
@@ -48,8 +49,7 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
     /// <summary>The client is told that the event is sent.</summary>
     public void Accept(SentEvent send, SimAgent agent, EventId id)
     {
-        // A signature from a clock that is hours ahead is not valid before the world ends.
-        if (!send.IsForged && send.SignerError <= 0)
+        if (!send.IsForged)
         {
             List<Machine> debtors = [.. cluster.Present.Where(machine => send.IsFor(machine)
                 && (arrivals.HasJoined(machine) || StatusOf(machine, agent) != MemberStatus.None))];
@@ -65,7 +65,7 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
         HashSet<(Excuse Excuse, Machine Cause)> used = [];
         foreach (Debt debt in _debts)
         {
-            foreach (Machine machine in debt.Debtors.Where(static machine => !machine.IsRetired))
+            foreach (Machine machine in debt.Debtors.Where(machine => !machine.IsRetired && !Holds(machine, debt.Send)))
             {
                 List<string> handlers = machine.HandlersOf(debt.Send.Name);
                 foreach (string handler in handlers.Where(one => !IsOver(machine, debt.Send, one)))
@@ -158,36 +158,61 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
             _over.Add((agent.Machine, send.Number, handler));
             if (outcome.Kind.IsRefusal)
             {
-                agent.Host.Require(MayRefuse(agent, send, invocation) ? null : $"{send} ends with '{outcome.Failure}'");
+                agent.Host.Require(
+                    MayRefuse(agent, send, invocation, handler) ? null : $"{send} ends with '{outcome.Failure}'");
             }
         }
     }
 
-    private bool MayRefuse(SimAgent agent, SentEvent send, HandlerInvocation invocation)
+    // The machine has the event, and must not run it: a signature from a clock that is hours ahead is not valid before
+    // the world ends.
+    private bool Holds(Machine machine, SentEvent send) =>
+        send.SignerError > 0 && _received.ContainsKey((machine, send.Number));
+
+    private bool MayRefuse(SimAgent agent, SentEvent send, HandlerInvocation invocation, string handler)
     {
-        if (send.IsForged || send.SignerError > 0)
+        if (send.IsForged)
         {
-            cluster.See(send.IsForged ? "forged event refused" : "event from a fast clock refused");
+            cluster.See("forged event refused");
             return true;
         }
 
-        // A requested retry is a call. It fails while the clock of the node or of its signer is wrong.
-        if (invocation is { IsRepeat: true, Retry: { } retry }
-            && (agent.Machine.ClockError != 0 || retry.Validity.IsInDoubtAt(agent.WallTime)))
+        if (ExcuseForRefusal(agent, send, invocation, handler) is not { } excuse)
         {
-            return true;
+            return false;
+        }
+
+        // One fast clock affects a series of events.
+        if (excuse != EventExcuses.EventFromFastClock || _refusedFastClock.Add((agent.Machine, handler)))
+        {
+            Excuses.Use(excuse);
+        }
+
+        return true;
+    }
+
+    private Excuse? ExcuseForRefusal(SimAgent agent, SentEvent send, HandlerInvocation invocation, string handler)
+    {
+        Machine machine = agent.Machine;
+        if (invocation is { IsRepeat: true, Retry: { } retry }
+            && (machine.ClockError != 0 || send.SignerError > 0 || retry.Validity.IsInDoubtAt(agent.WallTime)))
+        {
+            return EventExcuses.RetryUnderWrongClock;
+        }
+
+        List<SentEvent> waiting = Sends.FindAll(other => other.Name == send.Name && !other.IsForged
+            && other.IsFor(machine) && !_over.Contains((machine, other.Number, handler)));
+        if (send.SignerError > 0 && waiting.Exists(other => other.SignerError < send.SignerError))
+        {
+            cluster.See("event from a fast clock refused");
+            return EventExcuses.EventFromFastClock;
         }
 
         // The node's clock is wrong, and it has got an event whose signer's clock was wrong in the same direction.
-        int direction = Math.Sign(agent.Machine.ClockError);
+        int direction = Math.Sign(machine.ClockError);
         bool isMisled = direction != 0 && Sends.Exists(other => other != send
-            && Math.Sign(other.SignerError) == direction && _received.ContainsKey((agent.Machine, other.Number)));
-        if (isMisled)
-        {
-            Excuses.Use(EventExcuses.EventBetweenWrongClocks);
-        }
-
-        return isMisled;
+            && Math.Sign(other.SignerError) == direction && _received.ContainsKey((machine, other.Number)));
+        return isMisled ? EventExcuses.EventBetweenWrongClocks : null;
     }
 
     private static MemberStatus StatusOf(Machine machine, SimAgent agent) =>
