@@ -39,7 +39,13 @@ public sealed class EventStoreTests : MixedTest
         Send(agents[0], 5);
         AwaitAll();
         End(agents[2], ending);
-        Send(agents[1], count);
+
+        // One at a time, each event would wait for the disk.
+        CliResult sent = CliResult.Of(
+            "/bin/sh", "-c", $"seq {_sent} {_sent + count - 1} | \"$0\" event -rpc-addr={agents[1].Rpc} -stdin item",
+            Binaries.Ours);
+        Assert.True(sent.ExitCode == 0, sent.Output + sent.Error);
+        _sent += count;
 
         // Only the events of one sender keep their order. The next sender must have got all earlier ones.
         Await("n0");

@@ -141,7 +141,7 @@ public sealed partial class Agent : IDisposable
         string last = string.Empty;
         Eventually.True(
             $"{Name} sees {expected}",
-            limit ?? TimeSpan.FromSeconds(20),
+            limit ?? Eventually.Patience,
             () => (last = Statuses()) == expected,
             () => $"It sees {last}\n{Process.Describe()}");
     }

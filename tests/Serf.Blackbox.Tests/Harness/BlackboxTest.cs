@@ -91,7 +91,7 @@ public abstract class BlackboxTest : IDisposable
     {
         Eventually.True(
             $"{count} lines in {file}",
-            limit ?? TimeSpan.FromSeconds(20),
+            limit ?? Eventually.Patience,
             () => Recorded(file).Length >= count,
             () => $"It holds {Recorded(file).Length}: {string.Join(" ; ", Recorded(file))}\n{DescribeAll()}");
         return Recorded(file);

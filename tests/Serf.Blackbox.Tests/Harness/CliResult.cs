@@ -41,7 +41,7 @@ public sealed partial record CliResult(string Output, string Error, int ExitCode
         TimeSpan? limit = null)
     {
         using SerfProcess process = new(binary, arguments, environment);
-        int exitCode = process.WaitForExit(limit ?? TimeSpan.FromSeconds(30));
+        int exitCode = process.WaitForExit(limit);
         return new CliResult(process.Output, ThroughSsh.Comparable(process.Error), exitCode);
     }
 

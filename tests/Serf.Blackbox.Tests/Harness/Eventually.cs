@@ -13,6 +13,9 @@ public static class Eventually
     // One turn counts at most this much, because the other process also pauses when the machine does.
     private static readonly TimeSpan _longestTurn = TimeSpan.FromSeconds(1);
 
+    /// <summary>The usual limit. It only ends a test that hangs, so it allows for a machine under heavy load.</summary>
+    public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(60);
+
     /// <param name="what">The expected state, for the error.</param>
     /// <param name="limit">The longest wait.</param>
     /// <param name="condition">Is checked repeatedly.</param>

@@ -159,7 +159,7 @@ public sealed partial class SerfProcess : IDisposable
     {
         Eventually.True(
             $"'{text}' in the output of {Description}",
-            limit ?? TimeSpan.FromSeconds(15),
+            limit ?? Eventually.Patience,
             () => Output.Contains(text, StringComparison.Ordinal) || FailedToSay(text),
             Describe);
     }
@@ -169,7 +169,7 @@ public sealed partial class SerfProcess : IDisposable
     {
         Eventually.True(
             $"the end of {Description}",
-            limit ?? TimeSpan.FromSeconds(15),
+            limit ?? Eventually.Patience,
             () => _process.HasExited,
             Describe);
         _output.WaitForEnd();

@@ -251,8 +251,8 @@ public sealed partial class PackagingTests : BlackboxTest
         CliResult built = CliResult.Of(
             "env", null,
             [
-                "SOURCE_DATE_EPOCH=1766203200", "sh", Path.Combine(_repository, "build", script), made, Folder, version,
-                Processor,
+                "SOURCE_DATE_EPOCH=1766203200", "DPKG_DEB_COMPRESSOR_LEVEL=1", "sh",
+                Path.Combine(_repository, "build", script), made, Folder, version, Processor,
             ],
             TimeSpan.FromSeconds(120));
         Assert.True(built.ExitCode == 0, built.Output + built.Error);
