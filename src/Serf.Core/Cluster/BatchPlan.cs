@@ -1,7 +1,6 @@
 using System;
 using System.Buffers.Text;
 using Serf.Primitives;
-using Serf.Primitives.Text;
 
 namespace Serf.Cluster;
 
@@ -27,10 +26,7 @@ internal sealed record BatchPlan(int NodeCount, HealthWait? Health)
             Varint.Write((ulong)NodeCount, fields);
             if (Health is not null || PauseSeconds > 0)
             {
-                HealthWait health = Health ?? new("", NodeReturn.None, TimeSpan.Zero);
-                Varint.Write((ulong)health.Return, fields);
-                Varint.Write((ulong)Math.Ceiling(health.Timeout.TotalMilliseconds), fields);
-                Varint.WriteText(ByteText.ToBytes(health.Check), fields);
+                (Health ?? new("", NodeReturn.None, TimeSpan.Zero)).Write(fields);
             }
 
             if (PauseSeconds > 0)
@@ -57,18 +53,9 @@ internal sealed record BatchPlan(int NodeCount, HealthWait? Health)
         BatchPlan plan = new((int)fields.Number(int.MaxValue), Health: null);
         if (!fields.Rest.IsEmpty)
         {
-            NodeReturn awaited = (NodeReturn)fields.Number((ulong)NodeReturn.Reboot);
-            ulong milliseconds = fields.Number((ulong)HealthWait.TimeoutMax.TotalMilliseconds);
-            ReadOnlySpan<byte> check = fields.Text();
-            if (check.Length > HealthWait.CheckSizeMax || check.Contains((byte)0))
-            {
-                return null;
-            }
-
-            TimeSpan timeout = TimeSpan.FromMilliseconds((long)milliseconds);
             plan = plan with
             {
-                Health = milliseconds == 0 ? null : new HealthWait(ByteText.FromBytes(check), awaited, timeout),
+                Health = HealthWait.Read(ref fields),
                 PauseSeconds = fields.Rest.IsEmpty ? 0 : (int)fields.Number(int.MaxValue),
             };
         }

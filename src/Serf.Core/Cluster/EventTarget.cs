@@ -37,11 +37,13 @@ internal sealed class EventTarget
         Command = RemoteCommand.Parse(tags[RemoteCommand.TagName.Span]);
         Rollout = RolloutMark.Parse(tags[RolloutMark.TagName.Span].ToString());
         Keep = KeepMark.Parse(tags[KeepMark.TagName.Span].ToString());
+        Details = Keep is null ? null : KeptDetails.Parse(tags[KeptDetails.TagName.Span]);
         Plan = Rollout == default ? null : BatchPlan.Parse(tags[BatchPlan.TagName.Span]);
         (WireTags, _wireNodes, _filters) = (tags, [.. nodes], [.. tags.Entries]);
         _filters.RemoveAll(tag => (tag.Key == EventFiles.TagName && Files is not null)
             || (tag.Key == RemoteCommand.TagName && Command is not null)
             || (tag.Key == KeepMark.TagName && Keep is not null)
+            || (tag.Key == KeptDetails.TagName && Details is not null)
             || (tag.Key == BatchPlan.TagName && Plan is not null)
             || (tag.Key == RolloutMark.TagName && Rollout != default));
         Tags = HasOptions ? Tags.From(_filters) : tags;
@@ -104,6 +106,12 @@ internal sealed class EventTarget
 
     /// <summary>Null unless the event belongs to a kept rollout.</summary>
     public KeepMark? Keep { get; }
+
+    /// <summary>Null unless a client of release 1.20 or later keeps the event.</summary>
+    public KeptDetails? Details { get; }
+
+    /// <summary>The event belongs to a kept rollout of a command.</summary>
+    public bool IsDeploy => Command is not null && Details is { Label.Length: > 0 };
 
     /// <summary>The target says more than which nodes are meant.</summary>
     public bool HasOptions => Files is not null || Command is not null || Rollout != default || Keep is not null;
@@ -168,6 +176,8 @@ internal sealed class EventTarget
 
     public EventTarget With(KeepMark mark) => With(KeepMark.TagName, mark.TagValue);
 
+    public EventTarget With(KeptDetails details) => With(KeptDetails.TagName, details.TagValue);
+
     /// <summary>The same tag filters and options for one batch of a rollout.</summary>
     /// <remarks>Earlier releases count each mark as a filter. The names make up for those that have no room.</remarks>
     public EventTarget ForBatch(List<ByteString> nodes, EventId rollout, BatchPlan? plan = null)
@@ -188,6 +198,7 @@ internal sealed class EventTarget
         target = Plan is null ? target : target.With(BatchPlan.TagName, Plan.TagValue);
         target = Files is null ? target : target.With(Files);
         target = Keep is null ? target : target.With(Keep);
+        target = Details is null ? target : target.With(Details);
         return Command is null ? target : target.With(Command);
     }
 
@@ -300,18 +311,28 @@ internal sealed class EventTarget
     {
         const int NameCountMax = 10;
         List<MemberInfo> unable = known.FindAll(member => foreign.Contains(member)
-            || (member.Release.IsKnown && !(Keep is null ? member.Release.IsSupported : member.Release.KeepsRollouts)
+            || (member.Release.IsKnown && !IsRecentEnough(member.Release)
                 && Keep?.Step != KeepStep.Deletion && (Keep is null || member.Status == MemberStatus.Alive)
                 && (IsEverybody || Selects(member.Name, member.Tags))));
         List<string> names = unable[..Math.Min(unable.Count, NameCountMax)].ConvertAll(static member =>
             $"{member.Name} ({(member.Release.IsKnown ? member.Release.ToString() : "HashiCorp Serf")})");
-        string need = Keep is null
-            ? "receive files, which needs Serf.Native 1.18"
-            : "keep events, which needs Serf.Native 1.19";
+        string need = this switch
+        {
+            { IsDeploy: true } => "run deploys, which needs Serf.Native 1.20",
+            { Keep: not null } => "keep events, which needs Serf.Native 1.19",
+            _ => "receive files, which needs Serf.Native 1.18",
+        };
         return unable.Count == 0 ? null
             : $"these members cannot {need} or later: {string.Join(", ", names)}"
                 + (unable.Count > NameCountMax ? $" and {unable.Count - NameCountMax} more" : "");
     }
+
+    private bool IsRecentEnough(ProgramRelease release) => this switch
+    {
+        { IsDeploy: true } => release.RunsDeploys,
+        { Keep: not null } => release.KeepsRollouts,
+        _ => release.IsSupported,
+    };
 
     // As a filter, a reserved tag could match the missing tag, and handlers would run without what it stands for.
     private string? FilterError()
@@ -326,7 +347,8 @@ internal sealed class EventTarget
             return "the command's options are not valid";
         }
 
-        if (_filters.Exists(static tag => tag.Key == KeepMark.TagName) || (Keep is not null && Command is not null))
+        if (_filters.Exists(static tag => tag.Key == KeepMark.TagName || tag.Key == KeptDetails.TagName)
+            || (Keep is not null && Command is not null && !IsDeploy))
         {
             return "the mark of a kept event is not valid";
         }

@@ -1,4 +1,5 @@
 using System;
+using Serf.Primitives;
 using Serf.Primitives.Text;
 
 namespace Serf.Cluster;
@@ -59,5 +60,26 @@ internal sealed record HealthWait(string Check, NodeReturn Return, TimeSpan Time
             _ => "pass the check",
         };
         return $"up to {GoDuration.ToText(Timeout)} for {nodes} to {goal}";
+    }
+
+    /// <returns>Null for the timeout 0, and for a check that no client would send.</returns>
+    public static HealthWait? Read(ref VarintReader fields)
+    {
+        NodeReturn awaited = (NodeReturn)fields.Number((ulong)NodeReturn.Reboot);
+        ulong milliseconds = fields.Number((ulong)TimeoutMax.TotalMilliseconds);
+        ReadOnlySpan<byte> check = fields.Text();
+        if (milliseconds == 0 || check.Length > CheckSizeMax || check.Contains((byte)0))
+        {
+            return null;
+        }
+
+        return new(ByteText.FromBytes(check), awaited, TimeSpan.FromMilliseconds((long)milliseconds));
+    }
+
+    public void Write(ByteBuffer output)
+    {
+        Varint.Write((ulong)Return, output);
+        Varint.Write((ulong)Math.Ceiling(Timeout.TotalMilliseconds), output);
+        Varint.WriteText(ByteText.ToBytes(Check), output);
     }
 }

@@ -7,6 +7,9 @@ namespace Serf.Cluster;
 /// <summary>The step of a kept rollout that an event is.</summary>
 internal enum KeepStep : byte
 {
+    /// <summary>A client is about to upload the files. Whatever fails from here on, a rollback knows of it.</summary>
+    Attempt = (byte)'a',
+
     Batch = (byte)'b',
 
     /// <summary>The rollout has succeeded. A node runs the record by sending it once more, to itself.</summary>
@@ -36,7 +39,7 @@ internal sealed record KeepMark(KeepStep Step, ulong Serial)
 
     /// <returns>Null if the value is not valid.</returns>
     public static KeepMark? Parse(string value) =>
-        value is ['b' or 'r' or 'd', >= '1' and <= '9', ..]
+        value is ['a' or 'b' or 'r' or 'd', >= '1' and <= '9', ..]
         && ulong.TryParse(value.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out ulong serial)
         && serial >> (8 * SerialSize) == 0
             ? new((KeepStep)value[0], serial)

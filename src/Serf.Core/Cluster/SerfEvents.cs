@@ -96,8 +96,8 @@ internal sealed class UserEvent : SerfEvent
     /// <summary>Null for none.</summary>
     public EventFiles? Files => _parts?.Files;
 
-    /// <summary>Null unless the payload is a command of <c>serf run</c>. No handler receives such an event.</summary>
-    public RemoteCommand? Command => _parts?.Command;
+    /// <summary>Null unless the payload is a command that is to run. No handler receives such an event.</summary>
+    public RemoteCommand? Command => _parts?.Command is { } command && !IsKeptRecord ? command : null;
 
     /// <summary>The rollout that the event is a batch of; the default for none.</summary>
     public EventId Rollout => _parts is null ? default : RolloutMark.Resolve(_parts.Rollout, LamportTime);
@@ -108,9 +108,19 @@ internal sealed class UserEvent : SerfEvent
     /// <summary>Null unless the event belongs to a kept rollout.</summary>
     public KeepMark? Keep => _parts?.Keep;
 
+    /// <inheritdoc cref="EventTarget.Details"/>
+    public KeptDetails? Details => _parts?.Details;
+
+    /// <inheritdoc cref="EventTarget.IsDeploy"/>
+    public bool IsDeploy => _parts is { Command: not null, Keep: not null };
+
+    /// <summary>What follows the run; null for nothing. A deploy is also checked on a node that catches up.</summary>
+    public HealthWait? Health =>
+        this is { IsDeploy: true, IsKeptRecord: false, Keep.Step: KeepStep.Record } ? Details!.Health : Plan?.Health;
+
     /// <summary>The event only changes the table of kept events. No handler receives it.</summary>
     public bool IsKeptRecord => Keep is { Step: not KeepStep.Batch } mark
-        && (mark.Step == KeepStep.Deletion || Target is not { Nodes.Count: > 0 });
+        && (mark.Step != KeepStep.Record || Target is not { Nodes.Count: > 0 });
 
     /// <summary>The event ends a rollout. Only the history receives it.</summary>
     public bool IsClosing => _parts is not null && _parts.MergeName == ClosingEvent.MergeName;
@@ -219,7 +229,8 @@ internal sealed class UserEvent : SerfEvent
     /// commands may each install something else. Kept rollouts are ordered by their serials instead.
     /// </summary>
     public bool IsOutdatedBy(UserEvent other) => IsBefore(other) && Name == other.Name
-        && (Command is null) == (other.Command is null) && other.Keep is not { Step: not KeepStep.Batch }
+        && (Command is null) == (other.Command is null) && IsDeploy == other.IsDeploy
+        && other.Keep is not { Step: not KeepStep.Batch }
         && (Keep is null || (Keep.Step == KeepStep.Batch && other.Keep is null))
         && (Command is not null || (Files?.Id ?? default) != (other.Files?.Id ?? default)
             || !Payload.AsSpan().SequenceEqual(other.Payload));
@@ -255,7 +266,11 @@ internal sealed class UserEvent : SerfEvent
                 WholeTarget = ByteString.Copy(rest);
                 (Files, Command, MergeName) = (target.Files, target.Command, target.AddFiltersTo(Name));
                 (MayCoalesce, Rollout) = (target.MayCoalesce, target.Rollout);
-                Keep = Command is null ? target.Keep : null;
+                if (Command is null || target.IsDeploy)
+                {
+                    (Keep, Details) = (target.Keep, target.Details);
+                }
+
                 Plan = target.Plan;
             }
         }
@@ -280,6 +295,8 @@ internal sealed class UserEvent : SerfEvent
         public EventId Rollout { get; }
 
         public KeepMark? Keep { get; }
+
+        public KeptDetails? Details { get; }
 
         public BatchPlan? Plan { get; }
 

@@ -21,35 +21,49 @@ internal sealed partial class SerfNode
         return
         [
             .. Kept.Table.Entries.ConvertAll(entry => StatusOf(entry, now)),
-            .. refused.ConvertAll(entry => StatusOf(entry, now) with { Serial = 0 }),
+            .. refused.ConvertAll(entry => StatusOf(entry, now) with { Serial = 0, LacksFiles = false }),
         ];
     }
 
     /// <returns>False for a member that is known to have no handler for the name.</returns>
     public bool MayHandle(MemberInfo member, ByteString name) => _workQueue.MayHandle(member.Name, name);
 
+    /// <summary>As <see cref="KeptStatuses"/>, and searches for the files that no node is known to have.</summary>
+    public List<KeptStatus> CheckKept(Instant now)
+    {
+        List<KeptStatus> statuses = KeptStatuses(now);
+        foreach (KeptStatus status in statuses.FindAll(static one => one.LacksFiles))
+        {
+            Kept.Copies.Probe(status.Record!, now);
+        }
+
+        return statuses;
+    }
+
     private KeptStatus StatusOf(KeptEntry entry, Instant now)
     {
-        Admission? admission = AdmissionOf(entry.Record);
-        List<KeptNode> nodes = KeptStatus.NodesOf(
-            entry, MembersOfCluster(now), member => _workQueue.MayHandle(member.Name, entry.Name));
-
-        // A rollback that has stopped halfway is resumed.
-        string before = entry.Before is null ? "" : KeptEntry.LabelOf(entry.Before);
-        bool goesBack = entry.BegunContent != 0
-            ? entry.Before is not null && entry.BegunContent == KeptVersion.ContentOf(entry.Before)
-            : !nodes.Exists(node => node.State == KeptNode.Differs && node.Version != before);
+        List<KeptNode> nodes =
+            KeptNode.Of(entry, MembersOfCluster(now), member => _workQueue.MayHandle(member.Name, entry.Name));
+        bool isNeverKept = entry.LastDeploy is { } last && entry.Find(KeptVersion.ContentOf(last)) is null;
         return new KeptStatus(
-            entry.Name, Math.Max(entry.Serial, entry.BegunSerial), entry.IsUnfinished, entry.Record, entry.Before,
-            admission?.Signer?.Name ?? "", admission?.Rejection ?? "", nodes)
+            entry.Name, entry.NewestSerial, entry.IsUnfinished, entry.Versions.ConvertAll(Remembered),
+            AdmissionOf(entry.Record)?.Rejection ?? "", nodes)
         {
-            GoesBack = goesBack,
-            IsBeforeVerified = AdmissionOf(entry.Before) is { Rejection: null },
+            Attempt = isNeverKept ? Remembered(entry.LastDeploy!) : null,
+            UndoSerial = KeptStatus.UndoTargetOf(entry, nodes)?.Keep!.Serial ?? 0,
+            LacksFiles = entry.Record?.Files is { } files && !Kept.Copies.HasSource(files.Id)
+                && !nodes.Exists(static node => node.State == KeptNode.Current),
         };
     }
 
+    private RememberedVersion Remembered(UserEvent record) =>
+        new(record, AdmissionOf(record) is { Rejection: null, Signer: { } signer } ? signer.Name : "");
+
     private Admission? AdmissionOf(UserEvent? record) =>
         record is null ? null : _node.Effects.Gate?.Admit(record, _node.WallTime);
+
+    private bool IsOfKeptVersion(ByteString files) =>
+        Kept.Table.Entries.Exists(entry => entry.Versions.Exists(version => version.Files?.Id == files));
 
     private void OnStoreDigest(ReadOnlySpan<byte> bytes, Instant now)
     {

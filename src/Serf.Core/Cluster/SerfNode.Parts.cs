@@ -19,6 +19,7 @@ internal sealed partial class SerfNode : IPartObserver
         _results.Selection.OnMemberEvent(kind, member, now);
         _workQueue.OnMemberEvent(kind, member);
         Kept.Exchange.OnMemberChanged(now);
+        Kept.Copies.Wake(now);
         if (member.Name == Name)
         {
             Kept.Requests.Wake(now);

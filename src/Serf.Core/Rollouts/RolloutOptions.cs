@@ -67,7 +67,12 @@ internal sealed record RolloutOptions(ByteString Name, EventTarget Target, byte[
     public ulong Content => RunMark.ContentOf(Target.Files, Payload);
 
     /// <summary>Asks the nodes for their records.</summary>
-    public EventId Probe => RecordProbe.For(IsCommand ? RecordProbe.Commands : Name);
+    public EventId Probe => RecordProbe.For(Target switch
+    {
+        { IsDeploy: true } => RecordProbe.KeyOfDeploy(Name),
+        { Command: not null } => RecordProbe.Commands,
+        _ => Name,
+    });
 
     /// <summary>What runs on a node, for messages.</summary>
     public string RunName => IsCommand ? "command" : "handler";

@@ -137,6 +137,8 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
 
     void ICommandHost.RemoveDirectory(string path) => _directoryCount--;
 
+    void ICommandHost.SyncDisks(Action onSynced) => Post(onSynced);
+
     void IHandlerObserver.Report(LogLevel level, string text) => ((ILog)_agent.Host).Write(level, text);
 
     void IHandlerObserver.Respond(QueryEvent query, byte[] output) => _agent.Host.Require("a handler answers a query");

@@ -52,6 +52,7 @@ internal sealed class EventDispatcher : NodePart
     public static Admission? Review(SignatureGate gate, UserEvent userEvent, long wallTime) => userEvent switch
     {
         { IsClosing: true } => userEvent.Admission ?? gate.IdentifyClosing(userEvent),
+        { IsDeploy: true, IsKeptRecord: true } => userEvent.Admission ?? gate.Admit(userEvent, wallTime),
         { Command: null } => gate.Review(userEvent, wallTime),
         _ => userEvent.Admission ?? gate.IdentifyCommand(userEvent),
     };
@@ -200,6 +201,10 @@ internal sealed class EventDispatcher : NodePart
     {
         null => userEvent.Admission,
         { } gate when userEvent.IsClosing => gate.IdentifyClosing(userEvent),
+        { } gate when userEvent is { IsDeploy: true, IsKeptRecord: true } =>
+            gate.Admit(userEvent, Node.Effects.WallTime),
+        { } gate when userEvent is { IsDeploy: true, Keep.Step: KeepStep.Record } =>
+            userEvent.Admission ?? gate.IdentifyCommand(userEvent),
         { } gate when userEvent.Command is not null =>
             CommandAdmission.OnArrival(gate, userEvent, CutOff, _eventState.ContactedAt, Node.Effects.WallTime, now),
         { Signers.IsEmpty: true } => userEvent.Admission,

@@ -341,14 +341,14 @@ internal sealed class UserEventProcessor(
         int size = message.Name.Length + message.Payload.Length;
         int encodedSize = WireCodec.SizeOf(message);
 
-        // The configured limit is for what users write. A list of nodes and the plan of a batch have only the limit
+        // The configured limit is for what users write. A list of nodes, a plan and details have only the limit
         // of the protocol. So has a kept event, whose batches were within the limit of their sender, and so has
         // the closing event of a rollout.
         UserEvent? large =
             encodedSize > node.Options.UserEventSizeMax ? new(0, ByteString.Copy(message.Name), null, false) : null;
         int exemptSize = large is { Keep.Step: KeepStep.Record } or { IsClosing: true }
             ? encodedSize
-            : (large?.Target?.NodesSize ?? 0) + (large?.Plan?.Size ?? 0);
+            : (large?.Target?.NodesSize ?? 0) + (large?.Plan?.Size ?? 0) + (large?.Details?.Size ?? 0);
         string? error = SizeError("user event", size, exemptSize, "before")
             ?? SizeError("encoded user event", encodedSize, exemptSize, "after");
         if (error is null && stored is not null)

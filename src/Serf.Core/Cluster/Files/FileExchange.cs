@@ -30,11 +30,13 @@ internal sealed class FileExchange : NodePart
     /// <inheritdoc cref="FileStore" path="/param"/>
     public FileExchange(
         NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers,
-        Func<HashSet<ByteString>> jobFiles)
+        Func<HashSet<ByteString>> jobFiles, Predicate<ByteString> isRemembered)
         : base(node)
     {
         (_members, _absent, _peers) = (members, absent, peers);
-        _store = node.Effects.FileHost is { } host ? new FileStore(node, host, jobFiles) : null;
+        _store = node.Effects.FileHost is { } host
+            ? new FileStore(node, host, jobFiles) { IsRemembered = isRemembered }
+            : null;
         Server = new PieceServer(node, _store);
         Uploads = new FileUploads(_store);
     }
@@ -51,6 +53,9 @@ internal sealed class FileExchange : NodePart
 
     /// <returns>Null unless this node has, or is fetching, these files.</returns>
     public FileManifest? ManifestOf(ByteString id) => _store?.Find(id)?.Manifest;
+
+    /// <summary>This node has all of these files, and has verified them since its start.</summary>
+    public bool Has(ByteString id) => _store?.Find(id) is { IsComplete: true };
 
     /// <summary>The node has accepted an event with files. Handlers have not received it yet.</summary>
     public void OnEventAccepted(UserEvent userEvent, EventFiles files, Instant now)

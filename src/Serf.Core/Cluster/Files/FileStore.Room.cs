@@ -27,6 +27,9 @@ internal sealed partial class FileStore
     private readonly List<ByteString> _held = [];
     private Instant _expiryAt = Instant.Never;
 
+    /// <summary>Whether these files belong to an older kept version. They go for room, but not for their age.</summary>
+    public Predicate<ByteString> IsRemembered { get; init; } = static _ => false;
+
     /// <summary>Until <see cref="Unhold"/>, these files are dropped only if others do not fit without that.</summary>
     public void Hold(ByteString id) => _held.Add(id);
 
@@ -35,7 +38,7 @@ internal sealed partial class FileStore
     /// <summary>A client uploads the files for an event with this target.</summary>
     public void RecordUpload(FileSet set, EventTarget? target, Instant now)
     {
-        if (target?.Command is not null)
+        if (target is { Command: not null, IsDeploy: false })
         {
             RecordCommand(set, now);
         }
@@ -56,7 +59,7 @@ internal sealed partial class FileStore
     /// <summary>An event with these files has been accepted, or one of its runs begins or ends.</summary>
     public void RecordEvent(FileSet set, UserEvent userEvent, Instant now)
     {
-        if (userEvent.Command is not { } command)
+        if (userEvent.Command is not { } command || userEvent.IsDeploy)
         {
             SetPurpose(set, FilePurpose.Events);
             return;
@@ -157,7 +160,7 @@ internal sealed partial class FileStore
 
         // The monotonic clock must agree, because the wall clock may have been set ahead.
         Spare(isForRun: false, now).FindAll(set => set.UsedAt < oldest && set.TouchedAt + host.AgeMax <= now)
-            .ForEach(Drop);
+            .FindAll(set => !IsRemembered(set.Id)).ForEach(Drop);
         _expiryAt = _sets.Count == 0 ? Instant.Never : now + _expiryInterval;
 
         // Other programs fill the disk too. The newest files stay for members that are down, and for the next batch.

@@ -15,8 +15,10 @@ namespace Serf.Cluster.Handlers;
 /// allows. A command has no queue and no checkpoint, so nothing starts it later or again. On the handlers' thread.
 /// </summary>
 /// <param name="processes">Null if the host starts no commands.</param>
-internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host, ICommandHost? processes)
-    : RunLauncher<CommandRun>(observer, host)
+/// <param name="kept">Returns the part that decides about deploys.</param>
+internal sealed class CommandRunner(
+    IHandlerObserver observer, IHandlerHost host, ICommandHost? processes, Func<KeptRuns> kept)
+    : RunLauncher<CommandRun>(observer, host, processes)
 {
     private readonly List<CommandRun> _runs = [];
 
@@ -28,13 +30,13 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
     public bool IsClosed { get; set; }
 
     /// <summary>Records the rollouts of commands, and those of the scheduler's handlers.</summary>
-    public RunRecorder Records => field ??= new(Observer, Host, this, processes);
+    public RunRecorder Records => field ??= new(Observer, Host, this, CommandHost);
 
     /// <summary>Starts a command for this node that has just arrived, or reports why not.</summary>
     public void Begin(HandlerInvocation invocation)
     {
         CommandRun run = new((UserEvent)invocation.Event);
-        string? rejection = Gate is null || processes is null
+        string? rejection = Gate is null || CommandHost is null
             ? SignatureGate.NoCommands
             : CommandAdmission.RejectionAtBegin(run.Event, invocation.SelfName, _runs.Count);
         if (rejection is not null)
@@ -54,7 +56,7 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
         if (_stopped.Add(id.Hash) && _runs.Find(one => one.Event.Id.Hash == id.Hash) is { } run
             && !TrySkipFetch(run, failure))
         {
-            processes!.Stop(run, failure);
+            CommandHost!.Stop(run, failure);
         }
     }
 
@@ -62,7 +64,7 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
     public void StopAll()
     {
         IsClosed = true;
-        _runs.ForEach(run => processes!.Stop(run, FailureText.Interrupted));
+        _runs.ForEach(run => CommandHost!.Stop(run, FailureText.Interrupted));
         Records.StopChecks();
     }
 
@@ -78,7 +80,12 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
         Records.End(script.Event, outcome, isOver: true, isLast: true);
         Observer.CommandEnded(invocation, script.Command, outcome);
         Remove(script);
+        ReportDeploy(script, hasFailed: !outcome.IsSuccess);
     }
+
+    protected override bool CopiesFiles(CommandRun script, HandlerInvocation invocation) => true;
+
+    protected override bool InstallsVersion(CommandRun script, HandlerInvocation invocation) => script.Event.IsDeploy;
 
     protected override RunOutcome? Check(CommandRun script, HandlerInvocation invocation)
     {
@@ -95,12 +102,15 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
         }
 
         // Commands have no queue, and the one that ends last would have the last word.
-        if (RecordProbe.Counts(script.Event) && _runs.Exists(other => other != script && other.IsRecorded))
+        ByteString key = RecordProbe.KeyOf(script.Event);
+        if (RecordProbe.Counts(script.Event)
+            && _runs.Exists(other => other != script && other.IsRecorded && RecordProbe.KeyOf(other.Event) == key))
         {
             return RunOutcome.Refused(FailureText.OlderRolloutRuns) with { IsFinal = true };
         }
 
-        return null;
+        // Once it is recorded, the deploy would be compared with itself.
+        return script.Event.IsDeploy && !script.IsRecorded ? kept().CheckDeploy(script.Event) : null;
     }
 
     protected override void Launch(CommandRun script, HandlerInvocation invocation)
@@ -110,10 +120,9 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
             return;
         }
 
-        processes!.MakeDirectory(script.Event.Id, script.Claim?.Files ?? [], (directory, error) =>
+        CommandHost!.MakeDirectory(script.Event.Id, script.Claim?.Files ?? [], (directory, error) =>
         {
-            string? file = invocation.FilePath is { } path ? directory + path[path.LastIndexOf('/')..] : null;
-            script.RunningInvocation = invocation with { Directory = directory, FilePath = file };
+            script.RunningInvocation = invocation.WithFilesIn(directory) with { Directory = directory };
             if (error is not null)
             {
                 Complete(script, invocation, RunOutcome.Refused(error));
@@ -124,6 +133,10 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
 
                 // A node that has lost the event would fetch it again, and report that it has refused to run it.
                 StartSynced(script, script.RunningInvocation, Records.Begin(script.Event, isRepeat: false));
+                if (script.Event.IsDeploy)
+                {
+                    kept().OnDeployBegun();
+                }
             }
         });
     }
@@ -131,7 +144,7 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
     protected override void StartProgram(CommandRun script, HandlerInvocation invocation)
     {
         Log(script, LogLevel.Info, "starting");
-        processes!.Start(script, invocation);
+        CommandHost!.Start(script, invocation);
     }
 
     protected override string FailureOfSave(string error) => FailureText.Refusal("cannot save the signature: " + error);
@@ -147,12 +160,22 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
     {
         Log(run, LogLevel.Warn, FailureText.Refusal(reason));
         Observer.Dropped(invocation, run.Command, FailureText.Refusal(reason));
+        ReportDeploy(run, hasFailed: true);
+    }
+
+    private void ReportDeploy(CommandRun run, bool hasFailed)
+    {
+        if (run.Event.IsDeploy)
+        {
+            kept().Report(run.Event, isOver: true, hasFailed);
+        }
     }
 
     private void Log(CommandRun run, LogLevel level, string state)
     {
         string signer = run.Event.Admission?.Signer is { } known ? $"of {known.Name}" : "of an unknown signer";
         string subject = run.Event.Files is { IsFetchOnly: true } ? "Files for a command" : "Command";
+        subject += run.Event.IsDeploy ? $" of the deploy {run.Event.Name} {run.Event.Details!.Label}," : "";
         Observer.Report(level, $"agent: {subject} {run.Event.Id} {signer}: {state}: {GoText.Quote(run.Command)}");
     }
 
@@ -160,7 +183,7 @@ internal sealed class CommandRunner(IHandlerObserver observer, IHandlerHost host
     {
         if (_runs.Remove(run) && run.RunningInvocation!.Directory is { } directory)
         {
-            processes!.RemoveDirectory(directory);
+            CommandHost!.RemoveDirectory(directory);
         }
 
         EndRun(run);
@@ -174,11 +197,9 @@ internal sealed class CommandRun(UserEvent command, string? check = null)
 {
     public UserEvent Event => command;
 
-    /// <summary>It is a batch, and has become the node's record.</summary>
+    /// <summary>It is a batch or a deploy, and has become the node's record.</summary>
     public bool IsRecorded { get; set; }
 
     /// <summary>Commands must not wait for handlers. They have a limit of their own.</summary>
     public override int ProcessCount => 0;
-
-    public override bool CopiesFiles => true;
 }

@@ -43,4 +43,8 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
 
     /// <summary>The event is in the event store.</summary>
     public bool IsStored => Event is UserEvent { Position: not EventStore.NoPosition };
+
+    /// <summary>The same run, with the copies of its files that this directory has.</summary>
+    public HandlerInvocation WithFilesIn(string directory) =>
+        FilePath is { } path ? this with { FilePath = directory + path[path.LastIndexOf('/')..] } : this;
 }

@@ -285,7 +285,7 @@ internal sealed class HandlerProgress
         BinaryPrimitives.WriteInt32LittleEndian(destination[24..], Process);
         BinaryPrimitives.WriteInt32LittleEndian(destination[28..], count - fileCount);
         destination[FileCountPlace] = (byte)fileCount;
-        destination[KeptVersionPlace] = Kept.IsEmpty ? (byte)0 : KeptFormatVersion;
+        destination[KeptVersionPlace] = Kept is { IsEmpty: true, MayBeErased: true } ? (byte)0 : KeptFormatVersion;
         Kept.Write(destination[KeptStart..]);
         BinaryPrimitives.WriteUInt32LittleEndian(destination, Crc32.HashToUInt32(destination[4..]));
     }
@@ -307,6 +307,7 @@ internal sealed class HandlerProgress
         }
 
         Reset(next);
+        Kept.MayBeErased = source[KeptVersionPlace] != KeptFormatVersion;
         Kept.Read(source[KeptVersionPlace] == KeptFormatVersion ? source[KeptStart..StoredSize] : default);
         ProcessStart = BinaryPrimitives.ReadUInt64LittleEndian(source[16..]);
         Process = BinaryPrimitives.ReadInt32LittleEndian(source[24..]);

@@ -16,16 +16,16 @@ namespace Serf.Cluster.Handlers;
 /// <param name="commandHost">Null if the host starts no commands.</param>
 internal sealed class HandlerScheduler(
     IHandlerObserver observer, IHandlerHost host, int queueDepthMax, ICommandHost? commandHost = null)
-    : RunLauncher<HandlerQueue>(observer, host)
+    : RunLauncher<HandlerQueue>(observer, host, commandHost)
 {
     private readonly List<HandlerQueue> _slots = [];
 
     public HandlerTable Table { get; } = new(observer, host, queueDepthMax);
 
-    public KeptRuns Kept => field ??= new(Table);
+    public KeptRuns Kept => field ??= new(Table, Records);
 
     /// <summary>It runs on the same thread, and follows the settings and the end of the handlers.</summary>
-    public CommandRunner Commands { get; } = new(observer, host, commandHost);
+    public CommandRunner Commands => field ??= new(Observer, Host, CommandHost, () => Kept);
 
     public RunRecorder Records => Commands.Records;
 
@@ -244,11 +244,6 @@ internal sealed class HandlerScheduler(
         }
 
         bool isOver = EndStored(script, invocation, ref outcome);
-        if (userEvent is not null)
-        {
-            Kept.Report(userEvent, isOver, hasFailed: !outcome.IsSuccess);
-        }
-
         Observer.Ended(invocation, script.Command, outcome, isOver);
         script.LastStatus = outcome.IsFetched ? script.LastStatus : outcome.Failure ?? "ok";
         Free(script);
@@ -256,6 +251,11 @@ internal sealed class HandlerScheduler(
         {
             bool isLast = userEvent.Rollout == default || !Table.Describe(userEvent).IsPending;
             Records.End(userEvent, outcome, isOver, isLast);
+        }
+
+        if (userEvent is not null)
+        {
+            Kept.Report(userEvent, isOver, hasFailed: !outcome.IsSuccess);
         }
 
         ActivateNext(script, invocation);
@@ -353,7 +353,7 @@ internal sealed class HandlerScheduler(
         if (Gate is null || (Gate.Signers.IsEmpty && invocation.Event.Admission is null)
             || Gate.RejectionOf(invocation, Host.WallTime) is not { } reason)
         {
-            return CheckRecord(script, invocation) ?? CheckKept(script, invocation);
+            return CheckRecord(script, invocation) ?? Kept.Check(script, invocation);
         }
 
         Observer.Report(
@@ -402,6 +402,12 @@ internal sealed class HandlerScheduler(
     protected override void Launch(HandlerQueue script, HandlerInvocation invocation)
     {
         bool isBatch = !script.TakesJobs && invocation.Event is UserEvent batch && batch.Rollout != default;
+        if (script.Claim is { IsForCopy: true })
+        {
+            LaunchWithCopies(script, invocation);
+            return;
+        }
+
         if (isBatch || Kept.Concerns(script, invocation))
         {
             LaunchRecorded(script, invocation);
@@ -428,6 +434,14 @@ internal sealed class HandlerScheduler(
         }
     }
 
+    // The files of a kept version must outlive any run.
+    protected override bool CopiesFiles(HandlerQueue script, HandlerInvocation invocation) =>
+        CommandHost is not null
+        && (invocation.Event is UserEvent { Keep: not null } || Kept.Concerns(script, invocation));
+
+    protected override bool InstallsVersion(HandlerQueue script, HandlerInvocation invocation) =>
+        Kept.Concerns(script, invocation);
+
     protected override void StartProgram(HandlerQueue script, HandlerInvocation invocation)
     {
         // The record of a batch is on the disk by now. That of a plain event does not wait for it.
@@ -444,6 +458,10 @@ internal sealed class HandlerScheduler(
         invocation.Source?.End(invocation, new RunOutcome("", IsAttempt: false), Retries);
         Free(script);
     }
+
+    // A method of its own, so that other runs allocate no closure.
+    private void LaunchWithCopies(HandlerQueue script, HandlerInvocation invocation) =>
+        CopyFiles(script, invocation, copied => LaunchRecorded(script, copied));
 
     // After a power failure, the handler must not seem to have the version that it has begun to replace.
     private void LaunchRecorded(HandlerQueue script, HandlerInvocation invocation)
@@ -467,12 +485,6 @@ internal sealed class HandlerScheduler(
         }
 
         StartSynced(script, invocation, sync);
-    }
-
-    private RunOutcome? CheckKept(HandlerQueue script, HandlerInvocation invocation)
-    {
-        RunOutcome? known = Kept.Check(script, invocation);
-        return known is { IsUnchanged: true } && Records.LacksReturn((UserEvent)invocation.Event) ? null : known;
     }
 
     private RunOutcome? CheckRecord(HandlerQueue script, HandlerInvocation invocation) =>

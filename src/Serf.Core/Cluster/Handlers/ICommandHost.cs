@@ -20,4 +20,8 @@ internal interface ICommandHost
 
     /// <summary>The command has ended, or will not start.</summary>
     void RemoveDirectory(string path);
+
+    /// <summary>Waits until all file systems have written what programs have changed so far.</summary>
+    /// <param name="onSynced">Runs on the handler thread.</param>
+    void SyncDisks(Action onSynced);
 }

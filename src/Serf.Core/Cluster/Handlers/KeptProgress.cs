@@ -24,10 +24,17 @@ internal sealed class KeptVersion(uint name)
     /// <summary>From <see cref="ContentOf"/>, if the last run has succeeded.</summary>
     public ulong Content { get; set; }
 
-    /// <summary>A hash of the payload and the files.</summary>
-    public static ulong ContentOf(UserEvent userEvent) => Math.Max(
-        EventId.Of(0, (userEvent.Files?.Id ?? default).Span, userEvent.Payload).Hash >> (64 - (8 * ContentSize)),
-        Failed + 1);
+    /// <summary>A hash of the payload, the files, and the label of a deploy.</summary>
+    public static ulong ContentOf(UserEvent userEvent)
+    {
+        ByteString files = userEvent.Files?.Id ?? default;
+        if (userEvent.IsDeploy)
+        {
+            files = new([.. files.Span, .. ByteString.FromText(userEvent.Details!.Label).Span]);
+        }
+
+        return Math.Max(EventId.Of(0, files.Span, userEvent.Payload).Hash >> (64 - (8 * ContentSize)), Failed + 1);
+    }
 }
 
 /// <summary>The kept names in the progress of one handler (<c>docs/protocol/kept.md#progress</c>).</summary>
@@ -41,6 +48,9 @@ internal sealed class KeptProgress
     private readonly List<KeptVersion> _versions = [];
 
     public bool IsEmpty => _versions.Count == 0;
+
+    /// <summary>An earlier release has written the progress, and may have erased these entries.</summary>
+    public bool MayBeErased { get; set; }
 
     public KeptVersion? Find(ByteString name) => IsEmpty ? null : Find(HashOf(name));
 

@@ -2,40 +2,43 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Handlers;
 
-/// <summary>A name that is kept or being rolled out. The node's thread asks, and the handler thread answers.</summary>
-/// <param name="Latest">The serial of its record or deletion; 0 for none.</param>
-internal sealed record KeptName(ByteString Name, ulong Latest, bool IsDeleted)
-{
-    /// <summary>The lowest serial among the handlers; <see cref="ulong.MaxValue"/> without a handler.</summary>
-    public ulong Serial { get; init; } = ulong.MaxValue;
-
-    /// <summary>As in <see cref="KeptVersion"/>. Handlers that differ count as running, or as failed.</summary>
-    public ulong Content { get; init; }
-}
-
 /// <summary>
-/// Decides whether a handler runs for an event of a kept name, and records what it has run
-/// (<c>docs/protocol/kept.md#runs</c>). On the handler thread.
+/// Decides whether a handler runs for an event of a kept name, records what it has run, and tells the table of kept
+/// events (<c>docs/protocol/kept.md#runs</c>). On the handler thread.
 /// </summary>
-internal sealed class KeptRuns(HandlerTable table)
+internal sealed class KeptRuns
 {
-    private static readonly RunOutcome _unchanged = RunOutcome.Success with
+    private readonly HandlerTable _table;
+    private readonly RunRecorder _records;
+    private readonly KeptDeploys _deploys;
+    private List<KeptName> _names = [];
+    private bool _isCurrent = true;
+    private Action<List<KeptState>, KeptEnd?>? _report;
+
+    public KeptRuns(HandlerTable table, RunRecorder records)
     {
-        Output = "already has this version"u8.ToArray(),
+        (_table, _records, _deploys) = (table, records, new KeptDeploys(records));
+        records.OnVerdict = (userEvent, hasFailed) => Report(userEvent, isOver: true, hasFailed);
+    }
+
+    public static RunOutcome Unchanged { get; } = RunOutcome.Success with
+    {
+        Output = "already has this version; -force runs it again"u8.ToArray(),
         IsUnchanged = true,
     };
 
-    private List<KeptName> _names = [];
-    private bool _isCurrent = true;
-    private Action<List<KeptName>, UserEvent?, bool>? _report;
+    public static RunOutcome Replaced => Skipped("skipped, because a later rollout replaces it");
 
-    /// <param name="isCurrent">False while a later record may be on its way. Marked events wait then.</param>
-    /// <param name="report">Gets the states at each change, the event that is over, and whether it has failed.</param>
-    public void Update(List<KeptName> names, bool isCurrent, Action<List<KeptName>, UserEvent?, bool> report)
+    public static RunOutcome RunBefore => Skipped("skipped, because this rollout has run here before");
+
+    /// <param name="isCurrent">False while a later record may be on its way. Events of kept names wait then.</param>
+    /// <param name="report">Gets the states at each change, and the run that has ended.</param>
+    public void Update(List<KeptName> names, bool isCurrent, Action<List<KeptState>, KeptEnd?> report)
     {
         (_names, _isCurrent, _report) = (names, isCurrent, report);
         OnHandlersChanged();
@@ -43,8 +46,13 @@ internal sealed class KeptRuns(HandlerTable table)
 
     public void OnHandlersChanged()
     {
-        table.Queues.ForEach(queue => queue.Stored?.HoldsKept = !_isCurrent);
-        Report(over: null);
+        foreach (HandlerQueue queue in _table.Queues)
+        {
+            queue.Stored?.Holds = _isCurrent ? null : MayBeReplaced;
+            queue.Stored?.EndDelays(IsOfEarlierRollout);
+        }
+
+        Report(end: null);
     }
 
     /// <summary>A run for the event changes which version the handler has.</summary>
@@ -55,9 +63,15 @@ internal sealed class KeptRuns(HandlerTable table)
     /// <returns>Null if the program is to run.</returns>
     public RunOutcome? Check(HandlerQueue queue, HandlerInvocation invocation)
     {
-        if (invocation.Event is not UserEvent { Keep: { } mark } userEvent)
+        if (invocation.Event is not UserEvent userEvent)
         {
             return null;
+        }
+
+        if (userEvent.Keep is not { } mark)
+        {
+            bool isReplaced = queue.Stored is not null && userEvent.LamportTime < Find(userEvent.Name)?.Cutoff;
+            return isReplaced ? Replaced : null;
         }
 
         if (queue.Stored is null)
@@ -68,39 +82,50 @@ internal sealed class KeptRuns(HandlerTable table)
         KeptVersion? version = VersionOf(queue, userEvent.Name);
         if (mark.Serial < Math.Max(version?.Serial ?? 0, LatestOf(userEvent)))
         {
-            return Skipped("skipped, because a later rollout replaces it");
+            return Replaced;
         }
 
-        if (version is null || userEvent.Files is { IsFetchOnly: true })
+        // The retries of a bad version must not hold up its rollback.
+        if (invocation.Attempt > 1 && IsOfEarlierRollout(userEvent))
+        {
+            return Replaced;
+        }
+
+        if (version is null)
+        {
+            return mark.Step == KeepStep.Record ? CheckErased(queue, userEvent) : null;
+        }
+
+        if (userEvent is { Files.IsFetchOnly: true } or { Details.IsForced: true, Keep.Step: KeepStep.Batch })
         {
             return null;
         }
 
-        if (version.Content == KeptVersion.ContentOf(userEvent))
+        if (version.Content == KeptVersion.ContentOf(userEvent) && !_records.LacksReturn(userEvent))
         {
             version.Serial = mark.Serial;
-            table.Save(queue.Stored.Checkpoint);
-            return _unchanged;
+            _table.Save(queue.Stored.Checkpoint);
+            return Unchanged;
         }
 
         // Anybody can send a record again.
         return mark.Step == KeepStep.Record && invocation is { Attempt: 1, IsRepeat: false }
             && mark.Serial == version.Serial && version.Content != KeptVersion.Running
-            ? Skipped("skipped, because this rollout has run here before")
+            ? RunBefore
             : null;
     }
+
+    /// <inheritdoc cref="KeptDeploys.Check"/>
+    public RunOutcome? CheckDeploy(UserEvent deploy) =>
+        _deploys.Check(deploy, Find(deploy.Name) ?? new(deploy.Name, 0, IsDeleted: false));
 
     /// <summary>The program is about to start, for an event that <see cref="Concerns"/> a kept name.</summary>
     public void Begin(HandlerQueue queue, UserEvent userEvent)
     {
-        KeptVersion version = VersionOf(queue, userEvent.Name) ?? queue.Stored!.Checkpoint.Progress.Kept.Add(
-            userEvent.Name, _names.FindAll(static one => !one.IsDeleted).ConvertAll(static one => one.Name));
-
-        // The record must not undo an event that was sent after it.
-        ulong passed = (ulong)userEvent.SentAt > LatestOf(userEvent) ? LatestOf(userEvent) : 0;
-        version.Serial = userEvent.Keep?.Serial ?? Math.Max(version.Serial, passed);
+        KeptVersion version = VersionOf(queue, userEvent.Name) ?? Add(queue, userEvent.Name);
+        version.Serial = userEvent.Keep?.Serial ?? Math.Max(version.Serial, SerialPassedBy(userEvent));
         version.Content = KeptVersion.Running;
-        Report(over: null);
+        Report(end: null);
     }
 
     /// <summary>Call this before the handler's progress is saved, so that one write has both.</summary>
@@ -110,45 +135,101 @@ internal sealed class KeptRuns(HandlerTable table)
 
         // After a reload, the progress may belong to the handler's successor.
         if ((invocation.Source ?? queue.Stored)?.Checkpoint.Progress.Kept.Find(userEvent.Name)
-                is { Content: KeptVersion.Running } version
-            && outcome is { IsAttempt: true, IsFetched: false }
-            && (userEvent.Keep?.Serial ?? version.Serial) == version.Serial)
+                is not { Content: KeptVersion.Running } version
+            || outcome is not { IsAttempt: true, IsFetched: false }
+            || outcome.Failure == Erased.Failure
+            || (userEvent.Keep?.Serial ?? version.Serial) != version.Serial)
         {
-            version.Content = outcome.IsSuccess ? KeptVersion.ContentOf(userEvent) : KeptVersion.Failed;
+            return;
+        }
+
+        version.Content = outcome.IsSuccess ? KeptVersion.ContentOf(userEvent) : KeptVersion.Failed;
+
+        // The node stays behind, and so tries again. But a handler that reboots the machine must not do so for ever.
+        bool isCutOff = outcome.Kind is FailureKind.Interrupted or FailureKind.Terminated;
+        bool isCatchUp = userEvent.Keep is { Step: KeepStep.Record, Serial: > 1 };
+        if (isCatchUp && !outcome.IsSuccess && !isCutOff && !queue.IsOnce)
+        {
+            version.Serial--;
         }
     }
 
-    /// <summary>The highest serial that a handler has met for the name of a <see cref="RecordProbe"/>.</summary>
+    /// <summary>The highest serial that this node has met for the name of a <see cref="RecordProbe"/>.</summary>
     /// <remarks>After a crash, a handler may run a stored batch that the table of kept events has lost.</remarks>
-    /// <param name="recorded">The names that have a record. A handler for all events names none.</param>
-    public ulong HighestSerial(EventId probe, IEnumerable<ByteString> recorded)
+    public ulong HighestSerial(EventId probe)
     {
+        // A handler for all events names none.
         IEnumerable<ByteString> handled =
-            table.Queues.SelectMany(static queue => queue.Filters).Select(static filter => filter.Name);
-        ByteString name = _names.Select(static one => one.Name).Concat(handled).Concat(recorded)
+            _table.Queues.SelectMany(static queue => queue.Filters).Select(static filter => filter.Name);
+        ByteString name = _names.Select(static one => one.Name).Concat(handled)
+            .Concat(_records.Names.Select(RecordProbe.NameOf))
             .FirstOrDefault(one => RecordProbe.For(one) == probe);
-        ulong serial = 0;
-        if (!name.IsEmpty)
+        if (name.IsEmpty)
         {
-            table.Queues.ForEach(queue => serial = Math.Max(serial, VersionOf(queue, name)?.Serial ?? 0));
+            return 0;
         }
 
-        return serial;
+        return _table.Queues.Select(queue => VersionOf(queue, name)?.Serial ?? 0).Append(_deploys.SerialOf(name)).Max();
     }
 
-    /// <summary>A run for an event has ended.</summary>
+    /// <summary>A run for an event has ended. Call this after its record has changed.</summary>
     public void Report(UserEvent userEvent, bool isOver, bool hasFailed)
     {
         if (Find(userEvent.Name) is not null)
         {
-            Report(isOver ? userEvent : null, hasFailed);
+            bool awaitsCheck = _records.KeptRunOf(RecordProbe.KeyOf(userEvent)) is { State: RecordState.Unchecked } run
+                && run.IsOf(userEvent);
+            Report(awaitsCheck ? null : new KeptEnd(userEvent, isOver, hasFailed));
         }
     }
+
+    /// <summary>The record of a deploy has changed.</summary>
+    public void OnDeployBegun() => Report(end: null);
+
+    private static RunOutcome Erased => Skipped(
+        "skipped, because an earlier release has run here since and may have installed a later version. "
+        + "Keep the right version again");
 
     private static RunOutcome Skipped(string reason) => new(reason) { IsFinal = true };
 
     private static KeptVersion? VersionOf(HandlerQueue queue, ByteString name) =>
         queue.Stored?.Checkpoint.Progress.Kept.Find(name);
+
+    private KeptVersion Add(HandlerQueue queue, ByteString name) => queue.Stored!.Checkpoint.Progress.Kept.Add(
+        name, _names.FindAll(static one => !one.IsDeleted).ConvertAll(static one => one.Name));
+
+    // The node has run this name, and no handler remembers that: an earlier release has been here.
+    private RunOutcome? CheckErased(HandlerQueue queue, UserEvent request)
+    {
+        if (!queue.Stored!.Checkpoint.Progress.Kept.MayBeErased
+            || request.Keep!.Serial != Find(request.Name)?.SerialAtStart
+            || _table.Queues.Exists(other => VersionOf(other, request.Name) is { Content: not KeptVersion.Running }))
+        {
+            return null;
+        }
+
+        Add(queue, request.Name).Serial = request.Keep.Serial;
+        _table.Save(queue.Stored.Checkpoint);
+        return Erased;
+    }
+
+    // The record must not undo a plain event that was sent after it.
+    private ulong SerialPassedBy(UserEvent plain)
+    {
+        if (Find(plain.Name) is not { } name)
+        {
+            return 0;
+        }
+
+        // The record of an earlier release has only its serial to compare with.
+        bool isLater = name.Cutoff > 0 ? plain.LamportTime >= name.Cutoff : (ulong)plain.SentAt > name.Latest;
+        return isLater ? name.Latest : 0;
+    }
+
+    private bool MayBeReplaced(UserEvent userEvent) =>
+        userEvent.Keep is not null || Find(userEvent.Name) is { IsDeleted: false, IsDeploy: not true };
+
+    private bool IsOfEarlierRollout(UserEvent userEvent) => userEvent.Keep?.Serial < Find(userEvent.Name)?.Newest;
 
     // Each run of any event asks, so this allocates no closure.
     private KeptName? Find(ByteString name)
@@ -166,25 +247,53 @@ internal sealed class KeptRuns(HandlerTable table)
 
     private ulong LatestOf(UserEvent userEvent) => Find(userEvent.Name)?.Latest ?? 0;
 
-    private void Report(UserEvent? over, bool hasFailed = false) =>
-        _report?.Invoke(_names.ConvertAll(StateOf), over, hasFailed);
+    private void Report(KeptEnd? end) => _report?.Invoke(_names.ConvertAll(StateOf), end);
 
-    private KeptName StateOf(KeptName name)
+    private KeptState StateOf(KeptName name)
     {
-        UserEvent plain = new(0, name.Name, null, coalesce: false);
-        (ulong serial, ulong? content) = (ulong.MaxValue, null);
-        foreach (HandlerQueue queue in table.Queues)
+        if (name.IsDeploy ?? _deploys.HasRun(name.Name))
         {
-            if (queue.Stored is not null && queue.Filters.Exists(filter => filter.Names(plain)))
-            {
-                KeptVersion version = VersionOf(queue, name.Name) ?? new(0);
-                serial = Math.Min(serial, version.Serial);
-                content = version.Content == (content ?? version.Content) ? version.Content
-                    : version.Content == KeptVersion.Failed || content == KeptVersion.Failed ? KeptVersion.Failed
-                    : KeptVersion.Running;
-            }
+            return _deploys.StateOf(name);
         }
 
-        return name with { Serial = serial, Content = content ?? KeptVersion.Running };
+        UserEvent plain = new(0, name.Name, null, coalesce: false);
+        List<KeptVersion> versions =
+        [
+            .. _table.Queues
+                .Where(queue => queue.Stored is not null && queue.Filters.Exists(filter => filter.Names(plain)))
+                .Select(queue => VersionOf(queue, name.Name) ?? new(0)),
+        ];
+        if (versions.Count == 0)
+        {
+            return new(name, ulong.MaxValue, KeptVersion.Running);
+        }
+
+        ulong serial = versions.Select(static one => one.Serial).Min();
+        if (ContentDuringCheck(name) is { } unproven)
+        {
+            return new(name, serial, unproven);
+        }
+
+        if (versions.TrueForAll(one => one.Content == versions[0].Content))
+        {
+            return new(name, serial, versions[0].Content);
+        }
+
+        bool hasFailed = versions.Exists(static one => one.Content == KeptVersion.Failed);
+        KeptState state = new(name, serial, hasFailed ? KeptVersion.Failed : KeptVersion.Running);
+
+        // A handler that was added to all nodes must not take them all out of service while it catches up.
+        bool stillServes = name.LastContent != 0 && versions.TrueForAll(one => one.Serial <= name.Latest)
+            && versions.Exists(one => one.Content == name.LastContent && one.Serial == name.Latest);
+        return stillServes ? state with { Shown = name.LastContent } : state;
     }
+
+    /// <returns>Null unless the last run expects a restart or a reboot that has not come.</returns>
+    private ulong? ContentDuringCheck(KeptName name) => _records.KeptRunOf(name.Name) switch
+    {
+        { State: RecordState.Unchecked, HasStarted: true } => KeptVersion.Running,
+        { State: RecordState.Failed, HasStarted: true, HasReturned: false, Batch.Health: not null } =>
+            KeptVersion.Failed,
+        _ => null,
+    };
 }

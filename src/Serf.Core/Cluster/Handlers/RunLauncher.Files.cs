@@ -44,6 +44,33 @@ internal abstract partial class RunLauncher<TScript>
         return script.RunningInvocation;
     }
 
+    /// <summary>Copies the files of a handler's run. The copies are removed at its end.</summary>
+    /// <param name="onCopied">Receives the invocation with the path of the copies.</param>
+    protected void CopyFiles(TScript script, HandlerInvocation invocation, Action<HandlerInvocation> onCopied)
+    {
+        // Several handlers may run for one event. No command's directory has the Lamport time 0.
+        EventId id = new(0, ((UserEvent)invocation.Event).Id.Mixed + (ulong)host.Now + ((ulong)ChangeCount << 40));
+        _syncing.Add((script, invocation));
+        commandHost!.MakeDirectory(id, script.Claim!.Files, (directory, error) =>
+        {
+            if (!_syncing.Remove((script, invocation)))
+            {
+                commandHost.RemoveDirectory(directory);
+                return;
+            }
+
+            script.Copies = directory;
+            if (error is not null)
+            {
+                Complete(script, invocation, new RunOutcome(error));
+                return;
+            }
+
+            script.RunningInvocation = invocation.WithFilesIn(directory);
+            onCopied(script.RunningInvocation);
+        });
+    }
+
     /// <returns>False if the run does not wait for files.</returns>
     protected bool TrySkipFetch(TScript script, string failure)
     {
@@ -71,7 +98,7 @@ internal abstract partial class RunLauncher<TScript>
         {
             Replacement = (invocation.Source as StoredEventQueue)?.FindReplacement(userEvent),
             IsForProgram = !userEvent.Files!.IsFetchOnly,
-            IsForCopy = script.CopiesFiles,
+            IsForCopy = CopiesFiles(script, invocation),
         };
         observer.ClaimFiles(script.Claim);
     }
@@ -106,6 +133,12 @@ internal abstract partial class RunLauncher<TScript>
 
     private void ReleaseFiles(TScript script)
     {
+        if (script.Copies is { } directory)
+        {
+            script.Copies = null;
+            commandHost!.RemoveDirectory(directory);
+        }
+
         if (script.Claim is { } claim)
         {
             script.Claim = null;

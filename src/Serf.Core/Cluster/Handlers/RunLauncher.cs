@@ -9,11 +9,17 @@ namespace Serf.Cluster.Handlers;
 /// The steps from the beginning of a run to its program, which handlers and commands share: the wait for files, the
 /// wait for the disk, and the last check after each. One thread owns this.
 /// </summary>
-internal abstract partial class RunLauncher<TScript>(IHandlerObserver observer, IHandlerHost host) : IRunOwner
+/// <param name="commandHost">Null if the host starts no commands, and copies no files.</param>
+internal abstract partial class RunLauncher<TScript>(
+    IHandlerObserver observer, IHandlerHost host, ICommandHost? commandHost)
+    : IRunOwner
     where TScript : Script
 {
     // Runs that begin as soon as a file is synced.
     private readonly List<(TScript Script, HandlerInvocation Invocation)> _syncing = [];
+
+    // Runs that have installed a version, and succeed as soon as the machine's disks are synced.
+    private readonly List<(TScript Script, HandlerInvocation Invocation)> _installed = [];
 
     /// <summary>Null if no signatures are checked.</summary>
     public virtual SignatureGate? Gate { get; set; }
@@ -37,6 +43,8 @@ internal abstract partial class RunLauncher<TScript>(IHandlerObserver observer, 
 
     protected IHandlerHost Host => host;
 
+    protected ICommandHost? CommandHost => commandHost;
+
     protected bool HasFreeProcess => ProcessCount < ProcessCountMax;
 
     private int RunCount { get; set; }
@@ -46,8 +54,16 @@ internal abstract partial class RunLauncher<TScript>(IHandlerObserver observer, 
     /// <summary>A run has ended.</summary>
     public abstract void Complete(TScript script, HandlerInvocation invocation, RunOutcome outcome);
 
-    void IRunOwner.Complete(Script script, HandlerInvocation invocation, RunOutcome outcome) =>
+    void IRunOwner.Complete(Script script, HandlerInvocation invocation, RunOutcome outcome)
+    {
+        if (outcome.IsSuccess && commandHost is not null && InstallsVersion((TScript)script, invocation))
+        {
+            CompleteWhenSynced((TScript)script, invocation, outcome);
+            return;
+        }
+
         Complete((TScript)script, invocation, outcome);
+    }
 
     /// <summary>The agent is shutting down. Runs that have not begun are left to the next agent.</summary>
     public virtual void End()
@@ -58,6 +74,12 @@ internal abstract partial class RunLauncher<TScript>(IHandlerObserver observer, 
         }
 
         _syncing.Clear();
+        while (_installed is [.., { } run])
+        {
+            _installed.Remove(run);
+            Complete(run.Script, run.Invocation, RunOutcome.Interrupted);
+        }
+
         GiveBackFetches();
     }
 
@@ -76,6 +98,12 @@ internal abstract partial class RunLauncher<TScript>(IHandlerObserver observer, 
 
     /// <summary>The run will not start before the agent exits.</summary>
     protected abstract void GiveBack(TScript script, HandlerInvocation invocation);
+
+    /// <summary>Whether the program gets its own copies of the files.</summary>
+    protected abstract bool CopiesFiles(TScript script, HandlerInvocation invocation);
+
+    /// <summary>Whether the node trusts a success of this run from now on.</summary>
+    protected abstract bool InstallsVersion(TScript script, HandlerInvocation invocation);
 
     /// <summary>Ends a run without a result if it must wait for the clock. It begins again later.</summary>
     protected virtual bool TryHold(TScript script, HandlerInvocation invocation) => false;
@@ -170,6 +198,19 @@ internal abstract partial class RunLauncher<TScript>(IHandlerObserver observer, 
         }
 
         return known is not null;
+    }
+
+    // A power failure could undo what the program has written, and the node would never install it again.
+    private void CompleteWhenSynced(TScript script, HandlerInvocation invocation, RunOutcome outcome)
+    {
+        _installed.Add((script, invocation));
+        commandHost!.SyncDisks(() =>
+        {
+            if (_installed.Remove((script, invocation)))
+            {
+                Complete(script, invocation, outcome);
+            }
+        });
     }
 
     private bool IsExpired(TScript script, HandlerInvocation invocation)

@@ -23,8 +23,8 @@ internal abstract class Script
     /// <summary>How much a run counts against the limit of processes.</summary>
     public abstract int ProcessCount { get; }
 
-    /// <summary>A run gets copies of the files, once. Otherwise it reads the originals, and may be retried.</summary>
-    public virtual bool CopiesFiles => false;
+    /// <summary>The directory with the files of a handler's run in progress; null if it has no copies.</summary>
+    public string? Copies { get; set; }
 
     /// <summary>The run in progress.</summary>
     public HandlerInvocation? RunningInvocation { get; set; }

@@ -78,8 +78,8 @@ internal sealed class StoredEventQueue : HandlerSource
     /// </summary>
     public bool MustSync { get; private set; }
 
-    /// <summary>An event of a kept rollout waits, with all events after it.</summary>
-    public bool HoldsKept { get; set; }
+    /// <summary>Such an event waits for the table of kept events, with all events after it. Null for none.</summary>
+    public Predicate<UserEvent>? Holds { get; set; }
 
     /// <summary>The handler waits for the clock, or skips the events for which it has waited in vain.</summary>
     public bool IsInDoubt => _doubtedAt is not null;
@@ -128,7 +128,7 @@ internal sealed class StoredEventQueue : HandlerSource
                 return long.MaxValue;
             }
 
-            bool isHeld = HoldsKept && _waiting.First?.Value.Event is UserEvent { Keep: not null };
+            bool isHeld = Holds is not null && _waiting.First?.Value.Event is UserEvent first && Holds(first);
             long next = _waiting.Count == 0 || isHeld ? long.MaxValue : _retryAt;
             foreach ((_, long at) in _retries)
             {
@@ -340,6 +340,23 @@ internal sealed class StoredEventQueue : HandlerSource
         }
 
         return true;
+    }
+
+    /// <summary>Makes the retries of such events due at once.</summary>
+    public void EndDelays(Predicate<UserEvent> isOver)
+    {
+        if (_waiting.First?.Value.Event is UserEvent first && isOver(first))
+        {
+            _retryAt = 0;
+        }
+
+        for (int index = 0; index < _retries.Count; index++)
+        {
+            if (isOver((UserEvent)_retries[index].Invocation.Event))
+            {
+                _retries[index] = (_retries[index].Invocation, 0);
+            }
+        }
     }
 
     /// <returns>The newest waiting event whose files replace those of this one; null for none.</returns>

@@ -36,16 +36,16 @@ internal sealed class AlarmRules(
 
     private static string NamesOf(List<string> nodes) => NameList.Of(nodes, NameCountMax);
 
-    private static string NameOf(RecordSummary record) => record.Key == RecordProbe.Commands ? "" : $"{record.Key}";
+    private static string NameOf(RecordSummary record) => $"{RecordProbe.NameOf(record.Key)}";
 
     private static string TitleOf(RecordSummary record) => record.Key == RecordProbe.Commands
         ? $"Rollout of '{record.Label}'"
-        : $"Rollout of {record.Key} {record.Label}".TrimEnd();
+        : $"Rollout of {NameOf(record)} {record.Label}".TrimEnd();
 
     private static string Describe(KeptNode node) => node.State switch
     {
         KeptNode.Failed => "the last run has failed",
-        KeptNode.Unsupported => "needs release 1.19",
+        KeptNode.Unsupported or KeptNode.NoHandler or KeptNode.Refused => node.Reason,
         KeptNode.Pending => "no version",
         _ => "version " + node.Version,
     };
@@ -83,7 +83,8 @@ internal sealed class AlarmRules(
             return false;
         }
 
-        return record.Mark.Origin != RunOrigin.Kept || !kept.Exists(one => one.Name == record.Key && one.IsDeleted);
+        ByteString name = RecordProbe.NameOf(record.Key);
+        return record.Mark.Origin != RunOrigin.Kept || !kept.Exists(one => one.Name == name && one.IsDeleted);
     }
 
     /// <returns>Null unless the newest run of the name is of a rollout that has left nodes behind.</returns>
@@ -147,7 +148,7 @@ internal sealed class AlarmRules(
     /// <returns>Null if all live nodes have the kept version, or may be about to get it.</returns>
     private Alarm? WrongVersions(KeptStatus status)
     {
-        List<Run> runs = [.. _runs[status.Name]];
+        List<Run> runs = [.. _runs[status.IsDeploy ? RecordProbe.KeyOfDeploy(status.Name) : status.Name]];
         if (status.IsUnfinished && runs.Exists(static run => run.Record.IsRecent))
         {
             return null;

@@ -42,6 +42,7 @@ internal sealed record HistoryEntry(
 
     /// <summary>The deletion of a kept event.</summary>
     public const string KeptDeletion = "kept-delete";
+    public const string KeptAttempt = "kept-attempt";
 
     /// <summary>An event that only spreads the files of a rollout, and its result on a node.</summary>
     public const string Fetch = "fetch";
@@ -85,7 +86,7 @@ internal sealed record HistoryEntry(
     public bool IsOfQuery => Kind is Query or QueryRun;
 
     /// <summary>The entry describes a user event.</summary>
-    public bool IsOfEvent => Kind is Event or Fetch or CommandEvent or Kept or KeptDeletion;
+    public bool IsOfEvent => Kind is Event or Fetch or CommandEvent or Kept or KeptDeletion or KeptAttempt;
 
     /// <summary>The entry describes a result for a user event.</summary>
     public bool IsOfRun => Kind is Run or FetchRun;
@@ -123,6 +124,7 @@ internal sealed record HistoryEntry(
         userEvent switch
         {
             { Files.IsFetchOnly: true } => Fetch,
+            { Keep.Step: KeepStep.Attempt } => KeptAttempt,
             { Keep.Step: KeepStep.Record } => Kept,
             { Keep.Step: KeepStep.Deletion } => KeptDeletion,
             _ => userEvent.Command is null ? Event : CommandEvent,
@@ -132,7 +134,7 @@ internal sealed record HistoryEntry(
         userEvent.Payload,
         userEvent.Origin.Sender)
     {
-        IsCommand = userEvent.Command is not null,
+        IsCommand = userEvent.Command is not null || userEvent.IsDeploy,
         Rollout = userEvent.Rollout,
         Target = userEvent.Target?.ToString() ?? "",
         WholeTarget = userEvent.WholeTarget,

@@ -1,5 +1,7 @@
 using System;
+using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -15,22 +17,43 @@ internal sealed class KeptEntry(ByteString name)
     /// <summary>The tag that lists the names whose last run has failed on a node.</summary>
     public const string FailedTag = "kept-failed";
 
+    /// <summary>The tag that lists the names whose kept version has a signer that a node does not accept.</summary>
+    public const string RefusedTag = "kept-refused";
+
     public const int NameSizeMax = 64;
 
     public const int TagsSizeMax = Limits.MetaSizeMax - 32;
 
-    private const int LabelSizeMax = 40;
+    public const int VersionCountMax = 5;
 
     public ByteString Name => name;
 
-    /// <summary>The latest record or deletion; null before the first rollout has succeeded.</summary>
-    public UserEvent? Latest { get; private set; }
+    /// <summary>The latest record of each content since the last deletion. The kept one comes first.</summary>
+    public List<UserEvent> Versions { get; } = [];
 
-    /// <summary>The latest record with another content, or a deletion after that; null for none.</summary>
-    public UserEvent? Previous { get; private set; }
+    /// <summary>Null for none.</summary>
+    public UserEvent? Deletion { get; private set; }
+
+    /// <summary>The latest attempt that is no rollback, whether it has succeeded or not; null for none.</summary>
+    public UserEvent? LastDeploy { get; private set; }
+
+    /// <summary>The latest attempt of a rollback; null for none.</summary>
+    public UserEvent? LastRollback { get; private set; }
+
+    /// <summary>Null if nothing is kept.</summary>
+    public UserEvent? Record => Versions.Count > 0 ? Versions[0] : null;
 
     /// <summary>The version before the kept one; null for none.</summary>
-    public UserEvent? Before => Previous is { Keep.Step: KeepStep.Record } ? Previous : null;
+    public UserEvent? Before => Versions.Count > 1 ? Versions[1] : null;
+
+    /// <summary>The versions whose files are never dropped.</summary>
+    public IEnumerable<UserEvent> Needed => Versions.Take(2);
+
+    /// <summary>The latest record or deletion; null before the first rollout has succeeded.</summary>
+    public UserEvent? Latest => Record ?? Deletion;
+
+    /// <summary>The latest attempt, if no record has followed it; otherwise null.</summary>
+    public UserEvent? OpenAttempt => LastAttempt?.Keep!.Serial > Serial ? LastAttempt : null;
 
     /// <summary>The latest rollout that has begun with another content than the kept one.</summary>
     public ulong BegunSerial { get; set; }
@@ -44,103 +67,170 @@ internal sealed class KeptEntry(ByteString name)
     /// <summary>The label of <see cref="Content"/>.</summary>
     public string Label { get; set; } = "";
 
+    /// <inheritdoc cref="KeptName.SerialAtStart"/>
+    public ulong SerialAtStart { get; set; }
+
     public ulong Serial => Latest?.Keep!.Serial ?? 0;
 
-    /// <summary>Null if nothing is kept.</summary>
-    public UserEvent? Record => Latest is { Keep.Step: KeepStep.Record } ? Latest : null;
+    /// <summary>The highest serial of any step.</summary>
+    public ulong NewestSerial => Math.Max(Math.Max(Serial, BegunSerial), LastAttempt?.Keep!.Serial ?? 0);
+
+    /// <summary>Null if only a batch is known.</summary>
+    public bool? IsDeploy => (Record ?? OpenAttempt)?.IsDeploy;
 
     public bool IsUnfinished => BegunSerial > Serial;
 
     public bool IsDeleted => Record is null && !IsUnfinished;
 
+    private UserEvent? LastAttempt => LastRollback is { } back && IsLater(back, LastDeploy) ? back : LastDeploy;
+
     /// <summary>The tags leave room for the node's release and lifetime.</summary>
     public static bool Fits(Tags tags) => TagsCodec.Encode(tags, SerfOptions.ProtocolVersionMax).Length <= TagsSizeMax;
 
-    /// <summary>The version as tags show it: the payload, or a hash if that is empty, long or not one word.</summary>
+    /// <summary>The version as tags show it. An event's is its payload, or a hash if that is no short word.</summary>
     public static string LabelOf(UserEvent userEvent)
     {
-        ReadOnlySpan<byte> payload = userEvent.Payload;
-        bool isWord = !payload.ContainsAnyExceptInRange((byte)'!', (byte)'~') && !payload.Contains((byte)',');
-        if (isWord && payload.Length is > 0 and <= LabelSizeMax)
+        if (userEvent.IsDeploy)
         {
-            return ByteString.Copy(payload).ToString();
+            return userEvent.Details!.Label;
         }
 
-        return HashLabelOf(KeptVersion.ContentOf(userEvent));
+        return KeptDetails.IsLabel(userEvent.Payload)
+            ? ByteString.Copy(userEvent.Payload).ToString()
+            : HashLabelOf(KeptVersion.ContentOf(userEvent));
     }
 
-    /// <summary>The label of a content that a handler of this node has.</summary>
+    /// <summary>Tells a version from others with the same label.</summary>
+    public static string FullLabelOf(string label, ulong content) => label + HashLabelOf(content)[..7];
+
+    /// <inheritdoc cref="KeptDetails.FirstSerial"/>
+    public static ulong FirstSerialOf(UserEvent record) => record.Details?.FirstSerial ?? record.Keep!.Serial;
+
+    /// <summary>The label of a content that this node has. Only the kept content gets the kept label.</summary>
     public string LabelOf(ulong content)
     {
-        if (content == Content)
-        {
-            return Label;
-        }
-
         if (Record is { } record && KeptVersion.ContentOf(record) == content)
         {
             return LabelOf(record);
         }
 
-        return HashLabelOf(content);
+        if (content != Content)
+        {
+            return Find(content) is { } version ? Distinguished(LabelOf(version), content) : HashLabelOf(content);
+        }
+
+        return Distinguished(Label, content);
     }
 
-    /// <summary>Takes a record or a deletion. The result does not depend on the order of the calls.</summary>
+    /// <returns>Null unless a version with this content is remembered.</returns>
+    public UserEvent? Find(ulong content) => Versions.Find(one => KeptVersion.ContentOf(one) == content);
+
+    public bool Has(EventId id) => Versions.Exists(one => one.Id == id)
+        || Deletion?.Id == id || LastDeploy?.Id == id || LastRollback?.Id == id;
+
+    /// <summary>Takes a record, a deletion or an attempt. The result does not depend on their order.</summary>
     /// <returns>Whether it was new.</returns>
-    public bool Add(UserEvent record)
+    public bool Add(UserEvent step)
     {
-        Invariant.Holds(record.IsKeptRecord && record.Name == name);
-        if (IsLater(record, Latest))
+        Invariant.Holds(step.IsKeptRecord && step.Name == name);
+        if (!IsLater(step, Deletion))
         {
-            ReplaceLatest(record);
-            return true;
+            return false;
         }
 
-        if (Record is { } kept && Differ(record, kept) && IsLater(record, Previous))
+        UserEvent? latest = Latest;
+        bool isNew = step.Keep!.Step switch
         {
-            Previous = record;
-            return true;
+            KeepStep.Deletion => AddDeletion(step),
+            KeepStep.Attempt => AddAttempt(step),
+            _ => AddVersion(step),
+        };
+        Invariant.Holds(Serial >= (latest?.Keep!.Serial ?? 0), "the serial of a name never falls");
+        if (Latest != latest && !IsUnfinished)
+        {
+            BegunContent = 0;
         }
 
-        return false;
+        return isNew;
     }
 
     /// <summary>Asserts that a rollback leads to an earlier version with another content.</summary>
     public void Verify()
     {
-        if (Previous is { } previous)
+        Invariant.Holds(Versions.Count <= VersionCountMax);
+        for (int index = 0; index < Versions.Count; index++)
         {
-            Invariant.Holds(Record is not null, "a deletion replaces both records");
-            Invariant.Holds(!IsLater(previous, Record) && Differ(previous, Record));
-        }
-    }
-
-    private void ReplaceLatest(UserEvent record)
-    {
-        UserEvent? replaced = Latest;
-        Invariant.Holds(record.Keep!.Serial >= Serial, "the serial of a name never falls");
-        Latest = record;
-        if (!IsUnfinished)
-        {
-            BegunContent = 0;
-        }
-
-        if (Record is null)
-        {
-            // A deletion replaces both records.
-            Previous = null;
-        }
-        else if (replaced is not null && Differ(replaced, record))
-        {
-            Previous = replaced;
+            UserEvent version = Versions[index];
+            Invariant.Holds(IsLater(version, Deletion), "a deletion replaces all earlier versions");
+            Invariant.Holds(index == 0 || IsLater(Versions[index - 1], version));
+            Invariant.Holds(Find(KeptVersion.ContentOf(version)) == version, "a content has one record");
         }
     }
 
     private static string HashLabelOf(ulong content) => "#" + content.ToString("x12", CultureInfo.InvariantCulture);
 
-    private static bool Differ(UserEvent one, UserEvent record) =>
-        one.Keep!.Step == KeepStep.Deletion || KeptVersion.ContentOf(one) != KeptVersion.ContentOf(record);
-
     private static bool IsLater(UserEvent one, UserEvent? other) => other is null
         || EventId.Compare(new(one.Keep!.Serial, one.Id.Hash), new(other.Keep!.Serial, other.Id.Hash)) > 0;
+
+    private string Distinguished(string label, ulong content) =>
+        Record is { } record && LabelOf(record) == label ? FullLabelOf(label, content) : label;
+
+    private bool AddDeletion(UserEvent deletion)
+    {
+        Deletion = deletion;
+        Versions.RemoveAll(one => !IsLater(one, deletion));
+        if (LastDeploy is not null && !IsLater(LastDeploy, deletion))
+        {
+            LastDeploy = null;
+        }
+
+        if (LastRollback is not null && !IsLater(LastRollback, deletion))
+        {
+            LastRollback = null;
+        }
+
+        return true;
+    }
+
+    private bool AddAttempt(UserEvent attempt)
+    {
+        bool isRollback = attempt.Details is { IsRollback: true };
+        if (!IsLater(attempt, isRollback ? LastRollback : LastDeploy))
+        {
+            return false;
+        }
+
+        if (isRollback)
+        {
+            LastRollback = attempt;
+        }
+        else
+        {
+            LastDeploy = attempt;
+        }
+
+        return true;
+    }
+
+    private bool AddVersion(UserEvent record)
+    {
+        UserEvent? same = Find(KeptVersion.ContentOf(record));
+        int place = Versions.FindLastIndex(one => IsLater(one, record)) + 1;
+        if (!IsLater(record, same) || place == VersionCountMax)
+        {
+            return false;
+        }
+
+        Versions.Insert(place, record);
+        if (same is not null)
+        {
+            Versions.Remove(same);
+        }
+        else if (Versions.Count > VersionCountMax)
+        {
+            Versions.RemoveAt(VersionCountMax);
+        }
+
+        return true;
+    }
 }

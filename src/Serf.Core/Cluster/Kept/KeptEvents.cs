@@ -6,6 +6,7 @@ using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -41,17 +42,23 @@ internal sealed class KeptEvents : NodePart
             node, members, absent, peers, Table, mayHaveStore, (record, now) => _ = Take(record, now),
             _ => Requests!.Update());
         Requests = new KeptRequests(
-            node, Table, Exchange, files, send, (tags, now) => _host!.SetTags(tags, now), Save);
+            node, Table, Refused, Exchange, files, send, (tags, now) => _host!.SetTags(tags, now), Save);
+        Copies = new KeptCopies(node, members, Table, files, mayHaveStore);
     }
 
     public KeptTable Table { get; } = new();
 
-    /// <summary>The records that the signers have refused since the start. They are only shown.</summary>
+    /// <summary>The records that the signers have refused since the start. They never run.</summary>
     public KeptTable Refused { get; } = new();
 
     public KeptExchange Exchange { get; }
 
     public KeptRequests Requests { get; }
+
+    public KeptCopies Copies { get; }
+
+    /// <summary>The ID of this node's cluster; empty if it has none. Set it before the start.</summary>
+    public ByteString Cluster { get; set; }
 
     /// <summary>False without an event store.</summary>
     public bool IsOpen => _host is not null;
@@ -79,13 +86,14 @@ internal sealed class KeptEvents : NodePart
         {
             Exchange.Compare(now);
             Requests.Update();
+            Copies.Wake(now);
         }
     }
 
-    /// <summary>The IDs of the files that never age out.</summary>
+    /// <summary>The IDs of the files that are never dropped: of the kept versions, and of those before.</summary>
     public void AddFiles(HashSet<ByteString> ids)
     {
-        foreach (UserEvent record in Table.Records())
+        foreach (UserEvent record in Table.Entries.SelectMany(static entry => entry.Needed))
         {
             if (record.Files is { } files)
             {
@@ -97,7 +105,7 @@ internal sealed class KeptEvents : NodePart
     /// <summary>The node has accepted a marked event. Handlers have not received it yet.</summary>
     public void Accept(UserEvent userEvent, KeepMark mark, Instant now)
     {
-        if (!IsOpen || userEvent.Admission is { Rejection: not null })
+        if (!IsOpen)
         {
             return;
         }
@@ -114,14 +122,21 @@ internal sealed class KeptEvents : NodePart
             return;
         }
 
+        // A node that runs no commands cannot check a deploy, like an event whose name it does not protect.
+        if (userEvent.Admission is { Rejection: not (null or SignatureGate.NoCommands) })
+        {
+            return;
+        }
+
         if (mark.Step == KeepStep.Batch)
         {
             RecordBatch(userEvent, mark, now);
         }
 
-        // The event may have waited for long, on this node or on another. This node's own are new.
+        // The event may have waited for long, on this node or on another. This node's own are new, and so is a
+        // deploy, which starts now or never.
         bool isOwnBatch = userEvent.IsOwn && mark.Step == KeepStep.Batch;
-        if (userEvent.IsForThisNode && !isOwnBatch)
+        if (userEvent.IsForThisNode && !isOwnBatch && !userEvent.IsDeploy)
         {
             Exchange.Compare(now);
         }
@@ -138,13 +153,17 @@ internal sealed class KeptEvents : NodePart
         }
 
         // No handler runs for these.
-        if (userEvent is { Command: not null } or { Files.IsFetchOnly: true } or { Admission.Rejection: not null })
+        if (record.IsDeploy || userEvent is { Command: not null } or { Files.IsFetchOnly: true }
+            or { Admission.Rejection: not null })
         {
             return;
         }
 
         // The kept rollout has replaced it.
-        if (userEvent.SentAt != 0 && (ulong)userEvent.SentAt <= entry.Serial)
+        bool isEarlier = record.Details is { } details
+            ? userEvent.LamportTime < details.LamportTime
+            : userEvent.SentAt != 0 && (ulong)userEvent.SentAt <= entry.Serial;
+        if (isEarlier)
         {
             return;
         }
@@ -165,6 +184,11 @@ internal sealed class KeptEvents : NodePart
         if (Check(record) is { } error)
         {
             return error;
+        }
+
+        if (record.Keep!.Step == KeepStep.Attempt)
+        {
+            return null;
         }
 
         if (Table.Find(record.Name) is not { } entry || entry.Serial < record.Keep!.Serial)
@@ -225,15 +249,14 @@ internal sealed class KeptEvents : NodePart
             return null;
         }
 
-        if (Node.Observer.IsQueue(sent.Name))
+        if (!sent.IsDeploy && Node.Observer.IsQueue(sent.Name))
         {
             return $"'{sent.Name}' is a work queue, and jobs cannot be kept";
         }
 
-        if (entry?.Record is { } record && !HasFiltersOf(record, sent))
+        if (entry?.Record is { } record && record.IsDeploy != sent.IsDeploy)
         {
-            return $"'{sent.Name}' is kept for other nodes ({record.Target?.ToString() ?? "all"}). Use the same -tag, "
-                + $"or first run: serf kept -delete {sent.Name}";
+            return $"'{sent.Name}' is kept as {(record.IsDeploy ? "a deploy" : "an event")}. Use another name";
         }
 
         bool isNewName = entry is null || entry.IsDeleted;
@@ -278,21 +301,6 @@ internal sealed class KeptEvents : NodePart
         Invariant.Holds(_unsaved.Count == 0 || DueAt != Instant.Never, "a write is due while a sender waits for it");
     }
 
-    private static bool HasFiltersOf(UserEvent record, UserEvent sent)
-    {
-        IReadOnlyList<KeyValuePair<ByteString, ByteString>> kept = record.Target?.Filters ?? [];
-        IReadOnlyList<KeyValuePair<ByteString, ByteString>> given = sent.Target?.Filters ?? [];
-        if (!given.All(one => kept.Any(other => other.Key == one.Key && other.Value == one.Value)))
-        {
-            return false;
-        }
-
-        // A batch may lack filters, to make room for its marks.
-        int markCount = sent.Plan is null ? 1 : 2;
-        bool mayLackFilter = sent.Rollout != default && given.Count + markCount == EventTarget.TagCountMax;
-        return given.Count == kept.Count || mayLackFilter;
-    }
-
     // Records that a rollout has begun.
     private void RecordBatch(UserEvent batch, KeepMark mark, Instant now)
     {
@@ -334,6 +342,11 @@ internal sealed class KeptEvents : NodePart
             return "the client's clock is more than a hundred years ahead of this node's";
         }
 
+        if (marked.Details is { Cluster.IsEmpty: false } details && !Cluster.IsEmpty && details.Cluster != Cluster)
+        {
+            return "it was kept in another cluster";
+        }
+
         return null;
     }
 
@@ -345,7 +358,7 @@ internal sealed class KeptEvents : NodePart
     private bool Take(UserEvent record, Instant now)
     {
         KeptEntry? entry = Table.Find(record.Name);
-        if (entry?.Latest?.Id == record.Id || entry?.Previous?.Id == record.Id)
+        if (entry?.Has(record.Id) == true)
         {
             return false;
         }
@@ -370,15 +383,17 @@ internal sealed class KeptEvents : NodePart
 
         Save(now);
         Requests.Update();
+        Copies.Wake(now);
         return true;
     }
 
     private void Refuse(UserEvent record, string reason, Instant now)
     {
         Node.ThrottledLog.Write(now, LogLevel.Warn, $"serf: Refusing the kept event '{record.Name}': {reason}");
-        if (SignerErrorOf(record) is not null)
+        if (FlawOf(record) is null && SignerErrorOf(record) is not null && record.Keep!.Step != KeepStep.Attempt)
         {
             Refused.Use(record.Name)?.Add(record);
+            Requests.Wake(now);
         }
     }
 }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Primitives;
@@ -10,22 +11,23 @@ namespace Serf.Cluster.Kept;
 
 /// <summary>
 /// Compares this node's handlers with the table (<c>docs/protocol/kept.md#runs</c>). If one is behind, the node fetches
-/// the files, and then sends the record to itself. The run has the order, retries and results of any stored event.
+/// the files, and then sends the record to itself. The run has the results of any stored event or command.
 /// </summary>
+/// <param name="refused">The records that this node's signers have refused.</param>
 /// <param name="save">Runs when the table has changed.</param>
 internal sealed class KeptRequests(
-    NodeContext node, KeptTable table, KeptExchange exchange, FileExchange files, KeptRequests.Sender send,
-    Action<Tags, Instant> setTags, Action<Instant> save)
+    NodeContext node, KeptTable table, KeptTable refused, KeptExchange exchange, FileExchange files,
+    KeptRequests.Sender send, Action<Tags, Instant> setTags, Action<Instant> save)
     : NodePart(node)
 {
-    // After a request that has started no handler, as when no live member has the files.
+    // After a request that has failed, in its fetch or in its run.
     private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(10), TimeSpan.FromMinutes(10));
 
     // No end is reported for an event that an operator has skipped.
     private static readonly TimeSpan _timeout = TimeSpan.FromHours(1);
 
     private readonly List<Request> _requests = [];
-    private List<KeptName> _states = [];
+    private List<KeptState> _states = [];
     private Tags _tags = Tags.Empty;
 
     /// <summary>Sends an event, and calls back with null or the reason why it was not sent.</summary>
@@ -35,43 +37,45 @@ internal sealed class KeptRequests(
     public Action<List<KeptName>, bool>? Tell { get; set; }
 
     /// <summary>The table has changed, or a comparison has begun or ended.</summary>
-    public void Update() => Tell?.Invoke(
-        table.Entries.ConvertAll(static entry => new KeptName(entry.Name, entry.Serial, entry.IsDeleted)),
-        exchange.IsCurrent);
+    public void Update() => Tell?.Invoke(table.Entries.ConvertAll(NameOf), exchange.IsCurrent);
 
-    /// <summary>This node's tags have changed.</summary>
+    /// <summary>This node's tags have changed, or it has refused a record.</summary>
     public void Wake(Instant now)
     {
-        if (_states.Count > 0)
+        if (_states.Count + refused.Entries.Count > 0)
         {
             DueAt = now;
         }
     }
 
     /// <summary>Takes the answer of the handlers.</summary>
-    /// <param name="over">The event for which a handler has run for the last time; null for none.</param>
-    public void Report(List<KeptName> states, UserEvent? over, bool hasFailed, Instant now)
+    /// <param name="end">Null unless a run has just ended.</param>
+    public void Report(List<KeptState> states, KeptEnd? end, Instant now)
     {
         _states = states;
         DueAt = now;
-        if (over is null || table.Find(over.Name) is not { } entry)
+        if (end is null || table.Find(end.Event.Name) is not { } entry)
         {
             return;
         }
 
-        ulong content = KeptVersion.ContentOf(over);
-        if (content != entry.Content && states.Exists(one => one.Name == over.Name && one.Content == content))
+        ulong content = KeptVersion.ContentOf(end.Event);
+        if (content != entry.Content && StateOf(entry)?.Content == content)
         {
             entry.Content = content;
-            entry.Label = KeptEntry.LabelOf(over);
+            entry.Label = KeptEntry.LabelOf(end.Event);
             save(now);
         }
 
-        if (over.Keep is { Step: KeepStep.Record } mark)
+        // The run may belong to a request of an earlier agent, while this one still fetches.
+        if (end.Event.Keep is { Step: KeepStep.Record } mark
+            && RequestOf(entry) is { Claim: null } request && request.Serial == mark.Serial)
         {
-            // The run may belong to a request of an earlier agent, while this one still fetches.
-            _requests.Find(one => one.Entry == entry && one.Serial == mark.Serial && one.Claim is null)
-                ?.End(hasFailed, now);
+            request.HasTurn = false;
+            if (end.IsOver)
+            {
+                request.End(end.HasFailed, now);
+            }
         }
     }
 
@@ -84,40 +88,38 @@ internal sealed class KeptRequests(
             Release(outdated);
         }
 
-        List<KeyValuePair<ByteString, ByteString>> tags = [];
-        List<string> failed = [];
-        foreach (KeptName state in _states)
+        // The handlers have not answered the latest table, or what it says has changed with this node's tags.
+        bool isAnswered = table.Entries.TrueForAll(entry => StateOf(entry)?.Asked == NameOf(entry));
+        if (!isAnswered)
         {
-            if (table.Find(state.Name) is not { IsDeleted: false } entry)
-            {
-                continue;
-            }
+            Node.Later(_ => Update());
+        }
 
-            bool isBehind = entry.Record is { } kept && state.Serial < entry.Serial
-                && kept.Target?.Selects(Node.Name, Node.Tags) != false;
-            bool hasRequestFailed = isBehind && _requests.Exists(one => one.Entry == entry && one.HasFailed);
-            if (state.Content == KeptVersion.Failed || hasRequestFailed)
+        KeptTagList tags = new();
+        List<KeptEntry> behind = [];
+        foreach (KeptEntry entry in table.Entries)
+        {
+            if (!entry.IsDeleted && StateOf(entry) is { } state && Review(entry, state, tags))
             {
-                failed.Add(entry.Name.ToString());
-            }
-
-            if (state.Content > KeptVersion.Failed)
-            {
-                tags.Add(Tag(KeptEntry.TagPrefix + entry.Name, entry.LabelOf(state.Content)));
-            }
-
-            if (isBehind && exchange.IsCurrent && Node.IsAlive)
-            {
-                Ask(entry, entry.Record!, state, now);
+                behind.Add(entry);
             }
         }
 
-        if (failed.Count > 0)
+        foreach (KeptEntry entry in refused.Entries)
         {
-            tags.Add(Tag(KeptEntry.FailedTag, string.Join(',', failed)));
+            bool isLatest = entry.Serial > (table.Find(entry.Name)?.Serial ?? 0);
+            if (isLatest && entry.Record is { } record && Selects(record) && !tags.Refused.Contains(entry.Name))
+            {
+                tags.Refused.Add(entry.Name);
+            }
         }
 
-        if (Tags.From(tags) is { } wanted && !wanted.IsSameAs(_tags))
+        if (isAnswered && exchange.IsCurrent && Node.IsAlive)
+        {
+            CatchUp(behind, now);
+        }
+
+        if (tags.ToTags() is { } wanted && !wanted.IsSameAs(_tags))
         {
             _tags = wanted;
             Node.Later(at => setTags(wanted, at));
@@ -134,31 +136,106 @@ internal sealed class KeptRequests(
         }
     }
 
-    private static KeyValuePair<ByteString, ByteString> Tag(string key, string value) =>
-        new(ByteString.FromText(key), ByteString.FromText(value));
+    private KeptState? StateOf(KeptEntry entry) => _states.Find(one => one.Asked.Name == entry.Name);
 
-    private void Ask(KeptEntry entry, UserEvent record, KeptName state, Instant now)
+    private Request? RequestOf(KeptEntry entry) => _requests.Find(one => one.Entry == entry);
+
+    private bool Selects(UserEvent record) => record.Target?.Selects(Node.Name, Node.Tags) != false;
+
+    private KeptName NameOf(KeptEntry entry) => new(entry.Name, entry.Serial, entry.IsDeleted)
     {
-        if (_requests.Find(one => one.Entry == entry) is not { } request)
+        Newest = entry.NewestSerial,
+        IsDeploy = entry.IsDeploy,
+        Cutoff = entry.Record is { IsDeploy: false, Details: { } details } record && Selects(record)
+            ? details.LamportTime
+            : 0,
+        LastContent = entry.Content,
+        SerialAtStart = entry.SerialAtStart,
+    };
+
+    /// <summary>Adds the tags of a name.</summary>
+    /// <returns>Whether the node must run its record.</returns>
+    private bool Review(KeptEntry entry, KeptState state, KeptTagList tags)
+    {
+        tags.Show(entry, state.Shown);
+        bool isBehind = IsBehind(entry, state);
+        if (isBehind && !MayRun(entry.Record!))
         {
-            request = new Request(entry, entry.Serial) { RepeatAt = now };
-            _requests.Add(request);
+            tags.Refused.Add(entry.Name);
+            return false;
         }
 
-        if (request.RepeatAt <= now)
+        // The tag stays during the next try.
+        if (state.Content == KeptVersion.Failed
+            || (RequestOf(entry) is { HasFailed: true } request && (isBehind || request.HasTurn)))
         {
-            request.Count++;
-            if (record.Files is null || state.Content == KeptVersion.ContentOf(record))
-            {
-                Send(request, record, now);
-            }
-            else
-            {
-                Fetch(request, record);
-            }
+            tags.Failed.Add(entry.Name);
         }
 
-        DueAt = Instant.Min(DueAt, request.RepeatAt);
+        return isBehind;
+    }
+
+    private bool IsBehind(KeptEntry entry, KeptState state)
+    {
+        if (entry.Record is not { } record || state.Serial >= entry.Serial || !Selects(record))
+        {
+            return false;
+        }
+
+        // A handler is still asked, so that it notes the serial.
+        return !record.IsDeploy || state.Content != KeptVersion.ContentOf(record);
+    }
+
+    private bool MayRun(UserEvent record)
+    {
+        if (Node.Effects.Gate is not { } gate)
+        {
+            return !record.IsDeploy;
+        }
+
+        return (record.IsDeploy ? gate.IdentifyCommand(record) : gate.Admit(record, Node.WallTime))?.Rejection is null;
+    }
+
+    // One name at a time, because a later name may need an earlier one. A name that has failed gives up its turn.
+    private void CatchUp(List<KeptEntry> behind, Instant now)
+    {
+        if (_requests.Find(one => one.HasTurn && one.RepeatAt > now) is { } running)
+        {
+            DueAt = running.RepeatAt;
+            return;
+        }
+
+        foreach (KeptEntry entry in behind.OrderBy(static one => KeptEntry.FirstSerialOf(one.Record!)))
+        {
+            if (RequestOf(entry) is not { } request)
+            {
+                request = new Request(entry, entry.Serial) { RepeatAt = now };
+                _requests.Add(request);
+            }
+
+            if (request.RepeatAt <= now)
+            {
+                Ask(request, entry.Record!, now);
+                DueAt = request.RepeatAt;
+                return;
+            }
+
+            DueAt = Instant.Min(DueAt, request.RepeatAt);
+        }
+    }
+
+    private void Ask(Request request, UserEvent record, Instant now)
+    {
+        request.Count++;
+        request.HasTurn = true;
+        if (record.Files is null || StateOf(request.Entry)!.Content == KeptVersion.ContentOf(record))
+        {
+            Send(request, record, now);
+        }
+        else
+        {
+            Fetch(request, record);
+        }
     }
 
     // A run holds its handler's turn while it waits for files. So files that are lost must not get as far as a run,
@@ -241,12 +318,16 @@ internal sealed class KeptRequests(
 
         public Instant RepeatAt { get; set; }
 
+        /// <summary>Its files are being fetched, or its first run has not ended. Other names wait.</summary>
+        public bool HasTurn { get; set; }
+
         public bool HasFailed { get; private set; }
 
         public void End(bool hasFailed, Instant now)
         {
             RepeatAt = now + _backoff.DelayAfter(Count - 1);
             HasFailed = hasFailed;
+            HasTurn = false;
         }
     }
 }

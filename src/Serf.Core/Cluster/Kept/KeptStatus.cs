@@ -1,38 +1,62 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Members;
+using System.Linq;
+using Serf.Cluster.Handlers;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Kept;
 
-/// <summary>Which version of a kept name one member has.</summary>
-/// <param name="State">One of the constants.</param>
-/// <param name="Version">Empty for none.</param>
-internal sealed record KeptNode(string Name, string State, string Version)
+/// <summary>A version that an agent remembers.</summary>
+/// <param name="Record">The record, or the attempt of a version that was never kept.</param>
+/// <param name="Signer">The name under which the agent lists its key; empty if it does not.</param>
+internal sealed record RememberedVersion(UserEvent Record, string Signer)
 {
-    public const string Current = "current";
-    public const string Differs = "differs";
+    public const string Kept = "kept";
+    public const string Earlier = "earlier";
     public const string Failed = "failed";
-    public const string Pending = "pending";
-    public const string Down = "down";
-    public const string Unsupported = "unsupported";
+    public const string Unfinished = "unfinished";
+
+    public ulong Serial => Record.Keep!.Serial;
+
+    public ulong Content => KeptVersion.ContentOf(Record);
+
+    public string Label => KeptEntry.LabelOf(Record);
+
+    /// <summary>When its rollout began by the client's clock, in milliseconds since 1970.</summary>
+    public long Time =>
+        Record.Details?.Time ?? Math.Min((long)Serial, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
+
+    /// <summary>It was tried, and never kept.</summary>
+    public bool IsAttempt => Record.Keep!.Step == KeepStep.Attempt;
 }
 
 /// <summary>One row of <c>serf kept</c>.</summary>
 /// <param name="Serial">The highest one that the agent has seen.</param>
-/// <param name="Record">Null unless a version is kept.</param>
-/// <param name="Before">Null for none.</param>
-/// <param name="Signer">Of the record, by the agent's <c>signers</c>; empty for none.</param>
+/// <param name="Versions">The kept one first.</param>
 /// <param name="Warning">Why new nodes would refuse the record; empty if they would not.</param>
 internal sealed record KeptStatus(
-    ByteString Name, ulong Serial, bool IsUnfinished, UserEvent? Record, UserEvent? Before, string Signer,
-    string Warning, List<KeptNode> Nodes)
+    ByteString Name, ulong Serial, bool IsUnfinished, List<RememberedVersion> Versions, string Warning,
+    List<KeptNode> Nodes)
 {
-    /// <summary>The agent's <c>signers</c> accept <see cref="Before"/>, and would refuse a forged one.</summary>
-    public bool IsBeforeVerified { get; init; }
+    /// <summary>The last deploy, if its version was never kept; otherwise null.</summary>
+    public RememberedVersion? Attempt { get; init; }
 
-    /// <summary>A rollback leads to <see cref="Before"/>. Otherwise it restores the kept version.</summary>
-    public bool GoesBack { get; init; }
+    /// <summary>The serial of the version to which a rollback without a version leads; 0 for none.</summary>
+    public ulong UndoSerial { get; init; }
+
+    /// <summary>No live node is known to have the files of the kept version.</summary>
+    public bool LacksFiles { get; init; }
+
+    /// <summary>Null unless a version is kept.</summary>
+    public UserEvent? Record => Versions.Count > 0 ? Versions[0].Record : null;
+
+    /// <summary>Null for none.</summary>
+    public UserEvent? Before => Versions.Count > 1 ? Versions[1].Record : null;
+
+    /// <summary>Of the record; empty for none.</summary>
+    public string Signer => Versions.Count > 0 ? Versions[0].Signer : "";
+
+    public bool IsDeploy => (Record ?? Attempt?.Record)?.IsDeploy == true;
 
     public bool IsDeleted => Record is null && !IsUnfinished;
 
@@ -40,53 +64,68 @@ internal sealed record KeptStatus(
     public bool IsUniform => Record is not null && !IsUnfinished
         && Nodes.TrueForAll(static node => node.State is KeptNode.Current or KeptNode.Down);
 
-    /// <param name="mayHandle">False for a member that is known to have no handler for the name.</param>
-    public static List<KeptNode> NodesOf(KeptEntry entry, List<MemberInfo> members, Predicate<MemberInfo> mayHandle)
+    /// <summary>And a new node could get it.</summary>
+    public bool IsHealthy => IsUniform && Warning.Length == 0 && !LacksFiles;
+
+    /// <summary>The versions and the attempt, the newest first.</summary>
+    public List<RememberedVersion> History =>
+        [.. Versions.Concat(Attempt is null ? [] : [Attempt]).OrderByDescending(static one => one.Serial)];
+
+    /// <returns>The version that a rollback without a version installs; null if it would change nothing.</returns>
+    public static UserEvent? UndoTargetOf(KeptEntry entry, List<KeptNode> nodes)
     {
-        ByteString tag = ByteString.FromText(KeptEntry.TagPrefix + entry.Name);
-        ByteString failedTag = ByteString.FromText(KeptEntry.FailedTag);
-        string kept = entry.Record is null ? "" : KeptEntry.LabelOf(entry.Record);
-        List<KeptNode> nodes = [];
-        foreach (MemberInfo member in entry.IsDeleted ? [] : members)
+        if (entry.Record is not { } kept)
         {
-            string version = member.Tags[tag.Span].ToString();
-            bool hasFailed = $",{member.Tags[failedTag.Span]},".Contains($",{entry.Name},", StringComparison.Ordinal);
-            bool isSelected = entry.Record is { } record
-                ? record.Target?.Selects(member.Name, member.Tags) != false && mayHandle(member)
-                : version.Length > 0 || hasFailed;
-            bool isPresent = member.Status == MemberStatus.Alive || member.IsExpected;
-            if (isSelected && isPresent && !EmbeddedTag.IsIn(member.Tags))
-            {
-                string state = StateOf(member, hasFailed, version, kept);
-                nodes.Add(new KeptNode(member.Name.ToString(), state, version));
-            }
+            return null;
         }
 
-        return nodes;
+        // A rollback that has stopped halfway is resumed. Any other rollout that has stopped is undone.
+        if (entry.OpenAttempt is { } attempt && attempt.Keep!.Serial >= entry.BegunSerial)
+        {
+            return attempt.Details is { IsRollback: true } ? entry.Find(KeptVersion.ContentOf(attempt)) ?? kept : kept;
+        }
+
+        // A canary, or a rollout from an earlier release. Of that, only the content tells whether it is a rollback.
+        if (entry.BegunContent != 0)
+        {
+            return entry.IsUnfinished && entry.Find(entry.BegunContent) == entry.Before ? entry.Before ?? kept : kept;
+        }
+
+        if (kept.Details is { IsRollback: true })
+        {
+            return nodes.Exists(static node => node.State is KeptNode.Differs or KeptNode.Failed) ? kept : null;
+        }
+
+        // A node has got a version of which this agent has not heard.
+        string before = entry.Before is null ? "" : entry.LabelOf(KeptVersion.ContentOf(entry.Before));
+        return nodes.Exists(node => node.State == KeptNode.Differs && node.Version != before) ? kept : entry.Before;
     }
 
-    private static string StateOf(MemberInfo member, bool hasFailed, string version, string kept)
+    /// <summary>One of the constants of <see cref="RememberedVersion"/>.</summary>
+    public string StateOf(RememberedVersion version)
     {
-        if (member.Status != MemberStatus.Alive)
+        if (!version.IsAttempt)
         {
-            return KeptNode.Down;
+            return version.Record == Record ? RememberedVersion.Kept : RememberedVersion.Earlier;
         }
 
-        if (!member.Release.KeepsRollouts)
-        {
-            return KeptNode.Unsupported;
-        }
+        // Only its client knows whether a rollout without a failure still goes on.
+        bool isOver = version.Serial < Serial || Nodes.Exists(static node => node.State == KeptNode.Failed);
+        return isOver ? RememberedVersion.Failed : RememberedVersion.Unfinished;
+    }
 
-        if (hasFailed)
-        {
-            return KeptNode.Failed;
-        }
+    /// <summary>The label under which tags show the version, and by which a rollback selects it.</summary>
+    public string NameOf(RememberedVersion version)
+    {
+        RememberedVersion? first = Versions.Find(one => one.Label == version.Label);
+        bool isPlain = first is null || first == version;
+        return isPlain ? version.Label : KeptEntry.FullLabelOf(version.Label, version.Content);
+    }
 
-        if (version.Length == 0)
-        {
-            return KeptNode.Pending;
-        }
-
-        return version == kept ? KeptNode.Current : KeptNode.Differs;
+    /// <summary>The nodes whose tag shows this version.</summary>
+    public List<KeptNode> NodesOf(RememberedVersion version)
+    {
+        string name = NameOf(version);
+        return Nodes.FindAll(node => node.Version == name && node.State != KeptNode.Down);
     }
 }

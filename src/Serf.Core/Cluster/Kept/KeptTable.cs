@@ -14,6 +14,9 @@ internal sealed class KeptTable
 
     public const string FileName = "kept";
 
+    // Release 1.19 takes a longer list for damage. Eight names with all their versions fit.
+    private const int RecordCountMax = 2 * EntryCountMax;
+
     public static FileFormat Format { get; } = new ChecksumFormat(
         version: 1, sizeMax: EntryCountMax * 3 * Limits.UserEventSizeMax, "Members will replace it");
 
@@ -31,11 +34,11 @@ internal sealed class KeptTable
         }
     }
 
-    /// <summary>The records and deletions that follow, as <see cref="WriteRecords"/> writes them.</summary>
+    /// <summary>The records, deletions and attempts that follow, as <see cref="WriteRecords"/> writes them.</summary>
     public static List<UserEvent> ReadRecords(ref VarintReader parts)
     {
         List<UserEvent> records = [];
-        for (ulong count = parts.Number(2 * EntryCountMax); count > 0; count--)
+        for (ulong count = parts.Number(RecordCountMax); count > 0; count--)
         {
             UserEvent record = new(0, ByteString.Copy(parts.Text()), parts.Text().ToArray(), coalesce: false);
             if (record.IsKeptRecord && record.WireName.Length + record.Payload!.Length <= Limits.UserEventSizeMax)
@@ -73,23 +76,16 @@ internal sealed class KeptTable
         return entry;
     }
 
+    /// <summary>The steps of all names, as far as a file or a response has room. The least needed are last.</summary>
     public List<UserEvent> Records()
     {
-        List<UserEvent> records = [];
-        foreach (KeptEntry entry in Entries)
-        {
-            if (entry.Latest is { } latest)
-            {
-                records.Add(latest);
-            }
-
-            if (entry.Previous is { } previous)
-            {
-                records.Add(previous);
-            }
-        }
-
-        return records;
+        IEnumerable<UserEvent?> steps = Entries.Select(static entry => entry.Latest)
+            .Concat(Entries.Select(static entry => entry.Before))
+            .Concat(Entries.Select(static entry => entry.Record is null ? null : entry.Deletion))
+            .Concat(Entries.SelectMany(static entry => entry.Versions.Skip(2)))
+            .Concat(Entries.Select(static entry => entry.LastDeploy))
+            .Concat(Entries.Select(static entry => entry.LastRollback));
+        return [.. steps.OfType<UserEvent>().Take(RecordCountMax)];
     }
 
     /// <summary>Asserts the size and the order of the table, and the invariants of its entries.</summary>
@@ -139,6 +135,7 @@ internal sealed class KeptTable
         {
             (entry.BegunSerial, entry.BegunContent, entry.Content) = (parts.Number(), parts.Number(), parts.Number());
             entry.Label = ByteString.Copy(parts.Text()).ToString();
+            entry.SerialAtStart = entry.Content == 0 ? 0 : entry.Serial;
         }
     }
 }

@@ -53,6 +53,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It records rollouts, and runs their checks itself.</summary>
     public bool RecordsRollouts => IsAtLeast(20);
 
+    /// <summary>It knows deploys, and the details and attempts of kept rollouts.</summary>
+    public bool RunsDeploys => IsAtLeast(20);
+
     /// <summary>The peer's acks carry its clock and the error of its disk, and it reads those of others.</summary>
     public bool ReportsHealth => IsAtLeast(20);
 

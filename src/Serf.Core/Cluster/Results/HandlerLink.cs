@@ -35,8 +35,8 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
         _stored = stored;
         Results = new HandlerResultStore(node, host, this, stored, gate) { FirstPosition = firstPosition };
         node.Kept.Requests.Tell = (names, isCurrent) => thread.Do(scheduler => scheduler.Kept.Update(
-            names, isCurrent, (states, over, hasFailed) =>
-                host.Post(now => node.Kept.Requests.Report(states, over, hasFailed, now), canWait: false)));
+            names, isCurrent,
+            (states, end) => host.Post(now => node.Kept.Requests.Report(states, end, now), canWait: false)));
     }
 
     public HandlerResultStore Results { get; }
@@ -164,7 +164,7 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
     void ILocalHandlers.FindRecord(EventId probe, Action<RecordAnswer?> found) => Ask<RecordAnswer?>(
         scheduler => scheduler.Records.Answer(probe) with
         {
-            KeptSerial = scheduler.Kept.HighestSerial(probe, scheduler.Records.Names),
+            KeptSerial = scheduler.Kept.HighestSerial(probe),
         },
         found);
 

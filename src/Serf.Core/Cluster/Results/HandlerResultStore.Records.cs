@@ -130,7 +130,7 @@ internal sealed partial class HandlerResultStore
     // No report of such a batch is a success before the node has returned and passed its check.
     private EventReport WithVerdict(EventRuns entry, EventReport report)
     {
-        if (entry.Event.Plan?.Health is not { } health || report.State != RunState.Ended || report.IsJob)
+        if (entry.Event.Health is not { } health || report.State != RunState.Ended || report.IsJob)
         {
             return report;
         }

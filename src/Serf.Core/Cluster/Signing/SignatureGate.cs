@@ -71,10 +71,18 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     /// <summary>Checks an event for handlers: a live one, or one that is read from the store.</summary>
     /// <returns>Null if the name needs no signature.</returns>
-    public Admission? Admit(UserEvent userEvent, long wallTime) =>
-        _signers.Of(userEvent.Name) is { } signers
+    public Admission? Admit(UserEvent userEvent, long wallTime)
+    {
+        // A node that runs no commands passes the records of deploys on unchecked, like those of unprotected names.
+        if (userEvent.IsDeploy)
+        {
+            return SignersOf(userEvent.Name, isCommand: true) is null ? null : IdentifyCommand(userEvent);
+        }
+
+        return _signers.Of(userEvent.Name) is { } signers
             ? Admit(signers, userEvent.Signature, userEvent.Content, PlaceOf(userEvent), wallTime)
             : null;
+    }
 
     /// <summary>Checks who has signed a command. It records nothing, and allows no run.</summary>
     public Admission IdentifyCommand(UserEvent command) => VerifyCommand(command.Signature, command.Content);

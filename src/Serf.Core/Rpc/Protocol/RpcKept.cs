@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
 using Serf.Primitives;
@@ -7,40 +8,70 @@ using Serf.Wire.Codec;
 namespace Serf.Rpc.Protocol;
 
 /// <summary>Reply to <c>kept</c>.</summary>
-/// <param name="IsFetching">The agent is fetching a member's table, which differs from its own.</param>
-internal record struct KeptReply(IReadOnlyList<RpcKept> Kept, bool IsFetching) : IRecord
+/// <param name="IsFetching">The agent is fetching a member's table, or searches for files.</param>
+/// <param name="Cluster">The ID of the agent's cluster; empty if it has none.</param>
+internal record struct KeptReply(IReadOnlyList<RpcKept> Kept, bool IsFetching, byte[]? Cluster) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        Cluster = fields.Bytes(2, "Cluster"u8, Cluster);
         IsFetching = fields.Flag(1, "Fetching"u8, IsFetching);
         Kept = fields.Records(0, "Kept"u8, Kept);
     }
 }
 
-/// <summary>A <see cref="KeptStatus"/>. Its records are names in wire format and payloads.</summary>
+/// <summary>A <see cref="RememberedVersion"/>. Its record is a name in wire format.</summary>
+internal record struct RpcKeptVersion(byte[]? Record, byte[]? Payload, string Signer) : IRecord
+{
+    public static RpcKeptVersion Of(RememberedVersion? version) =>
+        new(version?.Record.WireName.Span.ToArray(), version?.Record.Payload, version?.Signer ?? "");
+
+    /// <returns>Null if there is no valid record.</returns>
+    public readonly RememberedVersion? ToVersion() =>
+        new UserEvent(0, new(Record ?? []), Payload, coalesce: false) is { IsKeptRecord: true } record
+            ? new(record, Signer ?? "")
+            : null;
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Payload = fields.Bytes(0, "Payload"u8, Payload);
+        Record = fields.Bytes(1, "Record"u8, Record);
+        Signer = fields.Text(2, "Signer"u8, Signer);
+    }
+}
+
+/// <summary>A <see cref="KeptStatus"/>. Release 1.19 knows only the kept version and the one before.</summary>
 internal record struct RpcKept : IRecord
 {
+    // An agent of release 1.19 says that it lists the signer of the version before, but not under which name.
+    private const string UnnamedSigner = "a listed key";
+
     private ByteString _name;
     private long _serial;
     private bool _isUnfinished;
     private bool _goesBack;
     private bool _isBeforeVerified;
-    private byte[]? _record;
-    private byte[]? _payload;
-    private byte[]? _before;
-    private byte[]? _beforePayload;
-    private string _signer;
+    private RpcKeptVersion _kept;
+    private RpcKeptVersion _before;
     private string _warning;
+    private bool _lacksFiles;
+    private long _undoSerial;
+
+    // The remembered versions, and then the attempt.
+    private IReadOnlyList<RpcKeptVersion> _versions;
 
     // For each node: its name, state and version.
     private IReadOnlyList<ByteString> _nodes;
 
     public RpcKept(KeptStatus status)
     {
-        (_name, _serial, _signer, _warning) = (status.Name, (long)status.Serial, status.Signer, status.Warning);
-        (_isUnfinished, _goesBack, _isBeforeVerified) = (status.IsUnfinished, status.GoesBack, status.IsBeforeVerified);
-        (_record, _payload) = (status.Record?.WireName.Span.ToArray(), status.Record?.Payload);
-        (_before, _beforePayload) = (status.Before?.WireName.Span.ToArray(), status.Before?.Payload);
+        (_name, _serial, _warning) = (status.Name, (long)status.Serial, status.Warning);
+        (_isUnfinished, _lacksFiles, _undoSerial) = (status.IsUnfinished, status.LacksFiles, (long)status.UndoSerial);
+        _kept = RpcKeptVersion.Of(status.Versions.ElementAtOrDefault(0));
+        _before = RpcKeptVersion.Of(status.Versions.ElementAtOrDefault(1));
+        _isBeforeVerified = _before.Signer.Length > 0;
+        _goesBack = status.UndoSerial == (status.Before?.Keep!.Serial ?? 0);
+        _versions = [.. status.Versions.Append(status.Attempt).OfType<RememberedVersion>().Select(RpcKeptVersion.Of)];
         List<string> texts = [];
         status.Nodes.ForEach(node => texts.AddRange([node.Name, node.State, node.Version]));
         _nodes = texts.ConvertAll(ByteString.FromText);
@@ -56,31 +87,40 @@ internal record struct RpcKept : IRecord
             nodes.Add(new(_nodes[index].ToString(), _nodes[index + 1].ToString(), _nodes[index + 2].ToString()));
         }
 
-        return new(
-            _name, (ulong)_serial, _isUnfinished, RecordOf(_record, _payload), RecordOf(_before, _beforePayload),
-            _signer ?? "", _warning ?? "", nodes)
+        bool isOfEarlierRelease = _versions is not { Count: > 0 };
+        RpcKeptVersion before = _before with { Signer = _isBeforeVerified ? UnnamedSigner : "" };
+        List<RememberedVersion> versions = [];
+        foreach (RpcKeptVersion version in isOfEarlierRelease ? [_kept, before] : _versions)
         {
-            GoesBack = _goesBack,
-            IsBeforeVerified = _isBeforeVerified,
+            versions.AddRange(version.ToVersion() is { } valid ? [valid] : []);
+        }
+
+        return new(
+            _name, (ulong)_serial, _isUnfinished, versions.FindAll(static one => !one.IsAttempt), _warning ?? "", nodes)
+        {
+            Attempt = versions.Find(static one => one.IsAttempt),
+            UndoSerial =
+                isOfEarlierRelease ? versions.ElementAtOrDefault(_goesBack ? 1 : 0)?.Serial ?? 0 : (ulong)_undoSerial,
+            LacksFiles = _lacksFiles,
         };
     }
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
-        _before = fields.Bytes(0, "Before"u8, _before);
-        _beforePayload = fields.Bytes(1, "BeforePayload"u8, _beforePayload);
+        _before.Record = fields.Bytes(0, "Before"u8, _before.Record);
+        _before.Payload = fields.Bytes(1, "BeforePayload"u8, _before.Payload);
         _isBeforeVerified = fields.Flag(2, "BeforeVerified"u8, _isBeforeVerified);
         _goesBack = fields.Flag(3, "GoesBack"u8, _goesBack);
+        _lacksFiles = fields.Flag(12, "LacksFiles"u8, _lacksFiles);
         _name = fields.Text(4, "Name"u8, _name);
         _nodes = fields.Texts(5, "Nodes"u8, _nodes);
-        _payload = fields.Bytes(6, "Payload"u8, _payload);
-        _record = fields.Bytes(7, "Record"u8, _record);
+        _kept.Payload = fields.Bytes(6, "Payload"u8, _kept.Payload);
+        _kept.Record = fields.Bytes(7, "Record"u8, _kept.Record);
         _serial = fields.Number(8, "Serial"u8, _serial);
-        _signer = fields.Text(9, "Signer"u8, _signer);
+        _kept.Signer = fields.Text(9, "Signer"u8, _kept.Signer);
+        _undoSerial = fields.Number(13, "UndoSerial"u8, _undoSerial);
         _isUnfinished = fields.Flag(10, "Unfinished"u8, _isUnfinished);
+        _versions = fields.Records(14, "Versions"u8, _versions);
         _warning = fields.Text(11, "Warning"u8, _warning);
     }
-
-    private static UserEvent? RecordOf(byte[]? wireName, byte[]? payload) =>
-        new UserEvent(0, new(wireName ?? []), payload, coalesce: false) is { IsKeptRecord: true } one ? one : null;
 }

@@ -52,10 +52,13 @@ internal interface IClientAgent
 
     FileUploads Uploads => new(store: null);
 
-    /// <inheritdoc cref="KeptExchange.IsFetching"/>
+    /// <inheritdoc cref="KeptReply" path="/param[@name='IsFetching']"/>
     bool IsFetchingKept => false;
 
-    /// <inheritdoc cref="SerfNode.KeptStatuses"/>
+    /// <inheritdoc cref="KeptEvents.Cluster"/>
+    ByteString ClusterId => default;
+
+    /// <inheritdoc cref="SerfNode.CheckKept"/>
     List<KeptStatus> Kept() => [];
 
     /// <inheritdoc cref="AlarmSurvey.Ask"/>

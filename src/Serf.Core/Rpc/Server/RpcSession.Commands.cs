@@ -89,7 +89,8 @@ internal sealed partial class RpcSession
         {
             RpcCommands.Kept,
             static session => session.Reply("", new KeptReply(
-                session._agent.Kept().ConvertAll(static one => new RpcKept(one)), session._agent.IsFetchingKept))
+                session._agent.Kept().ConvertAll(static one => new RpcKept(one)), session._agent.IsFetchingKept,
+                session._agent.ClusterId.Span.ToArray()))
         },
         {
             RpcCommands.Alarms,

@@ -66,7 +66,9 @@ internal sealed class ClientApi(
 
     IStoredEvents? IClientAgent.StoredEvents => router.Streamed;
 
-    bool IClientAgent.IsFetchingKept => _node.Kept.Exchange.IsFetching;
+    bool IClientAgent.IsFetchingKept => _node.Kept.Exchange.IsFetching || _node.Kept.Copies.IsSearching;
+
+    ByteString IClientAgent.ClusterId => _node.Kept.Cluster;
 
     FileUploads IClientAgent.Uploads => _node.Files.Uploads;
 
@@ -230,7 +232,7 @@ internal sealed class ClientApi(
 
     IReadOnlyList<MemberInfo> IClientAgent.MembersOfCluster() => _node.MembersOfCluster(MonotonicClock.Now);
 
-    List<KeptStatus> IClientAgent.Kept() => _node.KeptStatuses(MonotonicClock.Now);
+    List<KeptStatus> IClientAgent.Kept() => _node.CheckKept(MonotonicClock.Now);
 
     void IClientAgent.FindAlarms(Action<AlarmReport> found) => _alarms.Ask(found);
 

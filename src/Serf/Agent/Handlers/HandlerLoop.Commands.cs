@@ -80,6 +80,8 @@ internal sealed partial class HandlerLoop : ICommandHost
         }
     }
 
+    void ICommandHost.SyncDisks(Action onSynced) => Directories!.SyncDisks(onSynced);
+
     private List<HandlerProcess> CommandsThatRun(Predicate<List<string>> isProgram) =>
         _guarded.FindAll(process => process.Process > 0 && ProcessTable.SessionRuns(process.Process, isProgram));
 

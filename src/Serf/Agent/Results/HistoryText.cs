@@ -1,4 +1,5 @@
 using Serf.Agent.Json;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Primitives.Text;
 
@@ -10,7 +11,15 @@ namespace Serf.Agent.Results;
 /// </summary>
 internal static class HistoryText
 {
-    public static HistoryEntry WithShownName(HistoryEntry entry) => entry.IsCommand ? entry with { Name = "" } : entry;
+    public static HistoryEntry WithShownName(HistoryEntry entry) =>
+        entry.IsCommand && DeployOf(entry) is null ? entry with { Name = "" } : entry;
+
+    /// <returns><c>deploy app v4</c>; null unless the entry is of a deploy.</returns>
+    public static string? DeployOf(HistoryEntry entry) =>
+        entry is { IsCommand: true, WholeTarget.IsEmpty: false }
+        && EventTarget.In(entry.WholeTarget) is { IsDeploy: true } target
+            ? $"deploy {entry.Name} {target.Details!.Label}"
+            : null;
 
     /// <summary>Name and payload, as visible text.</summary>
     public static string Brief(HistoryEntry entry)
@@ -18,8 +27,8 @@ internal static class HistoryText
         string name = entry switch
         {
             { IsCommand: false } => entry.Name,
-            { Signer: "" } => "command:",
-            _ => $"command by {entry.Signer}:",
+            { Signer: "" } => $"{DeployOf(entry) ?? "command"}:",
+            _ => $"{DeployOf(entry) ?? "command"} by {entry.Signer}:",
         };
         return VisibleText.Of($"{name} {ByteText.FromBytes(entry.Payload ?? [])}".TrimEnd());
     }
@@ -30,6 +39,7 @@ internal static class HistoryText
         string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
         return entry switch
         {
+            _ when DeployOf(entry) is { } deploy => $"{deploy}:{payload}".TrimEnd(':'),
             { Kind: HistoryEntry.CommandEvent } => payload.TrimStart(),
             { IsCommand: true } => "for the command" + payload,
             _ => entry.Name + payload,
@@ -42,6 +52,11 @@ internal static class HistoryText
         if (entry.IsCommand)
         {
             json.Key("is_command"u8).Bool(true);
+        }
+
+        if (DeployOf(entry) is not null)
+        {
+            json.Text("version"u8, EventTarget.In(entry.WholeTarget).Details!.Label);
         }
 
         json.Text("payload"u8, entry.Payload ?? []);

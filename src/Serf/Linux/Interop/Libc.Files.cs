@@ -456,6 +456,10 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "access", SetLastError = true)]
     private static partial int Access(byte* path, uint mode);
 
+    /// <summary>Returns when all file systems have written their changes. It reports no error.</summary>
+    [LibraryImport("libc", EntryPoint = "sync")]
+    public static partial void SyncFileSystems();
+
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int SyncDescriptor(int descriptor);
 

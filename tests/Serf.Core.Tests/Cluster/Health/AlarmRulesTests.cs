@@ -91,7 +91,7 @@ public sealed class AlarmRulesTests
         Node("web3");
         _members[2] = _members[2] with { Since = Now - 1000 };
         _kept.Add(new(
-            _deploy, 1, IsUnfinished: true, new UserEvent(1, _deploy, "v1"u8.ToArray(), false), null, "", "",
+            _deploy, 1, IsUnfinished: true, [new(new UserEvent(1, _deploy, "v1"u8.ToArray(), false), "")], "",
             [new("web1", KeptNode.Current, "v1"), new("web2", KeptNode.Differs, "v2"), new("web3", KeptNode.Pending, "")]));
 
         Assert.Equal(["deploy v1 is missing on web2|web2: version v2"], Alarms());

@@ -19,7 +19,7 @@ internal sealed class HealthCheck(
     private const long PauseMillisecondsMax = 5000;
 
     private readonly UserEvent _event = slot.Run.Event!;
-    private readonly HealthWait _health = slot.Run.Event!.Plan!.Health!;
+    private readonly HealthWait _health = slot.Run.Event!.Health!;
     private long _pause = PauseMillisecondsMin;
     private long _tryAt;
     private bool _isTrying;

@@ -1,3 +1,4 @@
+using System;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Handlers.Records;
@@ -19,14 +20,35 @@ internal static class RecordProbe
     /// <summary>Asks for a summary of all records instead. No event has the name that it stands for.</summary>
     public static EventId Summary { get; } = For(new ByteString([.. EventTarget.Separator, (byte)'*']));
 
-    /// <param name="key">The name of an event, or <see cref="Commands"/>.</param>
+    private static ReadOnlySpan<byte> DeployPrefix => [0x00, 0xC1, (byte)'d'];
+
+    /// <param name="key">See <see cref="KeyOf"/>.</param>
     public static EventId For(ByteString key) =>
         new(0, (Prefix << KeyBits) | (EventId.Of(0, key.Span, default).Hash >> (64 - KeyBits)));
 
     public static bool IsProbe(EventId id) => HandlerProbe.IsProbe(id) && id.Hash >> KeyBits == Prefix;
 
     /// <summary>The name under which a node records the event.</summary>
-    public static ByteString KeyOf(UserEvent userEvent) => userEvent.Command is null ? userEvent.Name : Commands;
+    public static ByteString KeyOf(UserEvent userEvent) => userEvent switch
+    {
+        { IsDeploy: true } => KeyOfDeploy(userEvent.Name),
+        { Command: not null } => Commands,
+        _ => userEvent.Name,
+    };
+
+    /// <summary>An event with the name of a deploy must not replace its record.</summary>
+    public static ByteString KeyOfDeploy(ByteString name) => new([.. DeployPrefix, .. name.Span]);
+
+    /// <returns>The name of the event or the deploy; empty for commands.</returns>
+    public static ByteString NameOf(ByteString key)
+    {
+        if (key == Commands)
+        {
+            return default;
+        }
+
+        return key.Span.StartsWith(DeployPrefix) ? ByteString.Copy(key.Span[DeployPrefix.Length..]) : key;
+    }
 
     /// <summary>Whether the event may change which version a node has.</summary>
     public static bool Counts(UserEvent userEvent)
@@ -37,6 +59,9 @@ internal static class RecordProbe
         }
 
         // Most single commands only look at a node.
-        return userEvent.Command is null || userEvent.Rollout != default;
+        return userEvent.Command is null || IsDurable(userEvent);
     }
+
+    /// <summary>Whether the record of the event is synced before its program starts.</summary>
+    public static bool IsDurable(UserEvent userEvent) => userEvent.Rollout != default || userEvent.IsDeploy;
 }

@@ -49,7 +49,7 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
         ByteString filters = EventTarget.Of([], batch.Target?.Filters ?? []).Bytes;
         return summary with
         {
-            Label = Shorten(batch.Payload),
+            Label = batch.IsDeploy ? batch.Details!.Label : Shorten(batch.Payload),
             NodeCount = batch.Plan?.NodeCount ?? 0,
             Filters = filters.Length <= FilterSizeMax ? filters : default,
         };

@@ -46,7 +46,7 @@ internal sealed class RecordTable
 
             // A check needs its event.
             bool isWhole = run.State != RecordState.Unchecked
-                || (run.Event is { Plan.Health: not null } awaited && awaited.Id == run.Mark.Event);
+                || (run.Event is { Health: not null } awaited && awaited.Id == run.Mark.Event);
             if (!fields.IsDamaged && isWhole)
             {
                 table.Use(key).Run = run;
@@ -113,7 +113,7 @@ internal sealed class RecordTable
             Invariant.Holds(_byKey[slot.Key] == slot);
             if (slot.Run.State == RecordState.Unchecked)
             {
-                Invariant.Holds(slot.Run.Event is { Plan.Health: not null }, "an unchecked run has its event");
+                Invariant.Holds(slot.Run.Event is { Health: not null }, "an unchecked run has its event");
             }
 
             if (slot.Run.State == RecordState.Ok)
@@ -159,6 +159,12 @@ internal sealed class RecordTable
         if (!slot.Run.IsOfBatch)
         {
             return 0;
+        }
+
+        // Without its record, the node would run a deploy again.
+        if (slot.Run.IsOfDeploy)
+        {
+            return 4;
         }
 
         // The verdict of a run in progress is still to come.

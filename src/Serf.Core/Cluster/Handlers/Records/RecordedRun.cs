@@ -39,12 +39,15 @@ internal struct RecordedRun
     /// <summary>When the run and its check ended, by that clock; null if an earlier agent has seen that.</summary>
     public long? EndedAt { get; set; }
 
-    /// <summary>Null unless the event is a batch.</summary>
+    /// <summary>Null unless <see cref="IsOfBatch"/>.</summary>
     public readonly UserEvent? Batch => IsOfBatch ? Event ?? EarlierBatch : null;
 
     public readonly bool Exists => Event is not null || KnownMark is not null;
 
-    public readonly bool IsOfBatch => (Event?.Rollout ?? KnownMark?.Rollout ?? default) != default;
+    /// <summary>A deploy with which the node catches up counts as a batch.</summary>
+    public readonly bool IsOfBatch => IsOfDeploy || (Event?.Rollout ?? KnownMark?.Rollout ?? default) != default;
+
+    public readonly bool IsOfDeploy => (Event ?? EarlierBatch)?.IsDeploy == true;
 
     public RunMark Mark => KnownMark ??= RunMark.Of(Event!);
 

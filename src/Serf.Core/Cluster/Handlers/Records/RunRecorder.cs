@@ -37,6 +37,9 @@ internal sealed class RunRecorder(
     /// <summary>The names that have a record.</summary>
     public List<ByteString> Names => [.. _table.Slots.Select(static slot => slot.Key)];
 
+    /// <summary>Runs when the check of an event has its verdict, and is told whether it has failed.</summary>
+    public Action<UserEvent, bool>? OnVerdict { get; set; }
+
     /// <summary>Takes over the records of the earlier agent. Without this call, records stay in memory.</summary>
     /// <param name="boot">The boot ID of the machine; empty if it is not known.</param>
     public void Open(StateFile file, RecordTable table, string boot, IRecordHost node)
@@ -60,6 +63,11 @@ internal sealed class RunRecorder(
 
         _saveAt = host.Now + (_checks.Count > 0 ? 0 : LazySaveMilliseconds);
     }
+
+    /// <param name="key">See <see cref="RecordProbe.KeyOf"/>.</param>
+    /// <returns>Null unless the last run under this key was for a kept batch or a deploy.</returns>
+    public RecordedRun? KeptRunOf(ByteString key) =>
+        _table.Find(key) is { Run.Batch.Keep: not null } slot ? slot.Run : null;
 
     public RecordAnswer Answer(EventId probe) =>
         new(_table.Find(probe) is { Run.Exists: true } slot ? slot.Run.ToRecord() : null)
@@ -111,13 +119,13 @@ internal sealed class RunRecorder(
     /// </summary>
     public bool LacksReturn(UserEvent userEvent)
     {
-        if (userEvent.Plan?.Health is not { AwaitsReturn: true } || _table.Find(userEvent.Name) is not { } slot)
+        if (userEvent.Health is not { AwaitsReturn: true } || _table.Find(RecordProbe.KeyOf(userEvent)) is not { } slot)
         {
             return false;
         }
 
         RecordedRun last = slot.Run;
-        if (last is not { HasStarted: true, HasReturned: false, Event.Plan.Health: { AwaitsReturn: true } earlier })
+        if (last is not { HasStarted: true, HasReturned: false, Event.Health: { AwaitsReturn: true } earlier })
         {
             return false;
         }
@@ -142,7 +150,7 @@ internal sealed class RunRecorder(
             slot.Run.Failure = null;
         }
 
-        return userEvent.Rollout == default ? null : Snapshot();
+        return RecordProbe.IsDurable(userEvent) ? Snapshot() : null;
     }
 
     /// <summary>A run has ended, or will not take place.</summary>
@@ -160,7 +168,7 @@ internal sealed class RunRecorder(
         if (hasNotStarted && run is { State: RecordState.Running, HasEnded: false })
         {
             run = slot.Before;
-            SaveSoon(isUrgent: userEvent.Rollout != default);
+            SaveSoon(isUrgent: RecordProbe.IsDurable(userEvent));
             return;
         }
 
@@ -170,7 +178,7 @@ internal sealed class RunRecorder(
         }
 
         run.HasEnded = true;
-        HealthWait? health = userEvent.Plan?.Health;
+        HealthWait? health = userEvent.Health;
         if (health is { AwaitsReturn: true } && FailureText.IsCutOff(outcome.Kind, outcome.Duration))
         {
             run.IsCutOff = true;
@@ -281,11 +289,11 @@ internal sealed class RunRecorder(
     private void Conclude(RecordTable.Slot slot, UserEvent userEvent)
     {
         ref RecordedRun run = ref slot.Run;
-        if (run.Failure is not null || userEvent.Plan?.Health is not { } health || _node is null)
+        if (run.Failure is not null || userEvent.Health is not { } health || _node is null)
         {
             run.State = run.Failure is null ? RecordState.Ok : RecordState.Failed;
             run.EndedAt = host.Now;
-            SaveSoon(isUrgent: userEvent.Rollout != default);
+            SaveSoon(isUrgent: RecordProbe.IsDurable(userEvent));
             return;
         }
 
@@ -299,7 +307,7 @@ internal sealed class RunRecorder(
     // The monotonic clock outlives an agent, and only a reboot starts the timeout anew.
     private void Resume(RecordTable.Slot slot, bool hasRebooted)
     {
-        HealthWait health = slot.Run.Event!.Plan!.Health!;
+        HealthWait health = slot.Run.Event!.Health!;
         bool isLate = !hasRebooted && host.Now > slot.Run.Deadline;
         if (hasRebooted)
         {
@@ -334,6 +342,7 @@ internal sealed class RunRecorder(
             run.Failure is null ? LogLevel.Info : LogLevel.Warn,
             $"agent: Check after {run.Event!.Name} {run.Event.Id}: {run.Failure ?? "ok"}");
         SaveSoon(isUrgent: true);
+        OnVerdict?.Invoke(run.Event, run.Failure is not null);
     }
 
     // A client that knows of the end may restart the agent at once.

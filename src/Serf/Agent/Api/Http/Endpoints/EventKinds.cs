@@ -15,9 +15,10 @@ internal static class EventKinds
 {
     /// <param name="wireName">Both the name and the target can carry the mark of a command.</param>
     /// <returns>Null if a client may send the event.</returns>
-    public static HttpError? RefusalOf(ByteString wireName) => new UserEvent(0, wireName, null, false).Command is null
-        ? null
-        : new HttpError(400, "a command cannot be sent over HTTP: use serf run");
+    public static HttpError? RefusalOf(ByteString wireName) =>
+        new UserEvent(0, wireName, null, false) is { Command: null, IsDeploy: false }
+            ? null
+            : new HttpError(400, "a command cannot be sent over HTTP: use serf run");
 
     /// <summary>The type of the event's record.</summary>
     public static string TypeOf(UserEvent userEvent) => userEvent.Command is null ? "user" : HistoryEntry.CommandEvent;
@@ -34,6 +35,12 @@ internal static class EventKinds
     public static bool IsWanted(
         UserEvent userEvent, IReadOnlyList<EventFilter> filters, bool wantsCommands, bool wantsFiles)
     {
+        // An attempt runs nothing, and the record of a deploy has a command as its payload.
+        if (userEvent is { Keep.Step: KeepStep.Attempt } or { IsDeploy: true, IsKeptRecord: true })
+        {
+            return false;
+        }
+
         if (userEvent.Command is not null)
         {
             return wantsCommands && (wantsFiles || userEvent.Files is not { IsFetchOnly: true });
@@ -59,6 +66,11 @@ internal static class EventKinds
         else
         {
             json.Text("command"u8, userEvent.Payload ?? []);
+        }
+
+        if (userEvent.IsDeploy)
+        {
+            json.Text("deploy"u8, userEvent.Name.Span).Text("version"u8, userEvent.Details!.Label);
         }
     }
 

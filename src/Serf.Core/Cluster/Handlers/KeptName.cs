@@ -1,0 +1,37 @@
+using Serf.Primitives;
+
+namespace Serf.Cluster.Handlers;
+
+/// <summary>What the table of kept events tells the handler thread about a name.</summary>
+/// <param name="Latest">The serial of its record or deletion; 0 for none.</param>
+internal sealed record KeptName(ByteString Name, ulong Latest, bool IsDeleted)
+{
+    /// <summary>The highest serial of any rollout that has begun.</summary>
+    public ulong Newest { get; init; }
+
+    /// <summary>Null if the table has only seen a batch.</summary>
+    public bool? IsDeploy { get; init; }
+
+    /// <summary>The kept version replaces plain events below this Lamport time on this node; 0 for none.</summary>
+    public ulong Cutoff { get; init; }
+
+    /// <summary>The content of the node's last successful run; 0 for none.</summary>
+    public ulong LastContent { get; init; }
+
+    /// <summary><see cref="Latest"/> at the agent's start, if the node had run the name by then; otherwise 0.</summary>
+    public ulong SerialAtStart { get; init; }
+}
+
+/// <summary>The answer of the handler thread: what this node has of a name.</summary>
+/// <param name="Asked">What the table had told.</param>
+/// <param name="Serial">The lowest serial among the handlers; <see cref="ulong.MaxValue"/> without a handler.</param>
+/// <param name="Content">As in <see cref="KeptVersion"/>. Handlers that differ count as running, or as failed.</param>
+internal sealed record KeptState(KeptName Asked, ulong Serial, ulong Content)
+{
+    /// <summary>The content that the node's tag shows, unless it is running or failed.</summary>
+    public ulong Shown { get; init; } = Content;
+}
+
+/// <summary>A run for a kept name has ended.</summary>
+/// <param name="IsOver">No retry and no check follows.</param>
+internal sealed record KeptEnd(UserEvent Event, bool IsOver, bool HasFailed);

@@ -1,0 +1,173 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Files;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.Kept;
+
+/// <summary>
+/// Fetches the files of kept versions that this node does not run, so that they outlive the nodes that do
+/// (<c>docs/protocol/kept.md#files</c>). Each node decides alone, by rendezvous hashing over the lasting members.
+/// </summary>
+/// <param name="mayHaveStore">False for a member that is known to have no event store.</param>
+internal sealed class KeptCopies(
+    NodeContext node, IMemberView members, KeptTable table, FileExchange files, Predicate<ClusterMember> mayHaveStore)
+    : NodePart(node)
+{
+    public const int HolderCountMax = 3;
+
+    // Members change in bursts.
+    private static readonly TimeSpan _settleTime = TimeSpan.FromSeconds(1);
+
+    // After a fetch that has failed, as when no live member has the files or this node has no room.
+    private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(10), TimeSpan.FromHours(1));
+
+    private readonly List<Copy> _copies = [];
+
+    /// <summary>The table or the members have changed.</summary>
+    public void Wake(Instant now)
+    {
+        if (table.Entries.Count > 0)
+        {
+            DueAt = Instant.Min(DueAt, now + _settleTime);
+        }
+    }
+
+    /// <summary>Finds out whether any live node has the files of a version, by fetching them.</summary>
+    public void Probe(UserEvent record, Instant now)
+    {
+        Copy copy = Use(record);
+        if (copy.Claim is null && now >= copy.FailedAt + _backoff.DelayAfter(0))
+        {
+            Fetch(copy);
+        }
+    }
+
+    /// <summary>A fetch for <see cref="Probe"/> or for a copy has begun, and no member has answered yet.</summary>
+    public bool IsSearching => _copies.Exists(one => one.Claim is not null && files.ManifestOf(one.Id) is null);
+
+    /// <summary>This node has the files, or is getting them from a member.</summary>
+    public bool HasSource(ByteString id) => files.Has(id)
+        || (files.ManifestOf(id) is not null && _copies.Exists(one => one.Id == id && one.Claim is not null));
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        List<UserEvent> versions =
+            [.. table.Entries.SelectMany(static entry => entry.Needed).Where(static one => one.Files is not null)];
+        foreach (Copy outdated in _copies.FindAll(copy => !versions.Exists(one => one.Files!.Id == copy.Id)))
+        {
+            _copies.Remove(outdated);
+            Release(outdated);
+        }
+
+        foreach (UserEvent version in versions)
+        {
+            if (!Node.IsAlive || files.Has(version.Files!.Id) || !IsHolder(table.Find(version.Name)!.Record!))
+            {
+                continue;
+            }
+
+            Copy copy = Use(version);
+            Instant retryAt = copy.FailedAt + _backoff.DelayAfter(Math.Max(copy.FailureCount - 1, 0));
+            if (copy.Claim is null && retryAt <= now)
+            {
+                Fetch(copy);
+            }
+            else if (copy.Claim is null)
+            {
+                DueAt = Instant.Min(DueAt, retryAt);
+            }
+        }
+    }
+
+    public override void Verify() => _copies.ForEach(
+        copy => Invariant.Holds(_copies.Find(one => one.Id == copy.Id) == copy, "files have one fetch"));
+
+    // Selected nodes come last, because they have the kept version anyway.
+    private bool IsHolder(UserEvent record)
+    {
+        if (Node.Options.Lifetime == NodeLifetime.Ephemeral)
+        {
+            return false;
+        }
+
+        (bool, ulong) RankOf(ByteString name, Tags tags) =>
+            (record.Target?.Selects(name, tags) != false, EventId.Of(0, record.Name.Span, name.Span).Mixed);
+
+        (bool, ulong) own = RankOf(Node.Name, Node.Tags);
+        return members.FindOthers(one => MayHold(one) && RankOf(one.Name, one.Tags).CompareTo(own) < 0).Count
+            < HolderCountMax;
+    }
+
+    // A holder that reboots keeps its place.
+    private bool MayHold(ClusterMember member) =>
+        member.Release.RunsDeploys && member.Info.Lifetime != NodeLifetime.Ephemeral && mayHaveStore(member)
+        && !EmbeddedTag.IsIn(member.Tags) && (member.Status == MemberStatus.Alive || member.IsExpected);
+
+    private Copy Use(UserEvent record)
+    {
+        if (_copies.Find(one => one.Id == record.Files!.Id) is not { } copy)
+        {
+            copy = new Copy(record);
+            _copies.Add(copy);
+        }
+
+        return copy;
+    }
+
+    private void Fetch(Copy copy)
+    {
+        FileClaim claim = new(copy.Record, isReplaceable: false, ended => Node.Later(at => Fetched(copy, ended, at)))
+        {
+            IsForProgram = false,
+        };
+        copy.Claim = claim;
+        Node.Later(at => files.Claim(claim, at));
+    }
+
+    private void Fetched(Copy copy, FileClaim claim, Instant now)
+    {
+        if (copy.Claim != claim)
+        {
+            return;
+        }
+
+        Release(copy);
+        if (claim.Error is { } error)
+        {
+            string version = $"{copy.Record.Name} {KeptEntry.LabelOf(copy.Record)}";
+            Node.Log.Write(LogLevel.Warn, $"serf: Cannot hold a copy of the files of {version}: {error}");
+            copy.FailureCount++;
+            copy.FailedAt = now;
+            Wake(now);
+        }
+    }
+
+    private void Release(Copy copy)
+    {
+        if (copy.Claim is { } claim)
+        {
+            copy.Claim = null;
+            Node.Later(at => files.Release(claim, at));
+        }
+    }
+
+    private sealed class Copy(UserEvent record)
+    {
+        public UserEvent Record => record;
+
+        public ByteString Id => record.Files!.Id;
+
+        /// <summary>Null unless the files are being fetched.</summary>
+        public FileClaim? Claim { get; set; }
+
+        public int FailureCount { get; set; }
+
+        public Instant FailedAt { get; set; } = Instant.LongAgo;
+    }
+}

@@ -1,0 +1,96 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Kept;
+
+/// <summary>Which version of a kept name one member has.</summary>
+/// <param name="State">One of the constants.</param>
+/// <param name="Version">Empty for none.</param>
+internal sealed record KeptNode(string Name, string State, string Version)
+{
+    public const string Current = "current";
+    public const string Differs = "differs";
+    public const string Failed = "failed";
+    public const string Pending = "pending";
+    public const string Down = "down";
+    public const string Unsupported = "unsupported";
+    public const string NoHandler = "no-handler";
+    public const string Refused = "refused";
+
+    /// <summary>The state in words.</summary>
+    public string Reason => State switch
+    {
+        Differs => Version,
+        Unsupported => "needs a later release of Serf",
+        NoHandler => "has no handler",
+        Refused => "does not list the signer",
+        _ => Version.Length > 0 ? $"{State} ({Version})" : State,
+    };
+
+    /// <param name="mayHandle">False for a member that is known to have no handler for the name.</param>
+    public static List<KeptNode> Of(KeptEntry entry, List<MemberInfo> members, Predicate<MemberInfo> mayHandle)
+    {
+        ByteString tag = ByteString.FromText(KeptEntry.TagPrefix + entry.Name);
+        List<KeptNode> nodes = [];
+        foreach (MemberInfo member in entry.IsDeleted ? [] : members)
+        {
+            string version = member.Tags[tag.Span].ToString();
+            bool canRun = entry.IsDeploy == true || mayHandle(member);
+            bool isSelected = entry.Record switch
+            {
+                null => version.Length > 0 || Lists(member, KeptEntry.FailedTag, entry),
+                { Target: { } target } => target.Selects(member.Name, member.Tags),
+
+                // Without a filter, an event is for the nodes that have its handler.
+                _ => canRun,
+            };
+            bool isPresent = member.Status == MemberStatus.Alive || member.IsExpected;
+            if (isSelected && isPresent && !EmbeddedTag.IsIn(member.Tags))
+            {
+                nodes.Add(new KeptNode(member.Name.ToString(), StateOf(member, entry, canRun, version), version));
+            }
+        }
+
+        return nodes;
+    }
+
+    private static bool Lists(MemberInfo member, string tag, KeptEntry entry) =>
+        $",{member.Tags[ByteString.FromText(tag).Span]},".Contains($",{entry.Name},", StringComparison.Ordinal);
+
+    private static string StateOf(MemberInfo member, KeptEntry entry, bool canRun, string version)
+    {
+        if (member.Status != MemberStatus.Alive)
+        {
+            return Down;
+        }
+
+        if (!(entry.IsDeploy == true ? member.Release.RunsDeploys : member.Release.KeepsRollouts))
+        {
+            return Unsupported;
+        }
+
+        if (Lists(member, KeptEntry.FailedTag, entry))
+        {
+            return Failed;
+        }
+
+        if (entry.Record is { } record && version == KeptEntry.LabelOf(record))
+        {
+            return Current;
+        }
+
+        if (!canRun)
+        {
+            return NoHandler;
+        }
+
+        if (Lists(member, KeptEntry.RefusedTag, entry))
+        {
+            return Refused;
+        }
+
+        return version.Length == 0 ? Pending : Differs;
+    }
+}
