@@ -17,6 +17,7 @@ internal static class Program
             "completion", "Print a shell completion script",
             static flags => new CompletionCommand(flags, Commands!)),
         new("decode", "Decode captured gossip packets", static flags => new DecodeCommand(flags)),
+        new("deploy", "Roll out a version, also to nodes that come later", static flags => new DeployCommand(flags)),
         new("dial-stdio", "Serve a client that connects through ssh", static flags => new DialStdioCommand(flags)),
         new(
             "event", "Send an event that runs handlers on all nodes",
@@ -31,7 +32,7 @@ internal static class Program
         new("install", "Install or upgrade the systemd service", static flags => new InstallCommand(flags)),
         new("invite", "Print a token with which a new node joins", static flags => new InviteCommand(flags)),
         new("join", "Join the agent to a cluster", static flags => new JoinCommand(flags)),
-        new("kept", "Show, roll back or delete kept events", static flags => new KeptCommand(flags)),
+        new("kept", "Show or delete deploys and kept events", static flags => new KeptCommand(flags)),
         new(
             "keygen", "Generate an encryption key or a signing key",
             static flags => new KeygenCommand(flags)),
@@ -49,6 +50,7 @@ internal static class Program
             static flags => new ReachabilityCommand(flags)),
         new("reload", "Reload the agent's configuration", static flags => new ReloadCommand(flags)),
         new("reset", "Retire this node and remove its files", static flags => new ResetCommand(flags)),
+        new("rollback", "Go back to an earlier version", static flags => new RollbackCommand(flags)),
         new("rtt", "Estimate the round-trip time between two members", static flags => new RttCommand(flags)),
         new("run", "Run a signed shell command on the nodes", static flags => new RunCommand(flags)),
         new("settings", "Describe the agent's settings", static flags => new SettingsCommand(flags)),

@@ -34,7 +34,7 @@ internal static class CommandTable
 
     // The general help lists these commands first, in this order.
     private static readonly string[] _common =
-        ["init", "invite", "join", "members", "run", "event", "query", "top", "history", "agent", "leave"];
+        ["init", "invite", "join", "members", "deploy", "run", "event", "query", "top", "history", "agent", "leave"];
 
     // Commands of other programs, and what to use for them. By its spelling, "stop" would suggest "top".
     private static readonly (string Word, string Advice)[] _foreign =

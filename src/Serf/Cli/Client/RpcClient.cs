@@ -345,7 +345,10 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         Read<SkipHandlerReply>(Call(RpcCommands.SkipHandler, new(command))).Count;
 
     /// <summary>The kept names, with the deleted ones.</summary>
-    public List<KeptStatus> Kept()
+    public List<KeptStatus> Kept() => Kept(out _);
+
+    /// <param name="cluster">See <see cref="KeptReply.Cluster"/>.</param>
+    public List<KeptStatus> Kept(out ByteString cluster)
     {
         try
         {
@@ -363,6 +366,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
                 statuses.Add(kept.ToStatus());
             }
 
+            cluster = new(reply.Cluster ?? []);
             return statuses;
         }
         catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)

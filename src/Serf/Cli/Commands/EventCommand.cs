@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Formatting;
+using Serf.Cli.Kept;
 using Serf.Cli.Lines;
 using Serf.Cli.Parsing;
 using Serf.Cli.Results;
@@ -34,6 +35,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<bool> _stdin = flags.AddBool("stdin");
     private readonly Flag<bool> _endsWithNul = flags.AddBool("0");
     private readonly Flag<bool> _keep = flags.AddBool("keep");
+    private readonly Flag<bool> _force = flags.AddBool("force");
     private readonly TargetFlags _target = new(flags);
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly RolloutFlags _rollout = new(flags);
@@ -41,6 +43,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly SignFlag _sign = new(flags);
     private string _name = "";
     private string? _payload;
+
+    // Null without -keep.
+    private KeptRollout? _kept;
 
     public override string Help => $$"""
         Usage: serf event [options] NAME [PAYLOAD]
@@ -69,11 +74,14 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         {{FileUpload.Help}}
           -follow                   Print the output of the handlers as it appears.
                                     Implies -wait. Default: false.
+          -force                    With -keep, also run on nodes that have this
+                                    version. Allows -node. Default: false.
           -format=text|json         Output format for -wait and -stdin; json prints one
                                     object per line. Default: text.
           -keep                     After it has succeeded on the live nodes, run it on
-                                    each node that joins or returns. Implies -batch.
-                                    See "serf kept". Default: false.
+                                    each node that joins or returns. Implies -batch,
+                                    and signs where that is needed. See "serf kept".
+                                    Default: false.
           -node=NODE                Run handlers only on this node. May be repeated, or
                                     be a list with commas. Default: all nodes.
           -tag=KEY=EXPRESSION       Run handlers only on nodes with a matching tag.
@@ -186,7 +194,13 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-print-id cannot be used with -wait, -retry or -batch, which print the ID anyway.");
         }
 
-        using SigningKey? key = _dryRun.Value ? null : _sign.Open(context, () => SharedClient(context, Failure));
+        if (_force.Value && !_keep.Value)
+        {
+            throw Misuse("-force needs -keep.");
+        }
+
+        using SigningKey? key =
+            _dryRun.Value || _keep.Value ? null : _sign.Open(context, () => SharedClient(context, Failure));
         bool waits = isRetry || isRollout || _wait.IsSet || _follow.Value;
         if (!waits && expectation is not null)
         {
@@ -212,9 +226,12 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         new ClusterSelection(context, client, target).RequireReadableTarget(members);
         if (_keep.Value)
         {
-            target = target.With(KeptRollout.Mark(KeepStep.Batch, client, ByteString.FromText(_name)));
+            _kept = new KeptRollout(context, client, _sign, ByteString.FromText(_name));
+            KeptDetails details = _rollout.AddTo(new KeptDetails { IsForced = _force.Value, Health = _health.Wait });
+            target = _kept.Mark(_kept.WithKeptFilters(target), KeepStep.Batch, details);
         }
 
+        using SigningKey? key = _dryRun.Value ? null : _kept?.OpenKey();
         if (_files.IsSet)
         {
             RefuseFileAsName(new ClusterSelection(context, client, target));
@@ -222,12 +239,14 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         using FileUpload? upload = _files.IsSet ? new(_files.Value, context, client, isCommand: false) : null;
         target = upload is null ? target : target.With(new EventFiles(upload.Id));
+        _kept?.Review(Request(target));
+        upload?.Check(target);
         if (_dryRun.Value)
         {
-            upload?.Check(target);
             return Preview(context, client, target, upload, expectation ?? Expectation.All, isJson);
         }
 
+        _kept?.Announce(Request(target));
         upload?.Send(client, target);
         return waits ? SendAndWait(context, target, upload, expectation, timeout, isJson) : Send(context, target);
     }
@@ -278,9 +297,11 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     /// <returns>The value of <c>-expect</c>, or its default.</returns>
     private Expectation CheckKeep(EventTarget target, Expectation? expectation)
     {
-        if (target.Nodes.Count > 0 || _expires.IsSet || _retry.IsSet || _stdin.Value || _printsId.Value)
+        if ((target.Nodes.Count > 0 && !_force.Value) || _expires.IsSet || _retry.IsSet || _stdin.Value
+            || _printsId.Value)
         {
-            throw Misuse("-keep cannot be used with -node, -expires, -retry, -stdin or -print-id.");
+            throw Misuse(
+                "-keep cannot be used with -node, -expires, -retry, -stdin or -print-id. Only -force allows -node.");
         }
 
         _rollout.Keep();
@@ -376,9 +397,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 Output = output,
             };
             Rollout rollout = NewRollout(context, client, expectation ?? Expectation.All, selection, batches);
-            int status = _keep.Value
-                ? new KeptRollout(context, client, _sign, follow).Run(rollout, selection, Request(target))
-                : rollout.Run();
+            NextCommands next = new(Flags, Words[..^Flags.Arguments.Length]);
+            int status = _kept?.Run(rollout, selection, Request(target), follow, next) ?? rollout.Run();
             return output?.Conclude(status) ?? status;
         }
 

@@ -26,6 +26,9 @@ internal sealed class FoldedRollout(HistoryEntry first)
     /// <summary>The event that has spread the files; null for none.</summary>
     public HistoryEntry? Transfer { get; set; }
 
+    /// <summary>The event that has announced a kept rollout; null for none.</summary>
+    public EventId? Attempt { get; set; }
+
     /// <summary>The event that has kept the version; null for none.</summary>
     public EventId? Record { get; set; }
 
@@ -75,7 +78,7 @@ internal sealed class FoldedRollout(HistoryEntry first)
 
     /// <summary>Whether the rollout may have printed this ID. The first one in <c>-resume</c> is no event's.</summary>
     public bool Has(EventId id) => id == first.Rollout || Batches.Contains(id) || id == Transfer?.Id || id == Record
-        || id == Closing?.Id
+        || id == Closing?.Id || id == Attempt
         || (Batches.Exists(batch => batch.Time == id.Time)
             && id.Hash == RunMark.ContentOf(_target?.Files, first.Payload));
 
@@ -85,7 +88,13 @@ internal sealed class FoldedRollout(HistoryEntry first)
     public List<string> Describe(string sender, bool isNew = false)
     {
         string payload = ByteText.FromBytes(first.Payload ?? []);
-        string text = first.IsCommand ? "command " + payload : $"{first.Name} {payload}".TrimEnd();
+        string text = first switch
+        {
+            _ when HistoryText.DeployOf(first) is { } deploy => $"{deploy}, with the command {payload}",
+            { IsCommand: true } => "command " + payload,
+            _ => $"{first.Name} {payload}".TrimEnd(),
+        };
+        text += _target?.Details is { IsRollback: true } ? ", as a rollback" : "";
         text += _check.Length > 0 ? $", with the check {_check}" : "";
         text += sender.Length > 0 ? $", from {sender}" : "";
         text += HistoryText.SignerOf(first);

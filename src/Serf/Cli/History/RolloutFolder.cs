@@ -49,6 +49,9 @@ internal sealed class RolloutFolder(Action<HistoryEntry> print, Action<FoldedRol
 
     public void Flush() => PassOn(_held.Count, keepsOpen: false);
 
+    private static ulong? SerialOf(HistoryEntry entry) =>
+        entry.WholeTarget.IsEmpty ? null : EventTarget.In(entry.WholeTarget).Keep?.Serial;
+
     private void PassOn(int count, bool keepsOpen)
     {
         List<(HistoryEntry Entry, FoldedRollout? Rollout)> oldest = _held[..count];
@@ -130,6 +133,14 @@ internal sealed class RolloutFolder(Action<HistoryEntry> print, Action<FoldedRol
             _owners[transfer.Id] = rollout;
             _held[index] = (transfer, rollout);
             _held.RemoveAll(one => !ShowsRuns && one.Entry.IsOfRun && one.Entry.Id == transfer.Id);
+        }
+
+        index = _held.FindLastIndex(one => one is { Rollout: null, Entry.Kind: HistoryEntry.KeptAttempt }
+            && rollout.IsLike(one.Entry) && SerialOf(one.Entry) == SerialOf(first));
+        if (index >= 0)
+        {
+            rollout.Attempt = _held[index].Entry.Id;
+            _held.RemoveAt(index);
         }
 
         if (_open.Count == OpenCountMax)

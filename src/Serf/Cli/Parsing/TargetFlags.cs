@@ -21,6 +21,9 @@ internal sealed class TargetFlags(FlagSet flags)
     private readonly Flag<List<string>> _nodes = flags.AddList("node");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
 
+    /// <summary>An expression must match the whole value of its tag, as in <c>serf members</c>.</summary>
+    public bool MatchesWholeValues { get; init; }
+
     /// <summary>A value of <c>-node</c> may be several names. Only the member list can tell.</summary>
     public bool HasLists => _nodes.Value.Exists(static value => value.AsSpan().ContainsAny(Separators));
 
@@ -54,13 +57,24 @@ internal sealed class TargetFlags(FlagSet flags)
                 throw new CommandException(VisibleText.Of($"Error: {mistake}"));
             }
 
-            if (!filters.Exists(other => other.Key == tag && other.Value == expression))
+            ByteString meant = MatchesWholeValues ? ByteString.FromText(Anchored(expression.ToString())) : expression;
+            if (!filters.Exists(other => other.Key == tag && other.Value == meant))
             {
-                filters.Add(new(tag, expression));
+                filters.Add(new(tag, meant));
             }
         }
 
         return EventTarget.Of(NamesIn(_nodes.Value, members).ConvertAll(ByteString.FromText), filters);
+    }
+
+    private static string Anchored(string expression)
+    {
+        if (expression.Contains('|'))
+        {
+            return $"^({expression})$";
+        }
+
+        return expression is ['^', .., not '\\', '$'] ? expression : $"^{expression}$";
     }
 
     private static string? MistakeIn(string tag, string expression)

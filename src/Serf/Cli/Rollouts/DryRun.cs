@@ -45,7 +45,7 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
             batches.ConvertAll(batch => batch.ConvertAll(member => (member.Name.ToString(), StatusOf(member))));
         context.Output.Write(isJson ? Json(plan) : Text(plan, isRollout: rollout is not null));
         int size = signatureSize + request.Name.Length + (request.Payload?.Length ?? 0)
-            + (request.Target is { } target ? target.Bytes.Length - target.NodesSize : 0);
+            + (request.Target is { } target ? target.Bytes.Length - target.NodesSize - (target.Details?.Size ?? 0) : 0);
         if (size > EventBatches.EventRoom)
         {
             Hint.Write(context, "this is too long for an agent with the default user_event_size_limit");

@@ -26,6 +26,9 @@ internal sealed class EventBatches(
     /// <summary>Bytes available for the name, payload and target at the default event size limit.</summary>
     public const int EventRoom = 470;
 
+    // Agents that know the details of kept events do not count names toward the size of an event.
+    private const int KeptNameRoom = 4000;
+
     // After this time, the nodes that have not begun a command are named.
     private static readonly TimeSpan _silence = TimeSpan.FromSeconds(5);
 
@@ -42,7 +45,7 @@ internal sealed class EventBatches(
             return new(request.Name, filters, request.Payload, BatchSize: default)
             {
                 NameRoom = EventRoom - RolloutMark.Size - sign.Size - request.Name.Length - filters.Bytes.Length
-                    - payloadSize,
+                    - payloadSize + (filters.Details is { } details ? details.Size + KeptNameRoom : 0),
                 BatchTimeout = TimeSpan.FromTicks(follow.Timeout / TimeSpan.NanosecondsPerTick),
             };
         }

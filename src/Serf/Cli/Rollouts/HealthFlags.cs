@@ -34,6 +34,9 @@ internal sealed class HealthFlags(FlagSet flags, bool hasCheck)
     private readonly Flag<bool> _reboot = flags.AddBool("reboot");
     private readonly Flag<TimeSpan> _timeout = flags.AddDuration("check-timeout", TimeSpan.FromMinutes(10));
 
+    /// <summary>The command has arguments of its own before <c>--</c>.</summary>
+    public bool HasOwnArguments { get; init; }
+
     /// <summary>Empty for none.</summary>
     public string Check => _check.IsSet ? _check.Value[0] : "";
 
@@ -74,7 +77,7 @@ internal sealed class HealthFlags(FlagSet flags, bool hasCheck)
             return mistake;
         }
 
-        if (hasCheck && !flags.HasSeparator && flags.Arguments.Contains("--"))
+        if (hasCheck && !HasOwnArguments && !flags.HasSeparator && flags.Arguments.Contains("--"))
         {
             return CommandWords.StrayText(flags);
         }

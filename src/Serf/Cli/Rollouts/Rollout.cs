@@ -44,6 +44,11 @@ internal sealed class Rollout(
 
     public List<string> Succeeded => Outcome.Nodes(static outcome => outcome == NodeOutcome.Succeeded);
 
+    public List<string> Failed => Outcome.Nodes(static outcome => outcome == NodeOutcome.Failed);
+
+    /// <inheritdoc cref="RolloutPlanner.Id"/>
+    public EventId Id => _planner.Id;
+
     private EventOutcome Outcome => _planner.Outcome;
 
     /// <param name="keep">The last step of a kept rollout whose batches have succeeded.</param>
@@ -310,7 +315,7 @@ internal sealed class Rollout(
         if (_options.Keeps)
         {
             // If the agent has refused the first batch, its error follows.
-            if (Outcome.Reports.Count > 0)
+            if (Outcome.Reports.Count > 0 && _options.Target.Details is not { IsForced: true })
             {
                 Print("This version is not kept. To resume, repeat the command; see also 'serf kept'");
             }

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -78,6 +79,24 @@ internal sealed class RolloutFlags(FlagSet flags, bool resumes = true)
         (_batch.Value, _batch.IsSet) = (_batch.IsSet ? _batch.Value : "100%", true);
         _ = IsWanted();
     }
+
+    /// <summary>Call this after <see cref="Keep"/>. What the user has given stays.</summary>
+    /// <param name="batch">A value of <c>-batch</c>. Any other text is ignored.</param>
+    public void SetDefaults(string batch, TimeSpan pause)
+    {
+        if (!HasBatch && NodeCount.Parse(batch) is { Number: > 0 })
+        {
+            _batch.Value = batch;
+        }
+
+        if (!_pause.IsSet)
+        {
+            _pause.Value = pause;
+        }
+    }
+
+    /// <summary>Adds what a kept version remembers of these flags.</summary>
+    public KeptDetails AddTo(KeptDetails details) => details with { Batch = _batch.Value, Pause = _pause.Value };
 
     /// <param name="members">All members.</param>
     /// <exception cref="CommandException">A node of <c>-skip</c> does not exist.</exception>
@@ -156,6 +175,11 @@ internal sealed class RolloutFlags(FlagSet flags, bool resumes = true)
         if (_pause.Value < TimeSpan.Zero)
         {
             return "-pause must not be negative.";
+        }
+
+        if (_pause.Value > HealthWait.TimeoutMax)
+        {
+            return "-pause must be at most 8760h.";
         }
 
         if (_skip.Value.Contains(""))

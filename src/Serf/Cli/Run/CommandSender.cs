@@ -65,7 +65,7 @@ internal sealed class CommandSender : IDisposable
     {
         EventTarget target = request.Target!;
         int room = EventBatches.EventRoom - _sign.Size - request.Name.Length - request.Payload!.Length
-            - target.Bytes.Length;
+            - target.Bytes.Length + (target.Details?.Size ?? 0);
 
         // An agent before 1.19 counts the names of the nodes, so their room is used only if the rest is too small.
         int neededSize = ",x".Length
@@ -91,7 +91,9 @@ internal sealed class CommandSender : IDisposable
                         + ". Select the nodes with -tag. Agents take longer lists from release 1.19 on"
                     : $"Error: the command is too long: it has {request.Payload.Length} bytes, and about "
                         + $"{Math.Max(request.Payload.Length + roomBesideNames, 0)} fit with these flags. Put it into "
-                        + "a script, and send that along: serf run -file=script.sh -- sh script.sh");
+                        + "a script, and send that along: "
+                        + (target.IsDeploy ? "serf deploy -file=script.sh NAME VERSION" : "serf run -file=script.sh")
+                        + " -- sh script.sh");
             }
             catch (RpcClientException exception) when (exception.IsAway && !_client.IsInterrupted)
             {

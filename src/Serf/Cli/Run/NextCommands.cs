@@ -12,6 +12,10 @@ internal sealed class NextCommands(FlagSet flags, string[] words)
 
     public string Stop(string id) => $"  serf run -stop={id}{Typed("rpc-addr", "rpc-auth-file", "sign")}\n";
 
+    /// <param name="arguments">The name, and any version, ready for a shell.</param>
+    public string Rollback(string arguments) =>
+        $"serf rollback{Typed("rpc-addr", "rpc-auth-file", "sign")} {arguments}";
+
     private string Typed(params List<string> names)
     {
         List<string> typed = [];

@@ -1,4 +1,6 @@
 using System;
+using System.Collections.Generic;
+using System.Linq;
 using System.Text;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
@@ -6,6 +8,7 @@ using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Signing;
 
@@ -19,6 +22,13 @@ internal sealed class SignFlag(FlagSet flags)
                                     ssh-agent. Default: none.
         """;
 
+    /// <summary>The help text for the flag of a command that signs by itself.</summary>
+    public const string AutomaticHelp = """
+          -sign=KEY                 Sign with this key: a file from "serf keygen -sign",
+                                    fd:NUMBER or ssh-agent. Default: $SERF_SIGN, or
+                                    ssh-agent, where a signature is needed.
+        """;
+
     private static readonly TimeSpan _eventLimit = TimeSpan.FromHours(24);
 
     // Queries and retries are not stored. The time allows for clocks that differ.
@@ -27,13 +37,13 @@ internal sealed class SignFlag(FlagSet flags)
     private readonly Flag<string> _source = flags.AddText("sign");
     private SigningKey? _key;
 
-    public bool IsSet => _source.IsSet;
+    public bool IsSet => _source.IsSet || _key is not null;
 
     /// <summary>Every request of the command is signed, also without the flag.</summary>
-    public bool IsRequired { get; init; }
+    public bool IsRequired { get; set; }
 
     /// <summary>The signature's size in a message, including the bytes for the name's length.</summary>
-    public int Size => _source.IsSet || IsRequired ? Signature.SizeInName + 2 : 0;
+    public int Size => IsSet || IsRequired ? Signature.SizeInName + 2 : 0;
 
     /// <summary>Reads the key, and asks for its passphrase.</summary>
     /// <returns>The caller disposes of it; null without the flag.</returns>
@@ -45,6 +55,15 @@ internal sealed class SignFlag(FlagSet flags)
     /// <summary>As <see cref="Open"/>, for a command that is always signed.</summary>
     public SigningKey OpenAny(CliContext context, Func<RpcClient> connect) =>
         Open(context, connect) ?? (_key = SigningKey.Open(DefaultSource(context), context, () => ListedKeys(connect)));
+
+    /// <summary>As <see cref="Open"/>, but takes the key at hand if the agent wants a signature for the name.</summary>
+    /// <param name="isSigned">The kept version has a signature, so all its successors need one.</param>
+    public SigningKey? OpenIfNeeded(CliContext context, RpcClient client, ByteString name, bool isSigned)
+    {
+        bool needsKey = !_source.IsSet && SourceAtHand(context) is not null
+            && (isSigned || UnsignedHint.IsProtected(client, name));
+        return IsRequired || needsKey ? OpenAny(context, () => client) : Open(context, () => client);
+    }
 
     public byte[] SignStop(EventId id) => Sign(SignatureGate.StopOf(id), _requestLimit)!.Bytes.ToArray();
 
@@ -75,26 +94,29 @@ internal sealed class SignFlag(FlagSet flags)
         ? Sign(SignatureGate.RetryOf(parsed), _requestLimit)?.Bytes.ToArray()
         : null;
 
-    private static string DefaultSource(CliContext context)
+    private static string? SourceAtHand(CliContext context)
     {
         if (context.Environment("SERF_SIGN") is { Length: > 0 } source)
         {
             return source;
         }
 
-        return context.Environment("SSH_AUTH_SOCK") is { Length: > 0 }
-            ? "ssh-agent"
-            : throw new CommandException(
-                "Error: a command must be signed. Use -sign=KEY, set SERF_SIGN, or start ssh-agent. "
-                + "sudo passes these on only with --preserve-env");
+        return context.Environment("SSH_AUTH_SOCK") is { Length: > 0 } ? "ssh-agent" : null;
     }
+
+    private static string DefaultSource(CliContext context) => SourceAtHand(context) ?? throw new CommandException(
+        "Error: a command must be signed. Use -sign=KEY, set SERF_SIGN, or start ssh-agent. "
+        + "sudo passes these on only with --preserve-env");
 
     /// <returns>A text with the keys that the agent accepts for this kind of request, in base64.</returns>
     private string ListedKeys(Func<RpcClient> connect)
     {
-        string section = IsRequired ? "run_signers" : "signers";
+        // An agent may list only the other kind, such as the one on an operator's machine.
+        string[] sections = IsRequired ? ["run_signers", "signers"] : ["signers", "run_signers"];
+        List<KeyValuePair<string, Tags>> stats = connect().Stats();
         StringBuilder keys = new();
-        if (connect().Stats().Find(one => one.Key == section).Value is { } listed)
+        if (sections.Select(section => stats.Find(one => one.Key == section).Value)
+            .FirstOrDefault(static one => one is { Count: > 0 }) is { } listed)
         {
             foreach ((_, ByteString value) in listed.Entries)
             {

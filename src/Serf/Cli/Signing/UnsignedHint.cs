@@ -17,6 +17,15 @@ internal static class UnsignedHint
     /// <summary>For a sender that sees no results. Only the settings of its own agent are known.</summary>
     public static void WriteIfNeeded(CliContext context, RpcClient client, ByteString name)
     {
+        if (IsProtected(client, name))
+        {
+            Write(context);
+        }
+    }
+
+    /// <summary>Whether the agent's own handlers would need a signature for the name.</summary>
+    public static bool IsProtected(RpcClient client, ByteString name)
+    {
         List<KeyValuePair<string, List<string>>> entries = [];
         try
         {
@@ -30,12 +39,9 @@ internal static class UnsignedHint
         }
         catch (RpcClientException)
         {
-            // The outcome of the command does not depend on a hint.
+            // The nodes then say so themselves.
         }
 
-        if (new Signers(entries).Of(name) is not null)
-        {
-            Write(context);
-        }
+        return new Signers(entries).Of(name) is not null;
     }
 }

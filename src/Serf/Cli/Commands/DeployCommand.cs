@@ -1,0 +1,203 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cli.Client;
+using Serf.Cli.Files;
+using Serf.Cli.Kept;
+using Serf.Cli.Parsing;
+using Serf.Cli.Rollouts;
+using Serf.Cli.Run;
+using Serf.Cli.Signing;
+using Serf.Cluster;
+using Serf.Cluster.Kept;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Commands;
+
+/// <summary><c>serf deploy</c>: rolls out a signed command in batches, and keeps it for later nodes.</summary>
+internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "deploy")
+{
+    private const string DefaultBatch = "25%";
+
+    // For the agent's join, and for the nodes to confirm the record.
+    private static readonly TimeSpan _patience = TimeSpan.FromMinutes(5);
+
+    private readonly Flag<bool> _autoRollback = flags.AddBool("auto-rollback");
+    private readonly Flag<List<string>> _files = flags.AddList("file");
+    private readonly HealthFlags _health = new(flags, hasCheck: true) { HasOwnArguments = true };
+    private readonly TargetFlags _target = new(flags) { MatchesWholeValues = true };
+    private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromHours(1));
+
+    public override string Help => $$"""
+        Usage: serf deploy [options] NAME VERSION [-- COMMAND...]
+
+          Runs a signed shell command on a few nodes at a time, and stops if it fails.
+          If it succeeds, the cluster keeps it with its files, and each node that joins
+          or returns runs it too, even years later. Nodes must list your key in
+          "run_signers". Without COMMAND, it deploys a remembered version again, with
+          your signature.
+
+        Options:
+
+          -auto-rollback            If the deploy fails, restore the kept version. The
+                                    exit code is still 1. Default: false.
+          -batch=NUMBER             Run on at most this many nodes at a time: a number
+                                    or a percentage. Default: 25%, and at least one.
+          -pause=TIME               Wait this long between batches. Default: 0s.
+          -check=COMMAND            After the command, repeat this one until it
+                                    succeeds. New nodes and rollbacks run it too.
+                                    Default: none.
+          -restart                  Wait until each node's agent has started anew.
+                                    Restarts nothing. Default: false.
+          -reboot                   Wait until each node has booted anew. Reboots
+                                    nothing. Default: false.
+          -check-timeout=TIME       A node fails unless it is back and has passed any
+                                    check within this time. Default: 10m.
+          -file=PATH                Put this file into the command's directory. May be
+                                    repeated. Default: none.
+          -node=NODE                With -force, run the kept version again only on this
+                                    node. May be repeated. Default: none.
+          -tag=KEY=EXPRESSION       Deploy only to nodes with a matching tag. Must match
+                                    the whole value. May be repeated; all must match.
+                                    Default: as last time, or all nodes.
+          -timeout=TIME             Each node ends the command after this time.
+                                    Default: 1h.
+        {{VersionFlags.Help}}
+        {{ConnectionHelp}}
+
+        Examples:
+
+          Deploy to the web servers, and to those that come later:
+            $ serf deploy -tag=role=web -file=deploy.sh app v4 -- sh deploy.sh
+
+          Repair a server that has lost the application:
+            $ serf deploy -force -node=web2 app v4
+
+          Take over the version of a colleague who is about to leave:
+            $ serf deploy app v4
+        """;
+
+    public override bool TakesProgram => true;
+
+    private bool HasCommand => Flags.Arguments.Length > 2;
+
+    protected override int Run(CliContext context)
+    {
+        CheckArguments();
+        CheckFlags();
+        VersionFlags.Sign.IsRequired = true;
+        RpcClient client = Join(context, "Error deploying: ", _patience);
+        ByteString name = ByteString.FromText(Flags.Arguments[0]);
+        KeptRollout kept = new(context, client, VersionFlags.Sign, name);
+        EventTarget target = kept.WithKeptFilters(_target.Read(client.MembersOfCluster()));
+        if (!HasCommand)
+        {
+            VersionFlags.Sign.IsRequired = FindKept(kept).IsDeploy;
+        }
+
+        using SigningKey? key = VersionFlags.IsDryRun.Value ? null : kept.OpenKey();
+        using FileUpload? upload = _files.IsSet ? new(_files.Value, context, client, isCommand: true) : null;
+        VersionRollout rollout = NewRollout(context, client, _patience);
+        WantedVersion version = HasCommand ? NewVersion(context, name, target, upload) : Again(kept, target, key);
+        int status = rollout.Run(kept, version);
+        if (status != 0 && _autoRollback.Value && !client.IsInterrupted)
+        {
+            Undo(context, new KeptRollout(context, client, VersionFlags.Sign, name), rollout, key);
+        }
+
+        return status;
+    }
+
+    private KeptStatus FindKept(KeptRollout kept) => kept.Status is { Record: not null } status
+        ? status
+        : throw Misuse(VisibleText.Of($"'{Flags.Arguments[0]}' is not kept yet, so a command must follow, after --."));
+
+    private WantedVersion NewVersion(CliContext context, ByteString name, EventTarget target, FileUpload? upload)
+    {
+        VersionFlags.Rollout.SetDefaults(DefaultBatch, TimeSpan.Zero);
+        target = target.With(new RemoteCommand((int)Math.Ceiling(_timeout.Value.TotalSeconds)));
+        if (upload is not null)
+        {
+            target = target.With(new EventFiles(upload.Id));
+        }
+
+        byte[] command = ByteText.ToBytes(CommandWords.Join(Flags.Arguments[3..], context));
+        KeptDetails details = new() { Label = Flags.Arguments[1], Health = _health.Wait };
+        return new(name, command, target, details) { Upload = upload };
+    }
+
+    private WantedVersion Again(KeptRollout kept, EventTarget target, SigningKey? key)
+    {
+        VersionChoice choice = new(kept.Status!);
+        return choice.Prepare(choice.Named(Flags.Arguments[1]), target, VersionFlags, key);
+    }
+
+    /// <param name="kept">Was read after the failure.</param>
+    private void Undo(CliContext context, KeptRollout kept, VersionRollout rollout, SigningKey? key)
+    {
+        if (kept.Status is not { Record: not null } status)
+        {
+            context.Error.Write("No rollback: no version is kept yet\n");
+            return;
+        }
+
+        if (status.Serial > rollout.Serial)
+        {
+            context.Error.Write("No rollback: somebody has begun a later rollout\n");
+            return;
+        }
+
+        // The nodes that the deploy has not reached stay as they are.
+        VersionFlags.IsForced.Value = false;
+        _ = new Rollback(context, VersionFlags, rollout).Run(kept, status.Versions[0].Label, key);
+    }
+
+    private void CheckArguments()
+    {
+        ReadOnlySpan<string> arguments = Flags.Arguments;
+        foreach (string word in arguments[..Math.Min(arguments.Length, 3)])
+        {
+            if (word is ['-', _, ..] and not "--")
+            {
+                throw Misuse(VisibleText.Of($"{word.Split('=')[0]} follows the name. Put flags before it."));
+            }
+        }
+
+        if (arguments is [] or [_] or ["--" or "", ..] or [_, "--", ..])
+        {
+            throw Misuse("A name and a version must be specified. Is a variable empty?");
+        }
+
+        if (HasCommand && (arguments[2] != "--" || string.Concat(arguments[3..]).Trim().Length == 0))
+        {
+            throw Misuse("After the name and the version, write -- and the command.");
+        }
+
+        if (HasCommand && !KeptDetails.IsLabel(ByteText.ToBytes(arguments[1])))
+        {
+            throw Misuse(
+                $"A version has 1 to {KeptDetails.LabelSizeMax} visible ASCII characters, and no space or comma.");
+        }
+    }
+
+    private void CheckFlags()
+    {
+        _ = IsJson(VersionFlags.Format);
+        VersionFlags.Check();
+        _health.Validate(hasBatches: true);
+        if (_timeout.Value <= TimeSpan.Zero || _timeout.Value > HealthWait.TimeoutMax)
+        {
+            throw Misuse("-timeout must be positive, and at most 8760h.");
+        }
+
+        if (!HasCommand && (_files.IsSet || _health.Wait is not null || _timeout.IsSet))
+        {
+            throw Misuse("-file, -check, -restart, -reboot and -timeout need a command, after --.");
+        }
+
+        if (_target.Read().Nodes.Count > 0 && (!VersionFlags.IsForced.Value || _autoRollback.Value))
+        {
+            throw Misuse("-node needs -force, and cannot be used with -auto-rollback. To select nodes, use -tag.");
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using Serf.Cli.Kept;
+using Serf.Cli.Parsing;
+
+namespace Serf.Cli.Commands;
+
+/// <summary><c>serf rollback</c>: undoes the last deploy, or goes back to a remembered version.</summary>
+internal sealed class RollbackCommand(FlagSet flags) : KeptClientCommand(flags, "rollback")
+{
+    private readonly Flag<string> _wait = flags.AddOptionalText("wait");
+
+    public override string Help => $$"""
+        Usage: serf rollback [options] NAME [VERSION]
+
+          Rolls out an earlier version of a deploy or a kept event, with that version's
+          files, command and check. Without VERSION, it undoes the last deploy: after a
+          failed one it restores the kept version, and after a successful one the
+          version before. A second rollback changes nothing.
+
+        Options:
+
+          -batch=NUMBER             Run on at most this many nodes at a time: a number
+                                    or a percentage. Default: that of the version.
+          -pause=TIME               Wait this long between batches.
+                                    Default: that of the version.
+        {{VersionFlags.Help}}
+          -wait=TIME                Wait up to this long for each batch of a kept event.
+                                    Default: 5m.
+        {{ConnectionHelp}}
+
+        Examples:
+
+          Undo the last deploy:
+            $ serf rollback app
+
+          See what going back to v2 would do:
+            $ serf rollback -dry-run app v2
+        """;
+
+    protected override string[] RefusedArguments => [.. Flags.Names];
+
+    protected override int Run(CliContext context)
+    {
+        _ = IsJson(VersionFlags.Format);
+        if (Flags.Misplaced is { } flag)
+        {
+            throw Misuse($"-{flag} follows the name. Put it first.");
+        }
+
+        return Flags.Arguments switch
+        {
+            [] => throw Misuse("A name must be specified."),
+            [{ } name] => RollBack(context, name, version: null, TimeoutOf(_wait)),
+            [{ } name, { } version] => RollBack(context, name, version, TimeoutOf(_wait)),
+            _ => throw Misuse("Only a name and a version may be specified."),
+        };
+    }
+}

@@ -1,0 +1,94 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Linq;
+using Serf.Cli.Formatting;
+using Serf.Cluster;
+using Serf.Cluster.Kept;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Kept;
+
+/// <summary>The text of <c>serf kept</c>.</summary>
+internal static class KeptList
+{
+    /// <summary>A row for each name.</summary>
+    public static string OfNames(List<KeptStatus> statuses)
+    {
+        List<string[]> rows = [["NAME", "KEPT", "BEFORE", "NODES"]];
+        rows.AddRange(statuses.ConvertAll<string[]>(
+            static one => [one.Name.ToString(), LabelOf(one.Record), LabelOf(one.Before), Describe(one.Nodes)]));
+        return statuses.Count > 0 ? OutputFormat.Columns(rows) + "\n" : "";
+    }
+
+    /// <summary>A row for each version of one name.</summary>
+    /// <param name="now">Milliseconds since 1970.</param>
+    public static string OfVersions(KeptStatus status, long now)
+    {
+        List<string[]> rows = [["VERSION", "STATE", "BY", "WHEN", "NODES"]];
+        foreach (RememberedVersion version in status.History)
+        {
+            string state = status.StateOf(version);
+            List<string> names = status.NodesOf(version).ConvertAll(static node => node.Name);
+            string nodes = names.Count == 0 ? "-" : NameList.Of(names);
+            rows.Add(
+            [
+                status.NameOf(version), state, SignerOf(version), WhenOf(version.Time, now),
+                state == RememberedVersion.Kept ? Describe(status.Nodes) : nodes,
+            ]);
+        }
+
+        return OutputFormat.Columns(rows) + "\n";
+    }
+
+    /// <returns>What no row shows, and what to do about it.</returns>
+    public static IEnumerable<string> WarningsOf(KeptStatus status)
+    {
+        string name = ShellWord.Of(status.Name.ToString());
+        if (status.IsUnfinished)
+        {
+            string undo = status.Record is null ? "kept -delete" : "rollback";
+            yield return $"a rollout of {status.Name} has not finished. Repeat its command, or run: serf {undo} {name}";
+        }
+
+        if (status.Warning.Length > 0)
+        {
+            yield return $"new nodes refuse {status.Name}: {status.Warning}. Repeat its command as a listed signer";
+        }
+
+        if (status.LacksFiles)
+        {
+            yield return $"new nodes cannot get {status.Name}: no live node has its files. Repeat its command";
+        }
+    }
+
+    private static string LabelOf(UserEvent? record) => record is null ? "-" : KeptEntry.LabelOf(record);
+
+    private static string SignerOf(RememberedVersion version) => version switch
+    {
+        { Signer.Length: > 0 } => version.Signer,
+        { Record.Signature: not null } => "unlisted key",
+        _ => "-",
+    };
+
+    private static string WhenOf(long time, long now)
+    {
+        TimeSpan age = TimeSpan.FromMilliseconds(now - time);
+        DateTime date = DateTimeOffset.FromUnixTimeMilliseconds(time).UtcDateTime;
+        return age.TotalMinutes switch
+        {
+            > -1 and < 1 => "just now",
+            >= 1 and < 60 => $"{(int)age.TotalMinutes} min ago",
+            >= 60 and < 48 * 60 => $"{(int)age.TotalHours} h ago",
+            _ => string.Create(CultureInfo.InvariantCulture, $"{date.Year}-{date.Month:00}-{date.Day:00}"),
+        };
+    }
+
+    private static string Describe(List<KeptNode> nodes)
+    {
+        List<KeptNode> rest = nodes.FindAll(static node => node.State != KeptNode.Current);
+        IEnumerable<string> groups = rest.GroupBy(static node => node.Reason, static node => node.Name)
+            .Select(static same => $"; {NameList.Of(same.ToList())}: {same.Key}");
+        return $"{nodes.Count - rest.Count} of {nodes.Count}{string.Concat(groups)}";
+    }
+}

@@ -1,0 +1,131 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Run;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Kept;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rollouts;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
+
+namespace Serf.Cli.Kept;
+
+/// <summary>Tells the user what a kept rollout will change, or what it has left behind.</summary>
+/// <param name="status">Null for a new name.</param>
+internal sealed class KeptReview(CliContext context, KeptStatus? status, List<RpcMember> members)
+{
+    /// <returns>Who runs what after a failed rollout, and the command to go back.</returns>
+    public static List<string> FailureOf(KeptStatus status, UserEvent version, List<string> failed, NextCommands next)
+    {
+        string text = $"{status.Name} {KeptEntry.LabelOf(version)} has failed";
+        text += failed.Count > 0 ? $" on {NameList.Of(failed)}." : ".";
+        List<string> groups =
+        [
+            .. status.Nodes.Where(node => !failed.Contains(node.Name) || node.State == KeptNode.Current)
+                .GroupBy(static node => (node.State, node.Version), static node => node.Name)
+                .Select(static same => Describe([.. same], same.Key.State, same.Key.Version)),
+        ];
+        if (groups.Count > 0)
+        {
+            text += $" {string.Join("; ", groups)}.";
+        }
+
+        if (status.Record is not { } kept || version.Details is { IsRollback: true })
+        {
+            return [text];
+        }
+
+        string arguments = $"{ShellWord.Of(status.Name.ToString())} {ShellWord.Of(KeptEntry.LabelOf(kept))}";
+        return [text, "To go back: " + next.Rollback(arguments)];
+    }
+
+    /// <exception cref="CommandException">A node could not show the version.</exception>
+    public static void CheckTagRoom(List<RpcMember> selected, UserEvent version)
+    {
+        KeyValuePair<ByteString, ByteString> tag = new(
+            ByteString.FromText(KeptEntry.TagPrefix + version.Name), ByteString.FromText(KeptEntry.LabelOf(version)));
+        List<RpcMember> full = selected.FindAll(member => ClusterSelection.IsAlive(member)
+            && !KeptEntry.Fits(Tags.From([.. member.Tags.Entries, tag])));
+        if (full.Count > 0)
+        {
+            throw new CommandException(VisibleText.Of(
+                $"Error: no room for the tag {tag.Key} on {NameList.Of(full.ConvertAll(static one => one.Name))}: "
+                + $"it needs the tags to be within {KeptEntry.TagsSizeMax} bytes. Nothing was sent"));
+        }
+    }
+
+    /// <summary>Says which nodes a changed filter gains and loses.</summary>
+    /// <exception cref="CommandException">It would lose all, which is more likely a second application.</exception>
+    public void CheckFilters(EventTarget target)
+    {
+        if (status?.Record is not { } kept)
+        {
+            return;
+        }
+
+        EventTarget before = EventTarget.Of([], kept.Target?.Filters ?? []);
+        EventTarget after = EventTarget.Of([], target.Filters);
+        if (before.Filters.Count == after.Filters.Count && before.Filters.All(after.Filters.Contains))
+        {
+            return;
+        }
+
+        List<string> had = SelectedBy(before);
+        List<string> has = SelectedBy(after);
+        List<string> lost = had.FindAll(node => !has.Contains(node));
+        string change = $"'{status.Name}' is kept for {Describe(before)}";
+        if (lost.Count > 0 && lost.Count == had.Count)
+        {
+            throw new CommandException(VisibleText.Of(
+                $"Error: {change}, and {Describe(after)} selects none of those nodes. Use another name for other "
+                + "nodes. Nothing was sent"));
+        }
+
+        List<string> gained = has.FindAll(node => !had.Contains(node));
+        change += $", and will be for {Describe(after)}: it gains {NamesOf(gained)} and loses {NamesOf(lost)}";
+        context.Error.Write(VisibleText.Of(change) + "\n");
+    }
+
+    /// <summary>A rollback after a rebuild leads to the first build, which may not be what the user expects.</summary>
+    public void MentionRebuild(UserEvent version)
+    {
+        string label = KeptEntry.LabelOf(version);
+        if (status?.Versions is not [{ } kept, ..] || kept.Label != label
+            || kept.Content == KeptVersion.ContentOf(version) || version.Details is { IsRollback: true })
+        {
+            return;
+        }
+
+        string other = status.Versions.Find(one => one.Label != label) is { } earlier
+            ? $". The last other version is {earlier.Label}"
+            : "";
+        Hint.Write(context, VisibleText.Of(
+            $"{label} is kept with other files or another command, so this build is a version of its own, and a "
+            + $"rollback leads to the earlier build{other}"));
+    }
+
+    private static string NamesOf(List<string> nodes) => nodes.Count == 0 ? "no node" : NameList.Of(nodes);
+
+    private static string Describe(EventTarget filters) => filters.IsEverybody ? "all nodes" : filters.ToString();
+
+    private static string Describe(List<string> nodes, string state, string version)
+    {
+        (string runs, string has, string be) = nodes.Count == 1 ? ("runs", "has", "is") : ("run", "have", "are");
+        return $"{NameList.Of(nodes)} " + state switch
+        {
+            KeptNode.Down => $"{be} down",
+            KeptNode.Current => $"still {runs} {version}",
+            KeptNode.Failed => $"{has} failed",
+            _ => version.Length > 0 ? $"{runs} {version}" : $"{has} no version",
+        };
+    }
+
+    private List<string> SelectedBy(EventTarget filters) => members
+        .FindAll(member => ClusterSelection.IsAlive(member) || member.IsExpected)
+        .FindAll(member => filters.IsEverybody || filters.Selects(member.Name, member.Tags))
+        .ConvertAll(MemberSelection.NameOf);
+}
