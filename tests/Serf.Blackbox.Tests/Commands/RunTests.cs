@@ -163,16 +163,20 @@ public sealed class RunTests : CommandCluster
         string token = Regex.Match(servers.On(1, setup["first"]), @"serf1:\S+").Value;
         string others = setup["others"].Replace("TOKEN", token, StringComparison.Ordinal);
         Assert.All([2, 3], n => Assert.Matches(@"\bme\b", servers.On(n, others)));
-        servers.On(1, "serf wait -alive=3; mkdir build; echo 1.2.3 > build/VERSION");
+        Assert.All([1, 2, 3], n => servers.On(n, "serf tags -set role=web"));
+        servers.On(1, "serf wait -alive=3 -tag=role=web; mkdir build; echo 1.2.3 > build/VERSION; touch build/myapp.service");
 
         // `make fleet-test` runs the page as written, with systemd.
         string output = servers.On(1, "export SERF_SIGN=me.key\n" + page["deploy"]
             .Replace("/srv/myapp", "~/app", StringComparison.Ordinal)
-            .Replace("-pause=10s", "-pause=10ms", StringComparison.Ordinal)
+            .Replace("/etc/systemd/system", "~", StringComparison.Ordinal)
+            .Replace("sleep 5", "sleep 0", StringComparison.Ordinal)
+            .Replace("-pause=2s", "-pause=10ms", StringComparison.Ordinal)
             .Replace("curl -fsS localhost:8080", "cat ~/app/VERSION", StringComparison.Ordinal)
-            .Replace("systemctl restart myapp", "true", StringComparison.Ordinal));
+            .Replace("systemctl", "true", StringComparison.Ordinal));
 
-        Assert.EndsWith("3 of 3 nodes succeeded\n", output, StringComparison.Ordinal);
+        Assert.Contains("3 of 3 nodes succeeded\n", output, StringComparison.Ordinal);
+        Assert.Contains("Kept app v1.", output, StringComparison.Ordinal);
         Assert.All([1, 2, 3], n => Assert.Equal("1.2.3\n", servers.On(n, "cat app/VERSION")));
     }
 }

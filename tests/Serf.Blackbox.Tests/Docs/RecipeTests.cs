@@ -24,7 +24,7 @@ public sealed partial class RecipeTests : BlackboxTest
     public RecipeTests()
     {
         _shell = Keep(new PageShell(Folder));
-        Run($"PATH=$PATH:{Folder}/usr/local/bin; export no_proxy='*'");
+        Run($"PATH={Folder}/usr/local/bin:$PATH; export no_proxy='*'");
     }
 
     [Fact]
@@ -57,55 +57,60 @@ public sealed partial class RecipeTests : BlackboxTest
     }
 
     [Fact]
-    public void A_rolling_deploy_loses_no_request_stops_at_a_failure_and_reaches_a_new_server()
+    public void A_rolling_deploy_and_its_rollback_lose_no_request_behind_HAProxy_and_nginx()
     {
-        Require.Isolation("haproxy", "curl", "pgrep", "python3");
-        const string Handler = "/etc/serf/handlers/deploy";
-
-        // This test polls for the drain and shortens the recipe's `sleep`. `make balancer` tests the `sleep` itself.
-        Install("/usr/local/bin/install-app", $$"""
-            #!/bin/sh
-            name=$SERF_SELF_NAME
-            while grep -qs "server $name " /run/serf-haproxy/haproxy.cfg; do sleep 0.1; done
-            until [ "$(pgrep -c -x -r R,S,D haproxy)" -le 1 ]; do sleep 0.1; done
-            kill "$(cat "$name.pid")"
-            while curl -s "${SERF_RPC_ADDR%:*}:8080" > /dev/null; do sleep 0.1; done
-            [ ! -e "$name.broken" ] || exit 1
-            exec python3 -S "$SERVER" "${SERF_RPC_ADDR%:*}" "$name $(cat "$1/version")" "$name.pid"
-            """);
-        Install(Handler, _page[Handler].Replace("sleep 5", "sleep 2", StringComparison.Ordinal));
-        Run($"export SERVER='{_server}'");
-        Run("mkdir -p srv/myapp build; echo v1 > build/version; head -c 1000000 /dev/urandom > build/program");
-        StartBalancer("-event-store=events1", _page["filter"].Trim());
+        Require.Isolation("haproxy", "nginx", "curl", "pgrep", "python3");
+        string signers = WriteApplication();
+        string filter = _page["filter"].Trim();
+        StartBalancer("-event-store=events1", filter);
+        StartNginx(filter);
         int[] nodes = [2, 3, 4, 5, 6, 7];
         Array.ForEach(nodes, Start);
         AwaitMembers(7);
-        Run(_page["deploy"]
-            .Replace("-batch=1", "", StringComparison.Ordinal).Replace("v2", "v1", StringComparison.Ordinal));
-        AwaitServers([.. nodes.Select(node => $"web{node} v1")]);
-        Run("touch web5.broken; echo v2 > build/version");
-        Run("until [ -e stop ]; do curl -s -o /dev/null -w '%{http_code}\\n' 127.0.0.1; sleep 0.02; done > codes & load=$!");
 
-        string deploy = _page["deploy"].Replace("-batch=1", "-batch=2", StringComparison.Ordinal);
+        // Both load balancers have the filter before any server has the tag.
+        Await("curl -s -o /dev/null -w '%{http_code}\\n' 127.0.0.1", "503");
+        Await("curl -s -o /dev/null -w '%{http_code}\\n' 127.0.0.1:81", "502");
+        Run(Deploy("v1").Replace("-pause=2s", "", StringComparison.Ordinal));
+        AwaitBoth([.. nodes.Select(node => $"web{node} v1")]);
+        Run("""
+            until [ -e stop ]; do
+                curl -s -o /dev/null -o /dev/null -w '%{http_code}\n' 127.0.0.1 127.0.0.1:81
+                sleep 0.02
+            done > codes & load=$!
+            touch web5.breaks-v2
+            """);
 
-        string output = _shell.Run(deploy);
+        string output = _shell.Run(Deploy("v2"));
 
         Assert.EndsWith("status 1\n", output, StringComparison.Ordinal);
-        AwaitServers("web2 v2", "web3 v2", "web4 v2", "web6 v1", "web7 v1");
+        AwaitBoth("web2 v2", "web3 v2", "web4 v2", "web6 v1", "web7 v1");
 
-        Run("rm web5.broken; python3 -S \"$SERVER\" 127.0.0.5 'web5 v1' web5.pid");
-        Run(deploy.TrimEnd().Split('\n')[^1]);
+        Run(_page["rollback"]);
         Start(8);
-        AwaitServers([.. nodes.Append(8).Select(node => $"web{node} v2")]);
+        AwaitBoth([.. nodes.Append(8).Select(node => $"web{node} v1")]);
 
-        // Only web5 has run the handler twice.
-        Assert.Equal("8\n", Run("ls -d srv/myapp/v2.* | wc -l"));
-        Run("for release in srv/myapp/v2.*; do diff -r build $release || echo $release >> differs; done; [ ! -e differs ]");
         Run("touch stop; wait $load");
         Assert.Equal(["200"], Recorded("codes").Distinct());
+        Assert.Equal(
+            ["web2", "web3", "web4", "web5"],
+            Recorded("restarts").CountBy(node => node).Where(one => one.Value > 1).Select(one => one.Key)
+                .Order(StringComparer.Ordinal));
 
         void Start(int node) =>
-            StartWebServer(node, $"-event-store=events{node} -event-handler=user:deploy={Relocated(Handler)}");
+            StartAgent(node, $"web{node}", $"-tag=role=web -event-store=events{node} -config-file={signers}");
+
+        string Deploy(string version) => $"echo {version} > build/version\n" + _page["deploy"]
+            .Replace("-batch=1", "-batch=2", StringComparison.Ordinal)
+            .Replace("localhost", "${SERF_RPC_ADDR%:*}", StringComparison.Ordinal)
+            .Replace("app v2", $"app {version}", StringComparison.Ordinal);
+
+        void AwaitBoth(params string[] responses)
+        {
+            AwaitServers(responses);
+            Await("grep -c 'server ' etc/nginx/conf.d/web.conf", $"{responses.Length}");
+            Await($"curl -s -w '\\n' 'http://127.0.0.1:81/[1-{2 * responses.Length}]' | sort -u", responses);
+        }
     }
 
     [Fact]
@@ -237,9 +242,9 @@ public sealed partial class RecipeTests : BlackboxTest
     }
 
     /// <summary>Creates the unit's directories and runs its command, as systemd does.</summary>
-    private void StartUnit(string name, string watchFlags = "")
+    private void StartUnit(string name, string watchFlags = "", string? text = null)
     {
-        ILookup<string, string> settings = Relocated(_page[Units + name])
+        ILookup<string, string> settings = Relocated(text ?? _page[Units + name])
             .Replace("serf watch", $"serf watch {watchFlags}", StringComparison.Ordinal)
             .Split('\n').Select(line => line.Split('=', 2)).ToLookup(pair => pair[0], pair => pair[^1]);
         foreach (string directory in settings["RuntimeDirectory"].Select(value => $"run/{value}")
@@ -259,10 +264,10 @@ public sealed partial class RecipeTests : BlackboxTest
         serf wait -rpc-addr=127.0.0.{node}:7373 -alive={Math.Min(node, 2)}
         """);
 
-    private void StartWebServer(int node, string flags = "")
+    private void StartWebServer(int node)
     {
         Run($"python3 -S '{_server}' 127.0.0.{node} 'web{node} v1' web{node}.pid");
-        StartAgent(node, $"web{node}", $"-tag=role=web {flags}");
+        StartAgent(node, $"web{node}", "-tag=role=web");
     }
 
     private void StartBalancer(string flags = "", string watchFlags = "")
@@ -272,6 +277,62 @@ public sealed partial class RecipeTests : BlackboxTest
         Install(Script, Environment.IsPrivilegedProcess ? null : Regex.Replace(_page[Script], " *(user|group) haproxy\n", ""));
         StartAgent(1, "lb", flags);
         StartUnit("serf-haproxy.service", watchFlags);
+    }
+
+    /// <summary>Runs nginx on port 81, and the load balancer's unit with the script for nginx.</summary>
+    private void StartNginx(string watchFlags)
+    {
+        string temporary = string.Concat(((string[])["client_body", "proxy", "fastcgi", "uwsgi", "scgi"])
+            .Select(kind => $"{kind}_temp_path {Folder}/nginx; "));
+        Install("/etc/nginx/conf.d/web.conf", "upstream web { server 127.0.0.1:82; }\n");
+        string settings = Install("/etc/nginx/nginx.conf", $$"""
+            user root root; daemon off; pid {{Folder}}/nginx.pid; events { }
+            http {
+                access_log off; {{temporary}}
+                include conf.d/*.conf;
+                server { listen 81; location / { proxy_pass http://web; proxy_connect_timeout 1s; } }
+                server { listen 82; return 404; }
+            }
+            """);
+        string program = Run("command -v nginx").Trim();
+        WriteProgram(Relocated("/usr/local/bin/nginx"), $"#!/bin/sh\nexec {program} -e stderr -c {settings} \"$@\"\n");
+        Run("usr/local/bin/nginx > nginx.log 2>&1 &");
+        Await("ls nginx.pid", "nginx.pid");
+        Install("/usr/local/bin/write-nginx");
+        string unit = _page[Units + "serf-haproxy.service"].Replace("haproxy", "nginx", StringComparison.Ordinal);
+        StartUnit("serf-nginx.service", watchFlags, unit);
+    }
+
+    /// <summary>Writes the README's script, a build, a signing key, and what stands in for systemd.</summary>
+    /// <returns>The configuration that lists the key.</returns>
+    private string WriteApplication()
+    {
+        // This test polls for the drain in place of the script's `sleep`. `make balancer` tests the `sleep` itself.
+        Install("/usr/local/bin/drain", """
+            #!/bin/sh
+            while grep -qs "${SERF_RPC_ADDR%:*}:8080" /run/serf-haproxy/haproxy.cfg /etc/nginx/conf.d/web.conf; do sleep 0.1; done
+            until [ "$(pgrep -c -x -r R,S,D haproxy)" -le 1 ]; do sleep 0.1; done
+            """);
+        Install("/usr/local/bin/systemctl", $$"""
+            #!/bin/sh
+            [ "$1" = restart ] || exit 0
+            cd '{{Folder}}'
+            name=$SERF_SELF_NAME
+            version=$(cat "srv/$name/version")
+            echo "$name" >> restarts
+            [ ! -e "$name.pid" ] || { kill "$(cat "$name.pid")"; rm "$name.pid"; }
+            while curl -s "${SERF_RPC_ADDR%:*}:8080" > /dev/null; do sleep 0.1; done
+            [ ! -e "$name.breaks-$version" ] || exit 1
+            exec python3 -S '{{_server}}' "${SERF_RPC_ADDR%:*}" "$name $version" "$name.pid"
+            """);
+        string deploy = new Runbook(Path.Combine(Binaries.RepositoryRoot(), "README.md"))["deploy"];
+        Run(Relocated(deploy[..deploy.IndexOf("tar -czf", StringComparison.Ordinal)]
+            .Replace("sleep 5", "drain", StringComparison.Ordinal)
+            .Replace("/etc/systemd/system", "/srv/$SERF_SELF_NAME.service", StringComparison.Ordinal)
+            .Replace("/srv/myapp", "/srv/$SERF_SELF_NAME", StringComparison.Ordinal)));
+        Run("mkdir srv build; touch build/myapp.service; export SERF_SIGN=$PWD/me.key");
+        string key = Run("serf keygen -sign=me.key").Trim();
+        return Write("signers.json", $$"""{ "run_signers": ["me:{{key}}"] }""");
     }
 
     private void AwaitMembers(int count) => Run($"serf wait -alive={count}");

@@ -61,7 +61,7 @@ public sealed partial class SetupPageTests : BlackboxTest
         Assert.Equal("v1.2.3\nv1.2.3\nv1.2.3\n", Run("cat web?/srv/myapp/version"));
 
         Array.ForEach(first, FollowRecipes);
-        On(1, $"serf wait -alive=3; mkdir build; echo v2 > build/version\n{_recipes["deploy"]}");
+        On(1, "serf wait -alive=3; serf event -keep -tag='role=^web$' deploy v2");
         Assert.Equal("v2\nv2\nv2\n", Run("cat web?/srv/myapp/version"));
         Assert.Equal("1\n", On(1, "serf handlers | grep -c user:deploy"));
 
@@ -72,8 +72,7 @@ public sealed partial class SetupPageTests : BlackboxTest
         FollowRecipes(4);
         On(4, "serf wait -name=web4 -tag=kept.deploy=v2 -alive=1");
         Assert.Equal("v2\n", Run("cat web4/srv/myapp/version"));
-        On(4, "echo v1.2.3 > version; tar -czf app.tar.gz version");
-        Run(_setup["add"].Split('\n')[1].Replace("-wait", "-wait -file=app.tar.gz", StringComparison.Ordinal));
+        Run(_setup["add"].Split('\n')[1]);
         Assert.Equal("v2\nv2\nv2\nv1.2.3\n", Run("cat web?/srv/myapp/version"));
 
         On(3, _setup["retire"]);
@@ -107,7 +106,6 @@ public sealed partial class SetupPageTests : BlackboxTest
         WriteTool("sudo", Sudo);
         WriteTool("apt", "mkdir -p etc/serf");
         WriteTool("ssh", """cd $1; export N=${1#web} SERF_RPC_ADDR=unix://$PWD/etc/serf/serf.sock; shift; exec "$@" """);
-        WriteTool("install-app", """cp "$1/version" srv/myapp/version""");
         WriteTool("systemctl", Systemctl);
     }
 
@@ -126,10 +124,8 @@ public sealed partial class SetupPageTests : BlackboxTest
     {
         foreach (string path in _recipes.Names.Where(name => name.StartsWith("/etc/serf/", StringComparison.Ordinal)))
         {
-            // The servers share a host, and no load balancer needs time here.
-            string text = _recipes[path]
-                .Replace("127.0.0.1", $"127.0.0.{server}", StringComparison.Ordinal)
-                .Replace("sleep 5", "sleep 0", StringComparison.Ordinal);
+            // The servers share a host.
+            string text = _recipes[path].Replace("127.0.0.1", $"127.0.0.{server}", StringComparison.Ordinal);
             On(server, $"cat > {path} <<'FILE'\n{text}FILE\nchmod +x {path}");
         }
 

@@ -1,5 +1,6 @@
 """scenario.py PROGRAM: runs the HAProxy recipes of docs/recipes.md under load; see tests/README.md#load-balancer."""
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -16,13 +17,13 @@ from pathlib import Path
 from harness import Daemon, Failure, PlainAgent, attempt, kill, new_key, request, run, wait_for
 
 HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
 WEBS = [f"web{n:02}" for n in range(1, 13)]
 OTHERS = [f"db{n:02}" for n in range(1, 18)]
 NODES = ["lb", *WEBS, *OTHERS]
 ADDRESS = {name: f"127.0.39.{n}" for n, name in enumerate(NODES, 1)}
 KEY, WRONG_KEY = new_key(), new_key()
 RATE = 50
-DEPLOY = "serf event -keep -tag=role=web -file=app.tar.gz"
 
 agents: dict[str, PlainAgent] = {}
 answers: list[tuple[float, str]] = []  # When a request was sent, and "200 web01 v1" or the failure.
@@ -37,7 +38,7 @@ def check(holds: bool, finding: str) -> None:
 
 
 def shell(command: str) -> subprocess.CompletedProcess:
-    return attempt("sh", "-c", f"exec 2>&1; {command}", seconds=600, environment=agents["lb"].environment())
+    return attempt("sh", "-c", f"exec 2>&1; export SERF_SIGN=me.key; {command}", seconds=600, environment=agents["lb"].environment())
 
 
 def write_program(name: str, text: str) -> None:
@@ -47,16 +48,21 @@ def write_program(name: str, text: str) -> None:
 
 def install_recipe() -> str:
     """Writes the scripts of the manual, with this test's directory and port. Returns the command of the watch."""
-    page = (HERE / "../../../docs/recipes.md").read_text()
+    page = (ROOT / "docs/recipes.md").read_text()
     blocks = {Path(name).name: text for name, text in re.findall(r"```\w+ (/\S+)\n(.*?)```", page, re.DOTALL)}
     writer = blocks["write-haproxy"].replace("/run/serf-haproxy", str(Path.cwd()))
     writer = re.sub(r" *(user|group) haproxy\n", "", writer)  # a user namespace has no such user
     write_program("write-haproxy", writer.replace("bind :80", f"bind {ADDRESS['lb']}:8000"))
-    write_program("deploy", blocks["deploy"].replace("/srv/myapp", str(Path.cwd())))
-    run("tar", "-czf", "app.tar.gz", "deploy")
-    write_program("install-app", f"""#!/bin/sh
+    script = re.search(r"<<'END'\n(.*?)^END", (ROOT / "README.md").read_text(), re.DOTALL | re.MULTILINE)[1]
+    script = script.replace("/srv/myapp", f"{Path.cwd()}/$SERF_SELF_NAME.app")
+    write_program("deploy.sh", script.replace("/etc/systemd/system", f"{Path.cwd()}/$SERF_SELF_NAME.service"))
+    Path("build").mkdir()
+    Path("build/myapp.service").touch()
+    write_program("systemctl", f"""#!/bin/sh
+[ "$1" = restart ] || exit 0
+cd '{Path.cwd()}'
 name=$SERF_SELF_NAME
-version=$(basename "${{1%.*}}")
+version=$(cat "$name.app/version")
 if grep -qs "server $name " haproxy.cfg; then echo "$name" >> undrained; fi
 if [ -e "$name.pid" ]; then kill "$(cat "$name.pid")"; rm "$name.pid"; fi
 sleep 0.5
@@ -72,7 +78,7 @@ def new_agent(name: str, folder: Path) -> PlainAgent:
     flags = [f"-retry-join={ADDRESS[seed]}" for seed in ("lb", "db01", "db02")]
     flags += ["-retry-interval=1s", f"-event-store={name}.events"]
     if name in WEBS:
-        flags += ["-tag=role=web", f"-event-handler=user:deploy=SERF_RPC_ADDR={ADDRESS[name]}:7373 ./deploy"]
+        flags += ["-tag=role=web", f"-config-file={folder}/signers.json"]
     return PlainAgent("serf", name, ADDRESS[name], folder, *flags)
 
 
@@ -146,6 +152,14 @@ def show(command: str) -> subprocess.CompletedProcess:
     return result
 
 
+def deploy(version: str, batch: str = "3") -> int:
+    """Runs the recipe's deploy, and returns its exit code."""
+    Path("build/version").write_text(version)
+    command = re.search(r"```bash deploy\n(.*?)\n```", (ROOT / "docs/recipes.md").read_text(), re.DOTALL)[1]
+    command = command.replace("-batch=1", f"-batch={batch}").replace("app v2", f"app {version}")
+    return show(command.replace("localhost", "${SERF_RPC_ADDR%:*}")).returncode
+
+
 def check_version(version: str) -> None:
     expected = {f"200 {name} {version}" for name in WEBS}
     wait_for(f"all servers answer with {version}", lambda: {text for _, text in answers[-RATE:]} == expected, 20)
@@ -154,7 +168,7 @@ def check_version(version: str) -> None:
 
 def fail_deploy(version: str) -> None:
     Path("web05.broken").touch()
-    check(show(f"{DEPLOY} -batch=3 deploy {version}").returncode == 1, "the deploy has not failed")
+    check(deploy(version) == 1, "the deploy has not failed")
     time.sleep(3)
     check(not {text for _, text in answers} & {f"200 {name} {version}" for name in WEBS[6:]}, "the deploy went on")
     Path("web05.broken").unlink()
@@ -162,15 +176,15 @@ def fail_deploy(version: str) -> None:
 
 def deploys() -> None:
     with step("A rolling deploy", 6):
-        check(show(f"{DEPLOY} -batch=3 deploy v2").returncode == 0, "the deploy has failed")
+        check(deploy("v2") == 0, "the deploy has failed")
         check_version("v2")
     with step("A node fails, and the deploy is repeated", 6):
         fail_deploy("v3")
-        check(show(f"{DEPLOY} -batch=3 deploy v3").returncode == 0, "the same command does not finish it")
+        check(deploy("v3") == 0, "the same command does not finish it")
         check_version("v3")
     with step("A node fails, and the deploy is rolled back", 6):
         fail_deploy("v4")
-        check(show("serf kept -rollback -batch=3 deploy").returncode == 0, "the rollback has failed")
+        check(show("serf rollback app").returncode == 0, "the rollback has failed")
         check_version("v3")
 
 
@@ -225,14 +239,16 @@ def deaths() -> None:
 
 def main(program: Path) -> int:
     os.environ["PATH"] += ":/usr/sbin"
-    if not shutil.which("haproxy"):
-        print("Skipped: haproxy is not installed.")
+    if not (shutil.which("haproxy") and shutil.which("curl")):
+        print("Skipped: haproxy or curl is not installed.")
         return 0
 
     folder = Path(tempfile.mkdtemp(prefix="serf-balancer-"))
     os.chdir(folder)
     os.symlink(program, "serf")
     os.environ["PATH"] = f"{folder}:{os.environ['PATH']}"
+    key = run("serf", "keygen", "-sign=me.key").strip()
+    Path("signers.json").write_text(json.dumps({"run_signers": [f"me:{key}"]}))
     stop = threading.Event()
     agents.update((name, new_agent(name, folder)) for name in NODES)
     watch = Daemon("watch", folder)
@@ -240,7 +256,8 @@ def main(program: Path) -> int:
     try:
         for name in NODES:
             start_agent(name)
-        check(show(f"serf wait -alive={len(NODES)} >/dev/null && {DEPLOY} deploy v1").returncode == 0, "v1 has failed")
+        check(shell(f"serf wait -alive={len(NODES)}").returncode == 0, "not all agents are alive")
+        check(deploy("v1", batch="100%") == 0, "v1 has failed")
         wait_for_all()
         threading.Thread(target=load, args=(stop,)).start()
         for part in deploys, restarts, wrong_key, deaths:
