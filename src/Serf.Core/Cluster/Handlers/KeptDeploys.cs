@@ -29,7 +29,8 @@ internal sealed class KeptDeploys(RunRecorder records)
 
         // A node that had the version already stays in service during its check.
         bool hasVersion = run.State == RecordState.Ok || !run.HasStarted;
-        return new(name, mark.Serial, hasVersion ? KeptVersion.ContentOf(deploy) : KeptVersion.Running);
+        ulong content = hasVersion ? KeptVersion.ContentOf(deploy) : KeptVersion.Running;
+        return new(name, mark.Serial, content) { Recorded = deploy };
     }
 
     /// <param name="name">What the table has for the deploy's name.</param>

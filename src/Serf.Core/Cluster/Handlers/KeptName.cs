@@ -30,6 +30,9 @@ internal sealed record KeptState(KeptName Asked, ulong Serial, ulong Content)
 {
     /// <summary>The content that the node's tag shows, unless it is running or failed.</summary>
     public ulong Shown { get; init; } = Content;
+
+    /// <summary>The deploy or the batch in the node's record, which outlives the agent; null for none.</summary>
+    public UserEvent? Recorded { get; init; }
 }
 
 /// <summary>A run for a kept name has ended.</summary>

@@ -256,6 +256,11 @@ internal sealed class KeptRuns
             return _deploys.StateOf(name);
         }
 
+        return StateOfHandlers(name) with { Recorded = _records.KeptRunOf(name.Name)?.Batch };
+    }
+
+    private KeptState StateOfHandlers(KeptName name)
+    {
         UserEvent plain = new(0, name.Name, null, coalesce: false);
         List<KeptVersion> versions =
         [

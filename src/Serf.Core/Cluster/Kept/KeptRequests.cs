@@ -54,21 +54,25 @@ internal sealed class KeptRequests(
     {
         _states = states;
         DueAt = now;
+
+        // A run that has restarted the agent may get its verdict before the handlers know the table.
+        foreach (KeptState state in states)
+        {
+            if (state.Recorded is { } recorded)
+            {
+                RememberLabel(recorded, now);
+            }
+        }
+
         if (end is null || table.Find(end.Event.Name) is not { } entry)
         {
             return;
         }
 
-        ulong content = KeptVersion.ContentOf(end.Event);
-        if (content != entry.Content && StateOf(entry)?.Content == content)
-        {
-            entry.Content = content;
-            entry.Label = KeptEntry.LabelOf(end.Event);
-            save(now);
-        }
+        RememberLabel(end.Event, now);
 
         // The run may belong to a request of an earlier agent, while this one still fetches.
-        if (end.Event.Keep is { Step: KeepStep.Record } mark
+        if (end.Event.Keep is { Step: KeepStep.Record } mark && !IsImitation(end.Event, entry)
             && RequestOf(entry) is { Claim: null } request && request.Serial == mark.Serial)
         {
             request.HasTurn = false;
@@ -133,6 +137,24 @@ internal sealed class KeptRequests(
             Invariant.Holds(request.Claim is null || request.RepeatAt == Instant.Never, "a request has one fetch");
             Invariant.Holds(request.Serial <= request.Entry.Serial, "the serial of a name never falls");
             Invariant.Holds(_requests.Find(one => one.Entry == request.Entry) == request, "a name has one request");
+        }
+    }
+
+    // Anybody can send a node what looks like its request for a deploy. The refusal says nothing about the real one.
+    private static bool IsImitation(UserEvent request, KeptEntry entry) =>
+        request.IsDeploy && (!request.IsOwn || entry.Find(KeptVersion.ContentOf(request)) is null);
+
+    private static bool IsInstalling(KeptState state) =>
+        state is { Content: KeptVersion.Running, Recorded.IsDeploy: true } && state.Serial <= state.Asked.Latest;
+
+    private void RememberLabel(UserEvent run, Instant now)
+    {
+        ulong content = KeptVersion.ContentOf(run);
+        if (table.Find(run.Name) is { } entry && content != entry.Content && StateOf(entry)?.Content == content)
+        {
+            entry.Content = content;
+            entry.Label = KeptEntry.LabelOf(run);
+            save(now);
         }
     }
 
@@ -202,6 +224,12 @@ internal sealed class KeptRequests(
         if (_requests.Find(one => one.HasTurn && one.RepeatAt > now) is { } running)
         {
             DueAt = running.RepeatAt;
+            return;
+        }
+
+        // The deploy of an earlier agent, or of a replaced request, has its turn until its verdict.
+        if (_states.Exists(IsInstalling))
+        {
             return;
         }
 
