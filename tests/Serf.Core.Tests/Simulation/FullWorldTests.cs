@@ -22,11 +22,14 @@ public sealed class FullWorldTests
         "deploy succeeded", "encode succeeded", "prefetch", "command with files: None", "stopped by anna",
         "refused: the signature was used before", "refused: expired", "the agent ended during the run",
         "kept: node caught up", "kept: handler skipped", "kept: record confirmed", "kept: rollout stopped",
+        "kept: rolled back", "kept: version forced", "kept: record replayed", "kept: record of another cluster",
+        "kept: record forged", "kept: batch forged", "kept: request forged", "rollback in calm: deploy",
+        "deploy: node caught up", "deploy: node skipped", "deploy: catch-up repeated", "deploy: second name caught up",
         "kept: serial ahead of the clock", "rollout: client died", "rollout: client outlives its agent",
         "rollout: stopped by another", "rollout: resumed with success", "rollout: too late to resume",
         "rollout: return after a Restart", "rollout: return after a Reboot", "rollout: run cut off",
         "rollout: check of a broken version", "rollout: goes on beside a failure",
-        .. from kind in (string[])["command", "event", "kept event"]
+        .. from kind in (string[])["command", "event", "kept event", "deploy"]
            from verdict in (string[])["succeeded", "failed", "succeeded in calm"]
            select $"rollout {verdict}: {kind}",
         .. from name in (string[])["notify", "configure", "release", "queue", "deploy", "run"]

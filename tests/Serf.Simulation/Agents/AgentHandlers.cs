@@ -25,6 +25,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
     private Instant _wakeAt = Instant.Never;
     private ulong _end;
     private int _directoryCount;
+    private int _syncCount;
 
     public AgentHandlers(SimAgent agent)
     {
@@ -48,6 +49,8 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
 
     /// <summary>A run is in progress, or has left its directory behind.</summary>
     public bool IsBusy => _scheduler.Count > 0 || _directoryCount != 0;
+
+    public bool IsSyncingDisks => _syncCount > 0;
 
     /// <summary>The thread has learned of the agent's signal.</summary>
     public bool IsDraining => _scheduler.LeavesStored;
@@ -137,7 +140,18 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
 
     void ICommandHost.RemoveDirectory(string path) => _directoryCount--;
 
-    void ICommandHost.SyncDisks(Action onSynced) => Post(onSynced);
+    void ICommandHost.SyncDisks(Action onSynced)
+    {
+        List<SimRun> written = Machine.Runs.FindAll(static run => run.HasSucceeded && run.Agent.Boot == run.Machine.Boot);
+        double secondsMax = World.Chaos.IsOn && World.Random.Below(3) == 0 ? 4 : 0.3;
+        _syncCount++;
+        Cluster.After(World.Random.Between(0, secondsMax), () => Post(() =>
+        {
+            _syncCount--;
+            written.ForEach(static run => run.IsSynced = true);
+            onSynced();
+        }));
+    }
 
     void IHandlerObserver.Report(LogLevel level, string text) => ((ILog)_agent.Host).Write(level, text);
 

@@ -89,6 +89,11 @@ internal abstract class AgentObserver
     {
     }
 
+    /// <summary><see cref="SimAgent.KeptTags"/> has changed.</summary>
+    public virtual void OnKeptTags(SimAgent agent)
+    {
+    }
+
     public virtual void OnFilesClaimed(SimAgent agent, FileClaim claim, string handler)
     {
     }

@@ -46,6 +46,7 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
         Events.FirstNeeded = () => _agent.Handlers.FirstNeeded;
         _agent.Host.Serf.KeepMembers(machine.StateFiles, Machine.MembersFile, WriteState, _agent.Now, machine.Place);
         _agent.Link.OpenRecords(new RecordDisk(machine), $"boot {machine.Slot}.{machine.Boot}", _agent.Host);
+        _agent.Host.Serf.Kept.Cluster = SimCluster.Id;
         _agent.Host.Serf.Kept.Open(machine.StateFiles, WriteState, this, _agent.Now);
         machine.RecordedCommands.FindAll(static run => !run.Invocation.IsCheck).ForEach(
             run => Add(run.Event.Id, RunResults.OfInterruptedCommand(run.Handler, _agent.WallTime)));
@@ -100,7 +101,12 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
         _ = Events.AddNotes(record.Written.ToArray());
     });
 
-    void IKeptHost.SetTags(Tags tags, Instant now) => _agent.KeptTags = tags;
+    void IKeptHost.SetTags(Tags tags, Instant now)
+    {
+        _agent.KeptTags = tags;
+        _agent.Note($"has the tags {string.Join(' ', tags.Entries.ToArray())}");
+        _agent.Machine.Cluster.Tell(observer => observer.OnKeptTags(_agent));
+    }
 
     private void WriteState(Func<string?> work, Action<string?, Instant> onCompleted) => RunSynced(() =>
     {

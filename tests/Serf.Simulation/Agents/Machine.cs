@@ -127,6 +127,9 @@ internal sealed class Machine
     /// <summary>Null while the node is down.</summary>
     public SimAgent? Agent { get; set; }
 
+    /// <summary>Null before the first start.</summary>
+    public SimAgent? LastAgent { get; private set; }
+
     public int LifeCount { get; private set; }
 
     /// <summary>The reboots and power failures so far.</summary>
@@ -166,7 +169,7 @@ internal sealed class Machine
         if (Agent is null)
         {
             LifeCount++;
-            SimAgent agent = Agent = new SimAgent(this, expectsPeers);
+            SimAgent agent = LastAgent = Agent = new SimAgent(this, expectsPeers);
             agent.Note($"starts, store={Store is not null} expects-peers={expectsPeers}");
             Cluster.World.Put(agent.Host);
             Cluster.Tell(observer => observer.OnAgentStarted(agent));

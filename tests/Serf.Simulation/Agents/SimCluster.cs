@@ -17,6 +17,9 @@ internal sealed class SimCluster(SimWorld world)
 {
     private Instant _joinsAt;
 
+    /// <summary>The ID that <c>serf init</c> has made.</summary>
+    public static ByteString Id { get; } = ByteString.FromText("simulated");
+
     public SimWorld World => world;
 
     public SimRandom Random => World.Random;

@@ -10,6 +10,8 @@ namespace Serf.Simulation.Agents;
 /// <summary>The thread on which a <see cref="SimAgent"/> reads and writes the files of events.</summary>
 internal sealed class SimFileHost(SimAgent agent) : IFileHost
 {
+    public const string Directory = "/";
+
     /// <summary>The agent dies in the middle of a step, so it takes no further one.</summary>
     public bool IsDying { get; private set; }
 
@@ -27,7 +29,7 @@ internal sealed class SimFileHost(SimAgent agent) : IFileHost
 
     public List<StoredFiles> List() => Disk.List(id => SimStore.TimeOf(Disk.WrittenAt[id]) + agent.Machine.Skew);
 
-    public string PathOf(ByteString id, string name) => "/" + name;
+    public string PathOf(ByteString id, string name) => Directory + name;
 
     public void Run(Func<Action<Instant>> work) => Thread.Post(() =>
     {

@@ -55,6 +55,9 @@ internal sealed class SimRun(SimAgent agent, Script script, HandlerInvocation in
 
     public bool HasSucceeded => HasExited && Failure is null;
 
+    /// <summary>It has succeeded, and a sync has followed. Until then a power failure may undo what it has written.</summary>
+    public bool IsSynced { get; set; }
+
     public bool IsAlive => Process is not null && Machine.Processes.IsThere(Process);
 
     public bool IsOf(ISentEvent sent) =>

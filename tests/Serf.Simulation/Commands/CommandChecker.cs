@@ -69,8 +69,8 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
                 ComplaintAboutStart(run) is { } complaint ? $"it starts the command {run.Event.Id} {complaint}" : null);
         }
 
-        // What a batch runs, and where, belongs to the checker of rollouts.
-        if (run.IsCommand && run.Event.Rollout == default)
+        // What a batch or a deploy runs, and where, belongs to their checkers.
+        if (run.IsCommand && !run.Event.IsDeploy && run.Event.Rollout == default)
         {
             run.Agent.Host.Require(
                 run.Script is not CommandRun ? $"the handler '{run.Handler}' receives a command" : null);
@@ -85,7 +85,7 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
     public override void OnOutcome(
         SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
     {
-        if (invocation.Event is UserEvent { Command: not null } command && command.Rollout == default)
+        if (invocation.Event is UserEvent { Command: not null, IsDeploy: false } command && command.Rollout == default)
         {
             cluster.See(command.Files is null
                 ? outcome.Failure?.Split(';')[0] ?? "success"
@@ -106,12 +106,15 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
 
         SimAgent agent = run.Agent;
         long age = agent.WallTime - signature.SignedAt;
+
+        // The record of a deploy is valid as long as its key is listed.
+        bool expires = run.Event.Keep is not { Step: KeepStep.Record };
         int runningCount = agent.Handlers.Processes.Running.Count(static one => one.IsCommand && !one.Invocation.IsCheck);
         (bool IsBroken, string Text)[] rules =
         [
             (!run.Machine.AllowsCommands, "without run_signers"),
-            (Math.Abs(age) > signature.ExpiresAt - signature.SignedAt, $"{age} ms after its signing"),
-            (age > (agent.Now - agent.StartedAt).TotalMilliseconds + 1, "although it is older than the agent"),
+            (expires && Math.Abs(age) > signature.ExpiresAt - signature.SignedAt, $"{age} ms after its signing"),
+            (expires && age > (agent.Now - agent.StartedAt).TotalMilliseconds + 1, "although it is older than the agent"),
             (_refused.Contains((agent, run.Event.Id)), "after it has refused it"),
             (agent.Handlers.IsDraining, "during its shutdown"),
             (runningCount >= CommandAdmission.CountMax, $"while {runningCount} commands run"),

@@ -14,6 +14,7 @@ using Serf.Simulation.Once;
 using Serf.Simulation.Reports;
 using Serf.Simulation.Rollouts;
 using Serf.Simulation.Verdicts;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Everything;
 
@@ -44,6 +45,19 @@ internal sealed class FullWorld(
         machine.Skew = (long)random.Between(-300, 300);
     }
 
+    private static List<KeptSubject> DrawKeptNames(SimRandom random)
+    {
+        KeptSubject site = new("site", isDeploy: false) { IsSigned = random.Below(2) == 0 };
+        KeptSubject app = new("app", isDeploy: true);
+        return random.Below(6) switch
+        {
+            0 or 1 => [site],
+            2 or 3 => [app],
+            4 => [site, app],
+            _ => [new("base", isDeploy: true), app],
+        };
+    }
+
     private void Play()
     {
         SimRandom random = new(seed);
@@ -57,7 +71,9 @@ internal sealed class FullWorld(
         };
         RolloutClients rolloutClients = new(cluster);
         RolloutWorkload rollouts = new(cluster, rolloutClients) { IsSigned = random.Below(2) == 0 };
-        KeptWorkload kept = new(cluster, rolloutClients) { IsSigned = random.Below(2) == 0 };
+        List<KeptSubject> subjects = DrawKeptNames(random);
+        List<KeptWorkload> kept =
+            subjects.ConvertAll(name => new KeptWorkload(cluster, rolloutClients, name) { Share = 1.0 / subjects.Count });
         List<Workload> workloads =
         [
             new EventWorkload(cluster),
@@ -66,7 +82,7 @@ internal sealed class FullWorld(
             new FileWorkload(cluster) { IsSigned = random.Below(2) == 0, HasJobs = random.Below(2) == 0 },
             new CommandWorkload(cluster) { SkewMax = random.Swarm(1000, 10_000), OutputSizeMax = 20_000 },
             rollouts,
-            kept,
+            .. kept,
         ];
         WaitingClients clients = new(cluster);
         RecoveryChecker recovery = new(cluster);
@@ -77,6 +93,10 @@ internal sealed class FullWorld(
             Machine machine = cluster.Add();
             Configure(machine, keepsNames);
             workloads.ForEach(workload => workload.Equip(machine));
+            if (random.Below(6) > 0)
+            {
+                machine.Tags = Tags.From([.. machine.Tags.Entries, KeptRelease.Tag]);
+            }
         }
 
         if (hasWrongClocks)
@@ -90,7 +110,10 @@ internal sealed class FullWorld(
             LinkFaults.MixSpeeds(cluster);
         }
 
-        cluster.Run(3);
+        // Few rollouts succeed under faults, so one of each name begins before them.
+        cluster.Run(1);
+        kept.ForEach(workload => workload.Send(cluster.AnyAgent()!));
+        cluster.Run(2);
 
         cluster.World.Chaos.Resume();
         workloads.ForEach(workload => workload.Begin(pace: random.Between(0.2, 0.8)));
@@ -128,8 +151,8 @@ internal sealed class FullWorld(
         AwaitRest();
         workloads.ForEach(static workload => Scenarios.Require(workload.Examine()));
 
-        // Faults stop most rollouts early, so two more compete without them. Only commands have checks.
-        Action<SimAgent>[] kinds = [rollouts.SendCommand, rollouts.SendEvent, kept.Send];
+        // Faults stop most rollouts early, so two more compete without them. Events have no checks.
+        Action<SimAgent>[] kinds = [rollouts.SendCommand, rollouts.SendEvent, .. kept.Select(SenderOf)];
         Action<SimAgent> contested = random.Below(3) == 0 ? rollouts.SendCommand : kinds[random.Below(kinds.Length)];
         contested(cluster.AnyAgent()!);
         cluster.Run(random.Between(0, 2));
@@ -139,9 +162,6 @@ internal sealed class FullWorld(
         }
 
         AwaitRollouts();
-
-        // An agent refuses a command that was signed before its start, by clocks that differ a little.
-        cluster.Run(1);
         rolloutClients.IsCalm = true;
         foreach (Action<SimAgent> send in kinds)
         {
@@ -149,14 +169,37 @@ internal sealed class FullWorld(
             AwaitRollouts();
         }
 
+        if (random.Below(3) == 0)
+        {
+            kept[^1].FailAndRollBack(AwaitRollouts);
+        }
+
+        if (subjects.Exists(static name => name.IsDeploy)
+            && cluster.Machines.Find(static machine => machine.LifeCount == 0) is { } spare)
+        {
+            cluster.Start(spare);
+            AwaitRollouts();
+        }
+
         excuses.Add(cluster.World.Report.Excuses);
         Trace = cluster.World.Trace;
 
-        void AwaitRollouts() =>
-            cluster.RunUntil(() => rollouts.Unfinished() ?? kept.Unfinished(), seconds: 240, step: 0.5);
+        static Action<SimAgent> SenderOf(KeptWorkload workload) => workload.Send;
 
-        void AwaitRest() => recovery.Await(
-            () => cluster.Unsettled() ?? clients.Unfinished()
-                ?? workloads.Select(static workload => workload.Unfinished()).OfType<string>().FirstOrDefault());
+        void AwaitRollouts()
+        {
+            cluster.RunUntil(() => FirstUnfinished([rollouts, .. kept]), seconds: 240, step: 0.5);
+
+            // An agent refuses a command that was signed before its start, by clocks that differ a little.
+            cluster.RunUntil(() => cluster.Agents.Any(IsNew) ? "an agent has just started" : null);
+        }
+
+        static bool IsNew(SimAgent agent) => agent.Now - agent.StartedAt < TimeSpan.FromSeconds(1);
+
+        static string? FirstUnfinished(List<Workload> some) =>
+            some.Select(static workload => workload.Unfinished()).OfType<string>().FirstOrDefault();
+
+        void AwaitRest() =>
+            recovery.Await(() => cluster.Unsettled() ?? clients.Unfinished() ?? FirstUnfinished(workloads));
     }
 }

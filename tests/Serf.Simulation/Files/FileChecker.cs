@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Reports;
@@ -86,11 +87,16 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
             machine.Files.Size > machine.FileStoreSize + 4096 ? $"it stores {machine.Files.Size} bytes" : null);
     }
 
-    // A node fetches the files of a kept version before it asks its handlers to run it.
-    private static bool IsKeptFor(SimAgent agent, ByteString id) => agent.Host.Serf.Kept.Table.Records().Any(record =>
-        record.Files?.Id == id
-        && record.Target?.Selects(agent.Host.Serf.Name, agent.Machine.Tags) != false
-        && agent.Machine.HandlersOf(record.Name.ToString()).Count > 0);
+    // A node fetches the files of a kept version before it runs that. A lasting one may also be a holder.
+    private static bool IsKeptFor(SimAgent agent, ByteString id)
+    {
+        Machine machine = agent.Machine;
+        return agent.Host.Serf.Kept.Table.Entries.SelectMany(static entry => entry.Versions).Any(
+            record => record.Files?.Id == id && (machine.Lifetime != NodeLifetime.Ephemeral || MayRun(record)));
+
+        bool MayRun(UserEvent record) => record.Target?.Selects(agent.Host.Serf.Name, machine.Tags) != false
+            && (record.IsDeploy || machine.HandlersOf(record.Name.ToString()).Count > 0);
+    }
 
     public override void OnRunStarted(SimRun run)
     {

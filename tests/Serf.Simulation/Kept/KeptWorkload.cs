@@ -1,48 +1,50 @@
 using System;
 using System.Collections.Generic;
+using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Handlers.Records;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
 using Serf.Simulation.Rollouts;
-using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Kept;
 
 /// <summary>
-/// Clients roll out versions as <c>serf event -keep</c> does, repeat old ones, and die at any step. Machines
-/// get the handler late, and somebody sends old records again.
+/// Users roll out versions of one deploy or kept event, repeat or force old ones, and roll back. Machines get the
+/// handler late, and a <see cref="KeptForger"/> interferes.
 /// </summary>
 internal sealed class KeptWorkload : Workload
 {
-    private static readonly ByteString _name = ByteString.FromText(KeptRelease.Name);
-    private static readonly TimeSpan _recordTime = TimeSpan.FromSeconds(30);
-
+    private readonly KeptSubject _subject;
     private readonly KeptChecker _checker;
-    private readonly RolloutClients _clients;
+    private readonly KeptForger _forger;
+    private readonly RolloutClients _rollouts;
+    private readonly List<KeptClient> _clients = [];
 
-    // The clients that are before or after their batches.
-    private int _openCount;
-
-    public KeptWorkload(SimCluster cluster, RolloutClients clients)
+    public KeptWorkload(SimCluster cluster, RolloutClients rollouts, KeptSubject subject)
         : base(cluster)
     {
-        (_checker, _clients) = (new KeptChecker(cluster), clients);
-        cluster.Observers.Add(_checker);
+        KeptRunChecker runs = new(cluster, subject);
+        (_subject, _rollouts) = (subject, rollouts);
+        _checker = new KeptChecker(cluster, subject, runs);
+        _forger = new KeptForger(cluster, subject);
+        cluster.Observers.Add(runs);
     }
 
-    public bool IsSigned { get; init; }
+    /// <summary>Its part of the rollouts of all kept names.</summary>
+    public double Share { get; init; } = 1;
+
+    private string Name => _subject.Name.ToString();
 
     public override void Equip(Machine machine)
     {
-        machine.Tags = Random.Below(6) == 0 ? machine.Tags : Tags.From([.. machine.Tags.Entries, KeptRelease.Tag]);
-        machine.SignedNames.AddRange(IsSigned ? [KeptRelease.Name] : []);
-        for (int count = (Random.Below(6) + 3) / 4; count > 0; count--)
+        machine.SignedNames.AddRange(_subject is { IsSigned: true, IsDeploy: false } ? [Name] : []);
+
+        // A handler for the name of a deploy must never run.
+        for (int count = _subject.IsDeploy ? Random.Below(2) : (Random.Below(6) + 3) / 4; count > 0; count--)
         {
             AddHandler(machine);
         }
@@ -50,11 +52,13 @@ internal sealed class KeptWorkload : Workload
 
     public override void Begin(double pace = 1)
     {
-        Cluster.Repeat(pace * 0.4, Send);
-        Cluster.Repeat(0.05, Replay);
+        Cluster.Repeat(pace * Share * 0.3, Send);
+        Cluster.Repeat(pace * Share * 0.1, RollBack);
+        Cluster.Repeat(_subject.IsDeploy ? pace * Share * 0.05 : 0, Repair);
+        Cluster.Repeat(0.15, _forger.Send);
         Cluster.Repeat(0.05, agent =>
         {
-            if (agent.Machine.HandlersOf(KeptRelease.Name).Count == 0)
+            if (_subject.InstallersOn(agent.Machine).Count == 0)
             {
                 Cluster.See("kept: handler added");
                 AddHandler(agent.Machine);
@@ -68,158 +72,177 @@ internal sealed class KeptWorkload : Workload
     {
     }
 
-    public void Send(SimAgent agent)
+    public void Send(SimAgent agent) => Start(agent, details =>
     {
-        if (!_clients.MayBegin(agent, KeptRelease.Name) || !Cluster.Present.Any(
-            static one => KeptRelease.Selects(one.Tags) && one.HandlersOf(KeptRelease.Name).Count > 0))
+        List<KeptRelease> earlier = _subject.Releases;
+        if (earlier.Count == 0 || Random.Below(3) > 0)
+        {
+            return NewVersion(details);
+        }
+
+        KeptRelease again = earlier[Random.Below(earlier.Count)];
+        return new Plan(again.Version, again.Files, details with { IsForced = Random.Below(3) == 0 });
+    });
+
+    /// <summary>In calm: a rollout fails, a rollback restores the kept version, and a second one does nothing.</summary>
+    /// <param name="finish">Runs the world until no rollout is in progress, and all nodes have caught up.</param>
+    public void FailAndRollBack(Action finish)
+    {
+        Machine entry = Cluster.AnyAgent()!.Machine;
+        if (_subject.Find(_subject.SerialOn(entry)) is not { } kept)
         {
             return;
         }
 
-        List<RecordAnswer> answers = [];
-        AgentConnection connection = Connect(agent);
-        connection.Read(RecordProbe.For(_name), wait: null, Take, _ => connection.Call((node, reply) =>
+        _rollouts.IsCalm = false;
+        Start(entry.Agent!, details => NewVersion(details) with { IsBroken = true });
+        finish();
+        _rollouts.IsCalm = true;
+        KeptRelease? target = _subject.UndoTargetOn(entry.Agent!);
+        Scenarios.Require(target == kept ? null : $"after a failure, a rollback leads to '{target}', and not to {kept}");
+        RollBack(entry.Agent!);
+        finish();
+        Cluster.See($"rollback in calm: {kept.Rollout.Kind}");
+        foreach (SimAgent agent in Cluster.Agents)
         {
-            KeptEntry? entry = node.Kept.Table.Find(_name);
-            ulong ofAgent = Math.Max(entry?.Serial ?? 0, entry?.BegunSerial ?? 0);
-            reply(() => Upload(connection, KeptSerial.Next(ofAgent, answers, agent.WallTime, Random.Seed())));
-        }));
-
-        void Take(string node, EventReport report) =>
-            answers.AddRange(RecordAnswer.In(report.Results) is { } answer ? [answer] : []);
+            string tag = _subject.TagOf(agent);
+            Scenarios.Require(
+                MayRunOn(agent.Machine) && tag != kept.Label ? $"{agent} shows '{tag}' after a rollback to {kept}" : null);
+            Scenarios.Require(
+                _subject.UndoTargetOn(agent) is { } next ? $"a second rollback through {agent} installs {next}" : null);
+        }
     }
 
-    public override string? Unfinished() => _openCount > 0
+    public override string? Unfinished() => _clients.Exists(static client => client.IsBusy)
         ? "a kept rollout is in progress"
-        : _clients.Unfinished() ?? Cluster.Unsettled() ?? _checker.Unfinished(counts: false);
+        : _rollouts.Unfinished() ?? Cluster.Unsettled() ?? _checker.Unfinished(counts: false);
 
     public override string? Examine() => _checker.Unfinished(counts: true);
 
     public override void OnRunStarted(SimRun run)
     {
-        if (run.Event.Keep is { Step: KeepStep.Record })
+        if (run.Event.Name != _subject.Name || !KeptRunChecker.IsCatchUp(run))
         {
-            run.Duration = Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(200));
-            run.Failure = Cluster.World.Chaos.IsOn && Random.Below(10) == 0 ? SimRun.ExitFailure : null;
-        }
-    }
-
-    private static void AddHandler(Machine machine) =>
-        machine.Handlers.Add($"user:{KeptRelease.Name}=release{machine.HandlersOf(KeptRelease.Name).Count}");
-
-    // The sender needs no key for that.
-    private void Replay(SimAgent agent)
-    {
-        if (Random.Shuffled([.. _checker.Releases.Where(static one => one.HasSucceeded)]).FirstOrDefault() is { } old
-            && Cluster.AnyAgent() is { } victim)
-        {
-            Cluster.See("kept: record replayed");
-            ByteString name = old.RecordName(agent.WallTime);
-            agent.Send(old.TargetOf(victim.Host.Name).AddTo(name), old.Payload, false, (_, _) => { });
-        }
-    }
-
-    private SentFiles? DrawFiles() => Random.Below(2) == 0 ? new SentFiles(Random, 1 + Random.Below(9000)) : null;
-
-    private AgentConnection Connect(SimAgent agent)
-    {
-        _openCount++;
-        return new AgentConnection(agent, () => _openCount--);
-    }
-
-    private void Upload(AgentConnection connection, ulong serial)
-    {
-        // The checker knows a release by its serial.
-        List<KeptRelease> earlier = _checker.Releases;
-        if (earlier.Exists(one => one.Serial == serial))
-        {
-            _openCount--;
             return;
         }
 
-        SimAgent agent = connection.Agent;
-        KeptRelease? again = earlier.Count > 0 && Random.Below(3) == 0 ? earlier[Random.Below(earlier.Count)] : null;
-        KeptRelease release = new(
-            again?.Version ?? earlier.Count, again is null ? DrawFiles() : again.Files, serial, IsSigned, agent.Machine);
-        earlier.Add(release);
-        agent.Note($"rolls out {release}");
-        Cluster.See("kept: serial ahead of the clock", serial > (ulong)agent.WallTime);
-        if (release.Files is not { } files)
+        // The first try of a node often fails, also after the faults. The node is behind then, which invites a forgery.
+        bool isFirst = !run.Machine.Runs.Exists(other => other.Event.Name == _subject.Name);
+        bool mayFail = Cluster.World.Chaos.IsOn || isFirst;
+        run.Duration = TimeSpan.FromSeconds(Random.Between(0, Random.Below(4) == 0 ? 3 : 0.2));
+        run.Failure = mayFail && Random.Below(4) == 0 ? SimRun.ExitFailure : null;
+        if (!run.Invocation.IsCheck && run.Event.Health is { AwaitsReturn: true } health)
         {
-            SendBatches(agent, release, error: null);
-            return;
+            _rollouts.Programs.PlanRestart(run, reboots: health.Return == NodeReturn.Reboot);
         }
 
-        connection.Call((_, reply) =>
-            files.Upload(agent, isForCommand: false, error => reply(() => SendBatches(agent, release, error))));
+        if (mayFail)
+        {
+            Cluster.After(Random.Between(0, 2 * run.Duration.TotalSeconds), () => _forger.Send(run.Agent));
+        }
     }
 
-    /// <param name="error">Null, or why the upload has failed.</param>
-    private void SendBatches(SimAgent agent, KeptRelease release, string? error)
+    private bool MayRunOn(Machine machine) =>
+        KeptRelease.Selects(machine.Tags) && _subject.InstallersOn(machine).Count > 0;
+
+    private void AddHandler(Machine machine) =>
+        machine.Handlers.Add($"user:{Name}={Name}{machine.HandlersOf(Name).Count}");
+
+    private Plan NewVersion(KeptDetails details) => new(
+        _subject.Releases.Count, Random.Below(2) == 0 ? new SentFiles(Random, 1 + Random.Below(9000)) : null, details);
+
+    private void RollBack(SimAgent agent) => Start(agent, details =>
     {
-        _openCount--;
-        if (error is not null)
+        if (_subject.UndoTargetOn(agent) is not { } target)
         {
-            RequireFault(release, error);
+            return null;
+        }
+
+        Cluster.See("kept: rolled back");
+        return new Plan(target.Version, target.Files, details with { IsRollback = true }) { Remembered = target };
+    });
+
+    // As with -force -node.
+    private void Repair(SimAgent agent) => Start(agent, details =>
+    {
+        if (_subject.Find(_subject.SerialOn(agent.Machine)) is not { } kept
+            || Cluster.AnyAgent() is not { Machine.ChangesName: false } node)
+        {
+            return null;
+        }
+
+        return new Plan(kept.Version, kept.Files, details with { IsForced = true })
+        {
+            Remembered = kept,
+            Nodes = [node.Host.Name],
+        };
+    });
+
+    /// <param name="choose">Gets the details that each version has; returns null to send nothing.</param>
+    private void Start(SimAgent agent, Func<KeptDetails, Plan?> choose)
+    {
+        if (!_rollouts.MayBegin(agent, Name) || !Cluster.Present.Any(MayRunOn))
+        {
             return;
         }
 
-        RolloutOptions options = new(_name, release.BatchTarget, release.Payload, BatchSize: default)
+        _clients.Add(new KeptClient(_subject, _checker, _rollouts, Cluster));
+        _clients[^1].Begin(agent, (serial, first) =>
+        {
+            KeptDetails details = new() { Cluster = SimCluster.Id, Time = agent.WallTime, FirstSerial = first };
+            return choose(details) is { } plan ? ReleaseOf(plan, serial, agent.Machine) : null;
+        });
+    }
+
+    private KeptRelease ReleaseOf(Plan plan, ulong serial, Machine sender)
+    {
+        string label = KeptRelease.LabelOf(plan.Version);
+        EventTarget target = EventTarget.Of(plan.Nodes, [KeptRelease.Tag]).With(new KeepMark(KeepStep.Batch, serial));
+        if (plan.Files is not null)
+        {
+            target = target.With(new EventFiles(plan.Files.Id));
+        }
+
+        if (_subject.IsDeploy)
+        {
+            target = target.With(new RemoteCommand(3600));
+        }
+
+        byte[] payload = ByteString.FromText(_subject.IsDeploy ? $"install {Name} {label}" : label).Span.ToArray();
+        RolloutOptions options = _rollouts.DrawFlags(new(_subject.Name, target, payload, BatchSize: default)
         {
             Expectation = Expectation.All with { IsOfLiving = true },
             KeptExpectation = Random.Below(2) == 0 ? Expectation.All : null,
-        };
-        SentRollout rollout = _clients.Draw(options, IsSigned);
-        _clients.Begin(agent, rollout, rollout.Options, client =>
-        {
-            if (client.Failure is not null)
-            {
-                Cluster.See("kept: rollout stopped");
-            }
-            else if (!_clients.IsCalm && Random.Below(12) == 0)
-            {
-                Cluster.See("kept: client died before the record");
-            }
-            else
-            {
-                SendRecord(client.Agent, release, client.Planner!.Outcome);
-            }
         });
-    }
-
-    private void SendRecord(SimAgent agent, KeptRelease release, EventOutcome batches)
-    {
-        EventTarget target = release.TargetOf(default);
-        Dictionary<string, EventReport> reports = [];
-        AgentConnection connection = Connect(agent);
-        release.HasSucceeded = true;
-        connection.Send(target, target.AddTo(release.RecordName(agent.WallTime)), release.Payload, (id, refusal) =>
+        if (plan.Remembered?.Rollout.Options is { } old)
         {
-            if (refusal is null)
-            {
-                connection.Read(id, _recordTime, (node, report) => reports[node] = report, Conclude);
-            }
-            else
-            {
-                Conclude(refusal);
-            }
-        });
-
-        bool HasConfirmed(string node) => reports.GetValueOrDefault(node) is { IsSuccess: true };
-
-        void Conclude(string? refusal)
-        {
-            _openCount--;
-            release.Confirmed.AddRange(Cluster.Machines.Where(machine => HasConfirmed(machine.Name)));
-            Cluster.See("kept: record confirmed", release.Confirmed.Count > 0);
-            KeptChecker.CheckConfirmed(release);
-            if (batches.Nodes(static one => one == NodeOutcome.Succeeded).Find(node => !HasConfirmed(node)) is { } node)
-            {
-                RequireFault(release, refusal ?? $"{node} has not confirmed the record");
-            }
+            options = options with { BatchSize = old.BatchSize, Pause = old.Pause, Health = old.Health };
         }
+
+        KeptDetails details = plan.Details with
+        {
+            Batch = options.BatchSize.Number.ToString(CultureInfo.InvariantCulture),
+            Pause = options.Pause,
+            Health = options.Health,
+            Label = _subject.IsDeploy ? label : "",
+        };
+        options = options with { Target = target.With(details) };
+        SentRollout rollout = plan.IsBroken
+            ? new(options) { IsSigned = _subject.IsSigned, FailingRuns = 1 }
+            : _rollouts.DrawPrograms(options, _subject.IsSigned);
+        return new KeptRelease(plan.Version, plan.Files, rollout, sender);
     }
 
-    private void RequireFault(KeptRelease release, string failure) =>
-        Scenarios.Require(_clients.IsCalm ? $"{release} fails without any fault: {failure}" : null);
+    /// <summary>What a user asks for.</summary>
+    private sealed record Plan(int Version, SentFiles? Files, KeptDetails Details)
+    {
+        /// <summary>The release whose batch, pause and check apply; null for new ones.</summary>
+        public KeptRelease? Remembered { get; init; }
+
+        /// <summary>Empty for all that the filter selects.</summary>
+        public List<ByteString> Nodes { get; init; } = [];
+
+        /// <summary>Each run fails.</summary>
+        public bool IsBroken { get; init; }
+    }
 }

@@ -4,6 +4,7 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
@@ -28,7 +29,6 @@ namespace Serf.Simulation.Rollouts;
 internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
 {
     private readonly List<RolloutPart> _parts = [];
-    private readonly Dictionary<Machine, SimAgent> _lastAgents = [];
 
     private ExcuseTally Excuses => cluster.World.Report.Excuses;
 
@@ -41,8 +41,6 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
 
     /// <returns>Null unless the process is for a batch.</returns>
     public RolloutPart? PartOf(SimRun run) => _parts.Find(part => part.Number == run.Event.Rollout.Hash);
-
-    public override void OnAgentStarted(SimAgent agent) => _lastAgents[agent.Machine] = agent;
 
     public override void OnRunStarted(SimRun run)
     {
@@ -127,7 +125,7 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
     private static bool Counts(Machine machine, RolloutPart part)
     {
         RolloutOptions options = part.Rollout.Options;
-        if (!options.Target.IsEverybody && !options.Target.Selects(default, machine.Tags))
+        if (!options.Target.IsEverybody && !options.Target.Selects(ByteString.FromText(machine.Name), machine.Tags))
         {
             return false;
         }
@@ -164,15 +162,19 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
     private bool HasServed(List<SimRun> runs, SentRollout rollout)
     {
         List<SimRun> own = runs.FindAll(run => PartOf(run)?.Rollout == rollout);
-        if (own.Count == 0 && rollout.Options.Keeps)
+        if (own.Count == 0 && rollout.Options.Target.Details is { IsForced: false })
         {
-            return runs.Exists(run => run.HasSucceeded && rollout.IsVersionOf(run));
+            // The check of a deploy runs all the same.
+            bool isChecked = rollout.Options.Health is not { Check.Length: > 0 } || (runs is [{ } any, ..]
+                && any.Machine.Runs.Exists(run => run.HasSucceeded && PartOf(run)?.Rollout == rollout));
+            return isChecked && runs.Exists(
+                run => rollout.IsVersionOf(run) && IsInService(run, run.IsCommand ? run.Event.Health : null));
         }
 
         return own.Exists(run => IsInService(run, rollout.Options.Health));
     }
 
-    private bool IsInService(SimRun run, HealthWait? health)
+    public static bool IsInService(SimRun run, HealthWait? health)
     {
         if (health is null)
         {
@@ -186,7 +188,7 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
 
         if (health.Check.Length == 0)
         {
-            return HasReturned(_lastAgents[run.Machine], run, health.Return);
+            return HasReturned(run.Machine.LastAgent!, run, health.Return);
         }
 
         return run.Machine.Runs.Exists(check => check is { Invocation.IsCheck: true, HasSucceeded: true }

@@ -11,18 +11,19 @@ internal sealed class RolloutClients
 {
     private readonly SimCluster _cluster;
     private readonly RolloutChecker _checker;
-    private readonly RolloutPrograms _programs;
     private readonly List<RolloutPart> _open = [];
 
     public RolloutClients(SimCluster cluster)
     {
         (_cluster, _checker) = (cluster, new RolloutChecker(cluster));
-        _programs = new RolloutPrograms(cluster, _checker);
-        cluster.Observers.AddRange([_checker, _programs]);
+        Programs = new RolloutPrograms(cluster, _checker);
+        cluster.Observers.AddRange([_checker, Programs]);
     }
 
     /// <summary>The faults are over, and only one rollout runs at a time. It must succeed.</summary>
     public bool IsCalm { get; set; }
+
+    public RolloutPrograms Programs { get; }
 
     private SimRandom Random => _cluster.Random;
 
@@ -31,13 +32,12 @@ internal sealed class RolloutClients
         _open.FindAll(part => part.Rollout.Options.Name.ToString() == name).Count < 2
         && (agent.Host.Serf.Swim.AliveCount > 1 || agent.Machine.IsFounder);
 
-    /// <summary>Draws the flags of a rollout, and how its version behaves.</summary>
-    public SentRollout Draw(RolloutOptions options, bool isSigned)
+    public RolloutOptions DrawFlags(RolloutOptions options)
     {
         NodeReturn awaited = Random.Below(IsCalm ? 10 : 5) == 0 ? (NodeReturn)(1 + Random.Below(2)) : NodeReturn.None;
         string check = options.IsCommand && Random.Below(4) > 0 ? "check" : "";
         TimeSpan timeout = TimeSpan.FromSeconds(IsCalm ? 60 : 3 + Random.Below(8));
-        options = options with
+        return options with
         {
             BatchSize = new(1 + Random.Below(IsCalm ? 4 : 2)),
             FailureCountMax = Random.Below(3) == 0 ? new(1 + Random.Below(2)) : null,
@@ -45,13 +45,15 @@ internal sealed class RolloutClients
             BatchTimeout = timeout,
             Health = awaited != NodeReturn.None || check.Length > 0 ? new(check, awaited, timeout) : null,
         };
-        return new SentRollout(options)
-        {
-            IsSigned = isSigned,
-            FailingRuns = IsCalm ? 0 : Random.Below(2) * 0.2,
-            BrokenSlots = !IsCalm && Random.Below(3) == 0 ? _cluster.AnySlots() : [],
-        };
     }
+
+    /// <summary>Draws how the version of a rollout behaves.</summary>
+    public SentRollout DrawPrograms(RolloutOptions options, bool isSigned) => new(options)
+    {
+        IsSigned = isSigned,
+        FailingRuns = IsCalm ? 0 : Random.Below(2) * 0.2,
+        BrokenSlots = !IsCalm && Random.Below(3) == 0 ? _cluster.AnySlots() : [],
+    };
 
     /// <param name="options">Those of the rollout, with the place from which it resumes.</param>
     public void Begin(SimAgent agent, SentRollout rollout, RolloutOptions options, Action<RolloutClient> ended)
@@ -77,7 +79,7 @@ internal sealed class RolloutClients
             return $"{_open[0]} has not ended";
         }
 
-        return _programs.IsRestartPending ? "a restart is pending" : null;
+        return Programs.IsRestartPending ? "a restart is pending" : null;
     }
 
     private void Examine(RolloutPart part, RolloutClient client)

@@ -45,7 +45,7 @@ internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker
     }
 
     // A stopping agent waits for a command, unless the service manager ends that too.
-    private void PlanRestart(SimRun run, bool reboots)
+    public void PlanRestart(SimRun run, bool reboots)
     {
         if (!run.IsCommand)
         {
@@ -70,8 +70,15 @@ internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker
         {
             _pendingCount--;
 
-            // Of two handlers, the one that ends last restarts the agent.
-            bool isLast = run.IsCommand || !run.Agent.Handlers.IsPending(run.Event);
+            // Of two handlers, the one that ends last restarts the agent. A single one does not wait for the sync.
+            bool isSyncing = run is { IsCommand: false, HasSucceeded: true, Agent.Handlers.IsSyncingDisks: true };
+            if (isSyncing && run.Agent.IsAvailable && run.Machine.HandlersOf(run.Event.Name.ToString()).Count > 1)
+            {
+                RestartSoon(run, reboots);
+                return;
+            }
+
+            bool isLast = run.IsCommand || isSyncing || !run.Agent.Handlers.IsPending(run.Event);
             if (run.Agent.IsAvailable && isLast)
             {
                 run.Agent.Terminate(leaves: true, () => Start(run.Machine, reboots));

@@ -63,7 +63,8 @@ internal sealed class RolloutWorkload(SimCluster cluster, RolloutClients clients
         if (clients.MayBegin(agent, name.ToString()))
         {
             byte[] payload = ByteString.FromText($"install v{++_versionCount}").Span.ToArray();
-            SentRollout rollout = clients.Draw(new(name, target, payload, BatchSize: default), IsSigned);
+            RolloutOptions options = clients.DrawFlags(new(name, target, payload, BatchSize: default));
+            SentRollout rollout = clients.DrawPrograms(options, IsSigned);
             clients.Begin(agent, rollout, rollout.Options, client => MayResume(rollout, client));
         }
     }

@@ -23,6 +23,7 @@ internal sealed class SentRollout(RolloutOptions options)
 
     public string Kind => options switch
     {
+        { Target.IsDeploy: true } => "deploy",
         { IsCommand: true } => "command",
         { Keeps: true } => "kept event",
         _ => "event",
@@ -32,7 +33,7 @@ internal sealed class SentRollout(RolloutOptions options)
 
     /// <summary>Whether the process changes the version that this rollout is about.</summary>
     public bool Concerns(SimRun run) => run.Event.Name == options.Name && !run.Invocation.IsCheck
-        && run.IsCommand == options.IsCommand && (!run.IsCommand || run.Event.Rollout != default);
+        && run.IsCommand == options.IsCommand && (!run.IsCommand || options.Keeps || run.Event.Rollout != default);
 
     public ByteString WireNameOf(EventTarget target, byte[] payload, long wallTime)
     {

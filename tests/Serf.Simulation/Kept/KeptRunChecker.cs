@@ -1,0 +1,268 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Files;
+using Serf.Simulation.Rollouts;
+
+namespace Serf.Simulation.Kept;
+
+/// <summary>
+/// Judges each process, success and tag of a kept name (<c>docs/protocol/kept.md#runs</c>), by the simulator's own
+/// record of the runs.
+/// </summary>
+internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : AgentObserver
+{
+    private static readonly TimeSpan _retryDelayMin = TimeSpan.FromSeconds(10);
+
+    // The threads of an agent know of each other's work after this time.
+    private static readonly TimeSpan _threadDelayMax = TimeSpan.FromSeconds(1);
+
+    // For each agent: the serial that all other agents have had on their disks since its start.
+    private readonly Dictionary<SimAgent, ulong> _floors = [];
+
+    // The last batch of a deploy that a machine has skipped since its last run. Its check runs all the same.
+    private readonly Dictionary<Machine, (UserEvent Batch, SimAgent Agent)> _skipped = [];
+    private readonly Dictionary<SimAgent, string> _tags = [];
+
+    public static bool IsCatchUp(SimRun run) => run.Event.Keep is { Step: KeepStep.Record };
+
+    public KeptRelease ReleaseOf(SimRun run) => subject.Find(run.Event.Keep!.Serial)!;
+
+    /// <summary>The run has succeeded for good, and the node has returned and passed its check.</summary>
+    public static bool HasInstalled(SimRun run)
+    {
+        // The restart that a rollout expects may cut off the run, and with it the sync.
+        if (run.Event.Health is { AwaitsReturn: true })
+        {
+            return RolloutChecker.IsInService(run, run.Event.Health);
+        }
+
+        return run.IsSynced && RolloutChecker.IsInService(run, run.Event.Health);
+    }
+
+    /// <summary>The machine has skipped a batch since this run, which was its last.</summary>
+    public bool HasSkippedSince(SimRun last) => _skipped.ContainsKey(last.Machine);
+
+    /// <returns>The agent that has seen the last run and each later check succeed; null for none.</returns>
+    public SimAgent? WitnessOf(SimRun last, Instant until)
+    {
+        if (!HasInstalled(last))
+        {
+            return null;
+        }
+
+        (UserEvent batch, SimAgent agent) = _skipped.GetValueOrDefault(last.Machine, (last.Event, last.Agent));
+        if (batch.Health is not { Check.Length: > 0 })
+        {
+            return agent;
+        }
+
+        return last.Machine.Runs.Find(run => run is { Invocation.IsCheck: true, HasSucceeded: true }
+            && run.Event.Id == batch.Id && run.SeenAt <= until)?.Agent;
+    }
+
+    public override void OnAgentStarted(SimAgent agent)
+    {
+        List<SimAgent> others = [.. cluster.Agents.Where(one => one != agent)];
+        others.ForEach(other => _floors[other] = Math.Min(_floors[other], subject.SerialOn(agent.Machine)));
+        _floors[agent] = others.Count == 0 ? 0 : others.Min(other => subject.SerialOn(other.Machine));
+    }
+
+    public override void OnRunStarted(SimRun run)
+    {
+        if (run.Event.Name != subject.Name)
+        {
+            return;
+        }
+
+        run.Agent.Host.Require(ExamineOrigin(run));
+        if (!run.Invocation.IsCheck)
+        {
+            KeptRelease release = ReleaseOf(run);
+            cluster.See(subject.IsDeploy ? "deploy: node caught up" : "kept: node caught up", IsCatchUp(run));
+            string? complaint = ExamineStart(run, release) ?? ExamineFiles(run, release) ?? ExamineSequel(run, release);
+            run.Agent.Host.Require(complaint is null ? null : $"it runs {release}, {complaint}");
+            _skipped.Remove(run.Machine);
+        }
+    }
+
+    public override void OnOutcome(
+        SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
+    {
+        if (invocation.Event is not UserEvent { Keep: not null, Files: not { IsFetchOnly: true } } step
+            || step.Name != subject.Name || !outcome.IsSuccess)
+        {
+            return;
+        }
+
+        SimRun? last = subject.RunsOf(agent.Machine, subject.InstallerOf(handler)).LastOrDefault();
+        bool hasIt = last is not null && last.Event.Payload.AsSpan().SequenceEqual(step.Payload)
+            && (last.IsSynced || (subject.IsDeploy && HasInstalled(last)));
+        agent.Host.Require(hasIt ? null : $"it reports a success for {step.Id}, and its disk may have another version");
+        if (outcome.IsUnchanged)
+        {
+            cluster.See(subject.IsDeploy ? "deploy: node skipped" : "kept: handler skipped");
+            bool isForced = step is { Keep.Step: KeepStep.Batch, Details.IsForced: true };
+            agent.Host.Require(isForced ? $"it skips {step.Id} in spite of -force" : null);
+        }
+
+        if (outcome.IsUnchanged && subject.IsDeploy)
+        {
+            _skipped[agent.Machine] = (step, agent);
+        }
+    }
+
+    public override void OnKeptTags(SimAgent agent)
+    {
+        string tag = subject.TagOf(agent);
+        if (tag.Length > 0 && tag != _tags.GetValueOrDefault(agent))
+        {
+            bool isTrue = subject.InstallersOn(agent.Machine).TrueForAll(installer =>
+                LastRunsOf(agent, installer).Any(run => ReleaseOf(run).Label == tag && MayShow(run)));
+            agent.Host.Require(isTrue ? null : $"it shows {subject} {tag} without a success, its sync and its check");
+        }
+
+        _tags[agent] = tag;
+    }
+
+    // A handler has no check.
+    private bool MayShow(SimRun run) => subject.IsDeploy ? HasInstalled(run) : run.IsSynced;
+
+    // The last run, and those whose successors have only just begun.
+    private IEnumerable<SimRun> LastRunsOf(SimAgent agent, string installer)
+    {
+        List<SimRun> runs = subject.RunsOf(agent.Machine, installer);
+        return runs.Where((_, index) => index == runs.Count - 1 || IsRecent(runs[index + 1]));
+
+        bool IsRecent(SimRun run) => run.Agent == agent
+            && (run.StartedAt + _threadDelayMax > agent.Now || agent.WasFrozenSince(run.StartedAt));
+    }
+
+    // Only users have the listed key, and only what they roll out is a release.
+    private string? ExamineOrigin(SimRun run)
+    {
+        if (run.IsCommand != subject.IsDeploy || (subject.IsDeploy && run.Script is not CommandRun))
+        {
+            return $"the handler '{run.Handler}' receives the deploy {run.Event.Id}";
+        }
+
+        if (subject.Find(run.Event.Keep!.Serial) is not { } release || !release.Rollout.IsVersionOf(run))
+        {
+            return $"it starts {run.Event.Id}, which no listed signer has signed for this cluster";
+        }
+
+        if (run.Invocation.IsCheck && run.Handler != release.Details.Health?.Check)
+        {
+            return $"it checks {release} with '{run.Handler}'";
+        }
+
+        bool isForeign = subject.IsDeploy && IsCatchUp(run) && !run.Invocation.IsCheck && !run.Event.IsOwn;
+        return isForeign ? $"it runs {release} at the request of another member" : null;
+    }
+
+    private string? ExamineStart(SimRun run, KeptRelease release)
+    {
+        if (IsCatchUp(run) && !release.HasSucceeded)
+        {
+            return "whose rollout has not succeeded";
+        }
+
+        // A node goes on with what it knows if it reaches no member for a minute, but no fault here lasts that long.
+        if (release.Serial < _floors[run.Agent])
+        {
+            return "although all members had a later one";
+        }
+
+        if (!KeptRelease.Selects(run.Machine.Tags))
+        {
+            return "and is not selected";
+        }
+
+        return subject.IsDeploy && IsCatchUp(run) ? ExamineTurn(run) : null;
+    }
+
+    // A check pauses between its tries, so the other name's run is open until one has passed, or another follows.
+    private string? ExamineTurn(SimRun run)
+    {
+        SimRun? other = run.Machine.Runs.FindLast(one => one.Event.IsDeploy && IsCatchUp(one));
+        if (other is null || other.Event.Name == subject.Name)
+        {
+            return null;
+        }
+
+        cluster.See("deploy: second name caught up");
+        bool awaitsCheck = other is { Invocation.IsCheck: false, HasSucceeded: true, Event.Health: { } health }
+            && other.Agent == run.Agent && run.StartedAt < other.StartedAt + health.Timeout
+            && other == run.Machine.Runs.FindLast(one => one.Event.Name == other.Event.Name);
+        bool isRunning = other is { IsAlive: true, IsStopped: false } && other.Agent == run.Agent;
+        return isRunning || awaitsCheck ? $"while it still catches up with {other.Event.Name}" : null;
+    }
+
+    private static string? ExamineFiles(SimRun run, KeptRelease release)
+    {
+        if (release.Files is null)
+        {
+            return null;
+        }
+
+        bool isCopy = run.Invocation.FilePath?.StartsWith(SimFileHost.Directory, StringComparison.Ordinal) == false;
+        return isCopy ? FileChecker.ComplaintAbout(run, release.Files) : "and may damage the kept files";
+    }
+
+    private string? ExamineSequel(SimRun run, KeptRelease release)
+    {
+        if (subject.RunsOf(run.Machine, subject.InstallerOf(run.Handler)).LastOrDefault() is not { } last)
+        {
+            return null;
+        }
+
+        KeptRelease before = ReleaseOf(last);
+        if (before.Serial > release.Serial)
+        {
+            return $"and so goes back from {before}";
+        }
+
+        if (before.Version == release.Version && HasVersion(last, run))
+        {
+            bool isForced = release.Details.IsForced && !IsCatchUp(run);
+            cluster.See("kept: version forced", isForced);
+            return isForced ? null : "and has that version";
+        }
+
+        if (before != release || !IsCatchUp(run))
+        {
+            return null;
+        }
+
+        if (!IsCatchUp(last))
+        {
+            // The record of a deploy is synced before its start, and a handler's failure is not.
+            bool isKnown = subject.IsDeploy
+                ? last.Machine.DiskFullUntil + _threadDelayMax < last.StartedAt
+                : last.Agent == run.Agent;
+            return isKnown ? "and so repeats a person's rollout" : null;
+        }
+
+        cluster.See(subject.IsDeploy ? "deploy: catch-up repeated" : "kept: catch-up repeated");
+
+        // Anybody can make a handler try again, by sending the record.
+        bool isEarly = subject.IsDeploy && last.Agent == run.Agent && run.StartedAt < last.StartedAt + _retryDelayMin;
+        return isEarly ? "without a pause after its failure" : null;
+    }
+
+    private bool HasVersion(SimRun last, SimRun run)
+    {
+        if (subject.IsDeploy)
+        {
+            return WitnessOf(last, run.StartedAt + -_threadDelayMax) == run.Agent;
+        }
+
+        // Such a run has not succeeded while its agent goes on, so a batch that expects the return too must repeat it.
+        bool lacksReturn = last.Event.Health is { AwaitsReturn: true } && run.Event.Health is { AwaitsReturn: true };
+        return last.HasSucceeded && last.Agent == run.Agent && !lacksReturn;
+    }
+}

@@ -1,0 +1,72 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
+using Serf.Cluster.Persistence;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Wire.Messages;
+
+namespace Serf.Simulation.Kept;
+
+/// <summary>A name that users keep, and all that they have rolled out under it.</summary>
+internal sealed class KeptSubject(string name, bool isDeploy)
+{
+    /// <summary>Stands for the handler of a deploy, whose command changes with each version.</summary>
+    private const string Deploy = "deploy";
+
+    public ByteString Name { get; } = ByteString.FromText(name);
+
+    public bool IsDeploy => isDeploy;
+
+    /// <summary>A deploy always is.</summary>
+    public bool IsSigned { get => field || isDeploy; init; }
+
+    public List<KeptRelease> Releases { get; } = [];
+
+    /// <returns>Null if no user has rolled that out.</returns>
+    public KeptRelease? Find(ulong serial) => Releases.Find(one => one.Serial == serial);
+
+    /// <summary>The programs that install a version on the machine, if it is selected.</summary>
+    public List<string> InstallersOn(Machine machine) => isDeploy ? [Deploy] : machine.HandlersOf(name);
+
+    public string InstallerOf(string handler) => isDeploy ? Deploy : handler;
+
+    /// <summary>The processes that have installed versions, without the checks.</summary>
+    public List<SimRun> RunsOf(Machine machine, string installer) => machine.Runs.FindAll(
+        run => run.Event.Name == Name && !run.Invocation.IsCheck && InstallerOf(run.Handler) == installer);
+
+    /// <returns>What the machine has on its disk; null for nothing.</returns>
+    public KeptEntry? EntryOn(Machine machine)
+    {
+        KeptTable table = new();
+        table.Load(new StateFile(machine.StateFiles, KeptTable.FileName, KeptTable.Format).Read().Body);
+        return table.Find(Name);
+    }
+
+    public ulong SerialOn(Machine machine) => EntryOn(machine)?.Serial ?? 0;
+
+    /// <returns>Empty for none.</returns>
+    public string TagOf(SimAgent agent) =>
+        agent.KeptTags[ByteString.FromText(KeptEntry.TagPrefix + name).Span].ToString();
+
+    /// <summary>The version to which <c>serf rollback</c> leads through this agent.</summary>
+    /// <returns>Null if it changes nothing.</returns>
+    public KeptRelease? UndoTargetOn(SimAgent agent)
+    {
+        if (agent.Host.Serf.Kept.Table.Find(Name) is not { } entry)
+        {
+            return null;
+        }
+
+        // The simulator does not gossip these tags.
+        List<MemberInfo> members = [.. agent.Host.Serf.MembersOfCluster(agent.Now).Select(member =>
+            agent.Machine.Cluster.Agents.FirstOrDefault(one => one.Host.Name == member.Name) is { } other
+                ? member with { Tags = Tags.From([.. member.Tags.Entries, .. other.KeptTags.Entries]) }
+                : member)];
+        List<KeptNode> nodes = KeptNode.Of(entry, members, member => agent.Host.Serf.MayHandle(member, Name));
+        return Find(KeptStatus.UndoTargetOf(entry, nodes)?.Keep!.Serial ?? 0);
+    }
+
+    public override string ToString() => name;
+}
