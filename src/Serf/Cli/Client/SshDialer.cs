@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using System.Runtime.InteropServices;
 using System.Threading;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
@@ -93,7 +92,6 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
         _unreaped.RemoveAll(static one => one.Reap());
         SshProcess ssh = new(address.Name, arguments, hasTerminal);
         _unreaped.Add(ssh);
-        List<PosixSignalRegistration> signals = ssh.AbortAtSignals();
         try
         {
             ssh.AgentAddress = AwaitGreeting(ssh);
@@ -106,7 +104,7 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
         }
         finally
         {
-            signals.ForEach(static signal => signal.Dispose());
+            ssh.EndLogin();
         }
 
         // A forced command ignores the socket. And a command must not go on with another agent while its own restarts.

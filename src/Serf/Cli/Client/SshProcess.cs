@@ -23,6 +23,7 @@ internal sealed unsafe class SshProcess : IDisposable
 
     private readonly Lock _lock = new();
     private readonly int _process;
+    private readonly List<PosixSignalRegistration> _signals = [];
     private int _errors;
     private ExitStatus? _status;
 
@@ -45,9 +46,21 @@ internal sealed unsafe class SshProcess : IDisposable
             // ssh must outlive a signal to this process's group, to pass on the request that stops a command. It can
             // prompt only from within that group. There, ignoring SIGINT would not do: ssh sets its own handler.
             byte** environment = Libc.GetEnvironment();
-            error = Spawn.Program(
-                ["ssh", .. arguments], environment, other, other, ownGroup: !hasTerminal, out _process,
-                keepsIgnored: true, errorEnd, blocksInterrupt: hasTerminal);
+
+            // A signal during the start waits for this lock, and then finds the process.
+            lock (_lock)
+            {
+                _signals = AbortAtSignals();
+                error = Spawn.Program(
+                    ["ssh", .. arguments], environment, other, other, ownGroup: !hasTerminal, out _process,
+                    keepsIgnored: true, errorEnd, blocksInterrupt: hasTerminal);
+                if (error != 0)
+                {
+                    _status = default(ExitStatus);
+                    EndLogin();
+                }
+            }
+
             Libc.FreeEnvironment(environment);
         }
 
@@ -144,15 +157,8 @@ internal sealed unsafe class SshProcess : IDisposable
         }
     }
 
-    /// <summary>While the registrations last, a signal that would leave ssh at its prompt aborts it.</summary>
-    public List<PosixSignalRegistration> AbortAtSignals()
-    {
-        // The first registration would make the runtime ignore an ignored SIGINT for good; see Interrupt.
-        List<int> signals = Libc.IsIgnored(Libc.SignalInterrupt)
-            ? []
-            : [Libc.SignalInterrupt, Libc.SignalTerminate, Libc.SignalHangup];
-        return signals.ConvertAll(signal => PosixSignalRegistration.Create((PosixSignal)signal, _ => Abort()));
-    }
+    /// <summary>Until this call, a signal that would leave ssh at its prompt aborts it.</summary>
+    public void EndLogin() => _signals.ForEach(static signal => signal.Dispose());
 
     /// <summary>
     /// Closes the connection. An ssh that stays is not killed: as a ControlMaster it may carry other sessions, and on a
@@ -166,5 +172,14 @@ internal sealed unsafe class SshProcess : IDisposable
         {
             Descriptors.Close(ref _errors);
         }
+    }
+
+    private List<PosixSignalRegistration> AbortAtSignals()
+    {
+        // The first registration would make the runtime ignore an ignored SIGINT for good; see Interrupt.
+        List<int> signals = Libc.IsIgnored(Libc.SignalInterrupt)
+            ? []
+            : [Libc.SignalInterrupt, Libc.SignalTerminate, Libc.SignalHangup];
+        return signals.ConvertAll(signal => PosixSignalRegistration.Create((PosixSignal)signal, _ => Abort()));
     }
 }
