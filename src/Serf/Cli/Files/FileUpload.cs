@@ -35,6 +35,9 @@ internal sealed class FileUpload : IDisposable
     private readonly ManifestReaders _readers;
     private long _shownAt = Environment.TickCount64;
 
+    // The bytes that the agent has confirmed; null unless an upload is in progress.
+    private long? _uploadedSize;
+
     /// <param name="client">Is asked what the agent and the members can take. Nothing is uploaded yet.</param>
     /// <param name="isCommand">The files are for <c>serf run</c>.</param>
     /// <param name="input">One more file, which stays the caller's; null for none.</param>
@@ -92,6 +95,10 @@ internal sealed class FileUpload : IDisposable
     public void Send(RpcClient client, EventTarget target)
     {
         Check(target);
+        _uploadedSize = 0;
+
+        // On a thin link, even the first confirmation may take seconds.
+        client.Remind(TimeSpan.FromMilliseconds(ProgressMilliseconds), ShowUpload);
         try
         {
             _files.ForEach(ThrowIfChanged);
@@ -121,6 +128,10 @@ internal sealed class FileUpload : IDisposable
                 Manifest.ToString(),
                 (client.Ssh is null ? $"the agent has stopped or hangs ({exception.Message})" : exception.Message)
                 + ". No event was sent. Check the agent, and repeat this command to resume the upload");
+        }
+        finally
+        {
+            _uploadedSize = null;
         }
     }
 
@@ -283,25 +294,42 @@ internal sealed class FileUpload : IDisposable
 
     private void SendPieces(RpcClient client, byte[] missing)
     {
-        Queue<ulong> unconfirmed = new();
+        Queue<(ulong Sequence, int Number)> unconfirmed = new();
         for (int number = 0; number < Math.Min(Manifest.PieceCount, missing.Length * 8); number++)
         {
             if ((missing[number / 8] & (1 << (number % 8))) != 0)
             {
-                unconfirmed.Enqueue(client.Post(
-                    RpcCommands.UploadPiece, new(Id.Span.ToArray(), number, ReadForUpload(client, number))));
-                Show("Uploading", Manifest.ToString(), (long)number * FileManifest.PieceSize, Manifest.Size);
+                ulong sequence = client.Post(
+                    RpcCommands.UploadPiece, new(Id.Span.ToArray(), number, ReadForUpload(client, number)));
+                unconfirmed.Enqueue((sequence, number));
+                ShowUpload();
             }
 
             if (unconfirmed.Count == WindowCount)
             {
-                client.Confirm(RpcCommands.UploadPiece, unconfirmed.Dequeue());
+                ConfirmNext();
             }
         }
 
-        while (unconfirmed.TryDequeue(out ulong sequence))
+        while (unconfirmed.Count > 0)
         {
+            ConfirmNext();
+        }
+
+        void ConfirmNext()
+        {
+            (ulong sequence, int number) = unconfirmed.Dequeue();
             client.Confirm(RpcCommands.UploadPiece, sequence);
+            _uploadedSize = (number + 1L) * FileManifest.PieceSize;
+            ShowUpload();
+        }
+    }
+
+    private void ShowUpload()
+    {
+        if (_uploadedSize is { } done)
+        {
+            Show("Uploading", Manifest.ToString(), done, Manifest.Size);
         }
     }
 
