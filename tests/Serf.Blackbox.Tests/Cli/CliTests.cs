@@ -70,10 +70,12 @@ public sealed class CliTests : BlackboxTest
     [InlineData("agent")]
     [InlineData("completion")]
     [InlineData("decode")]
+    [InlineData("deploy")]
     [InlineData("event")]
     [InlineData("force-leave")]
     [InlineData("info")]
     [InlineData("join")]
+    [InlineData("kept")]
     [InlineData("keygen")]
     [InlineData("keys")]
     [InlineData("leave")]
@@ -81,6 +83,7 @@ public sealed class CliTests : BlackboxTest
     [InlineData("monitor")]
     [InlineData("query")]
     [InlineData("reachability")]
+    [InlineData("rollback")]
     [InlineData("rtt")]
     [InlineData("tags")]
     [InlineData("version")]
@@ -218,10 +221,10 @@ public sealed class CliTests : BlackboxTest
     {
         string[] commands =
         [
-            "init", "invite", "join", "members", "run", "event", "query", "top", "history", "agent", "leave",
+            "init", "invite", "join", "members", "deploy", "run", "event", "query", "top", "history", "agent", "leave",
             "completion", "decode", "dial-stdio", "force-leave", "handlers", "info", "install", "kept", "keygen",
-            "keys", "monitor", "once", "queue", "reachability", "reload", "reset", "rtt", "settings", "tags", "version",
-            "wait", "watch",
+            "keys", "monitor", "once", "queue", "reachability", "reload", "reset", "rollback", "rtt", "settings", "tags",
+            "version", "wait", "watch",
         ];
         string[] listed = text.Split('\n')
             .Where(line => line.StartsWith("    ", StringComparison.Ordinal) && char.IsAsciiLetter(line[4]))

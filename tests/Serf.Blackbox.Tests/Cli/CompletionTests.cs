@@ -27,6 +27,8 @@ public sealed class CompletionTests : BlackboxTest
     [Theory]
     [InlineData("members", "mem")]
     [InlineData("kept keygen keys", "ke")]
+    [InlineData("rollback", "ro")]
+    [InlineData("-auto-rollback", "deploy", "-a")]
     [InlineData("-help", "-h")]
     [InlineData("-format=", "members", "-f")]
     [InlineData("--format=", "members", "--f")]

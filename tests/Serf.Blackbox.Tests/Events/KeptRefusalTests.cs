@@ -102,10 +102,10 @@ public sealed class KeptRefusalTests : KeptCluster
     [Fact]
     public void A_new_node_waits_until_a_node_with_the_files_is_back()
     {
-        Agent hub = Node("hub", null);
+        // A lasting node would hold a copy.
+        Agent hub = Node("hub", null, "-ephemeral");
         Agent web1 = Web("web1", hub);
         RollOut(web1, "v1");
-        AwaitRow(hub, 0, "deploy v1 - 1 of 1");
         End(web1, Signal.Kill);
         Agent web2 = Web("web2", hub);
         web2.Process.WaitForOutput("Fetching the files of the kept event deploy v1", Patience);

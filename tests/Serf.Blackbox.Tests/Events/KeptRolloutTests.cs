@@ -216,10 +216,11 @@ public sealed class KeptRolloutTests : KeptCluster
 
         AssertEnds(0, "Rolling deploy back to v2", web1.Cli("kept", "-rollback", "deploy"));
 
-        Agent ci = Node("ci", web1);
+        Agent ci = Node("ci", web1, "-ephemeral");
         AwaitRow(ci, 0, "deploy v2 v1 2 of 2");
         Assert.Empty(Stored("ci"));
-        AssertEnds(0, "Rolling deploy back to v1", ci.Cli("kept", "-rollback", "-batch=1", "deploy"));
+        AssertEnds(0, "already rolled back to v2", ci.Cli("kept", "-rollback", "deploy"));
+        AssertEnds(0, "Rolling deploy back to v1", ci.Cli("rollback", "-batch=1", "deploy", "v1"));
 
         AwaitRow(ci, 0, "deploy v1 v2 2 of 2");
         Agent web3 = Web("web3", ci);
@@ -232,7 +233,8 @@ public sealed class KeptRolloutTests : KeptCluster
     {
         Agent web1 = Web("web1", null);
         RollOut(web1, "v1");
-        AssertEnds(1, "is kept for other nodes.*serf kept -delete deploy", web1.Cli("event", "-keep", "deploy", "v2"));
+        Agent db = Node("db", web1, "-tag=role=db", Handler());
+        AssertEnds(1, "selects none of those nodes", web1.Cli("event", "-keep", "-tag=role=db", "deploy", "v2"));
 
         AssertEnds(0, "deploy is no longer kept", web1.Cli("kept", "-delete", "deploy"));
 
@@ -241,7 +243,7 @@ public sealed class KeptRolloutTests : KeptCluster
         AssertEnds(1, "'deploy' is not kept", web1.Cli("kept", "-rollback", "deploy"));
         Agent web2 = Web("web2", web1);
         web1.Run("event", "-keep", $"-file={Write("v2.tar", "v2")}", "deploy", "v2");
-        Assert.Equal(("v1 v2", "v2"), (Runs(web1), Runs(web2)));
+        Assert.Equal(("v1 v2", "v2", "v2"), (Runs(web1), Runs(web2), Runs(db)));
     }
 
     [Fact]
@@ -267,15 +269,20 @@ public sealed class KeptRolloutTests : KeptCluster
         Web("web2", web1);
         AwaitRow(web1, 1, "deploy v1 - 1 of 2; web1: v2");
 
-        string expected = JsonNode.Parse("""
+        JsonNode listed = JsonNode.Parse(web1.Cli("kept", "-format=json").Output)!;
+        string expected = JsonNode.Parse($$"""
             {"kept": [{
                 "name": "deploy", "version": "v1", "before": "", "target": "role=^web$", "unfinished": false,
-                "uniform": false, "signer": "", "warning": "", "nodes": [
+                "uniform": false, "deploy": false, "lacks_files": false, "healthy": false, "signer": "", "warning": "",
+                "nodes": [
                     {"name": "web1", "state": "differs", "version": "v2"},
-                    {"name": "web2", "state": "current", "version": "v1"}]}]}
+                    {"name": "web2", "state": "current", "version": "v1"}],
+                "versions": [{
+                    "version": "v1", "state": "kept", "signer": "", "signed": false,
+                    "time": {{listed["kept"]![0]!["versions"]![0]!["time"]}}, "node_count": 1, "rollback": false}]}]}
             """)!.ToJsonString();
         using HttpPort port = new(web1.Address);
-        Assert.Equal(expected, JsonNode.Parse(web1.Cli("kept", "-format=json").Output)!.ToJsonString());
+        Assert.Equal(expected, listed.ToJsonString());
         Assert.Equal(expected, JsonNode.Parse(port.Get("/v1/kept").Body)!.ToJsonString());
         Assert.Equal(400, port.Get("/v1/kept?unknown=1").Status);
         AssertEnds(0, "Rolling deploy back to v1", web1.Cli("kept", "-rollback", "deploy"));
@@ -319,7 +326,7 @@ public sealed class KeptRolloutTests : KeptCluster
     public void A_handler_takes_other_events_while_its_node_waits_for_the_files_of_a_kept_version()
     {
         string handler = Handler("user:deploy,user:other");
-        Agent ops = Node("ops", null);
+        Agent ops = Node("ops", null, "-ephemeral");
         Agent web1 = Node("web1", ops, "-tag=role=web", handler);
         RollOut(web1, "v1");
         End(web1, Signal.Kill);
@@ -335,12 +342,12 @@ public sealed class KeptRolloutTests : KeptCluster
     }
 
     [Fact]
-    public void A_new_node_whose_handler_fails_has_no_tag_and_waits_for_a_repeat()
+    public void A_new_node_whose_no_repeat_handler_fails_has_no_tag_and_waits_for_a_repeat()
     {
         Agent web1 = Web("web1", null);
         RollOut(web1, "v1");
         string fault = Write("fail-web2-v1", "");
-        Agent web2 = Web("web2", web1);
+        Agent web2 = Node("web2", web1, "-tag=role=web", Handler("user:deploy,no-repeat"));
         AwaitRow(web1, 1, "deploy v1 - 1 of 2; web2: failed");
         Assert.Null(TagOf(web2));
         File.Delete(fault);

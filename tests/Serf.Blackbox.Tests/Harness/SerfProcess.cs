@@ -63,7 +63,7 @@ public sealed partial class SerfProcess : IDisposable
             UseShellExecute = false,
             WorkingDirectory = folder ?? string.Empty,
         };
-        // Variables such as SERF_BINARY are for these tests, not for the program.
+        // Variables such as SERF_BINARY are for these tests. And the program must not sign with the developer's key.
         foreach (string name in start.Environment.Keys.Where(IsSetting).ToArray())
         {
             start.Environment.Remove(name);
@@ -103,6 +103,11 @@ public sealed partial class SerfProcess : IDisposable
 
     /// <summary>The resident memory in bytes.</summary>
     public long ResidentSize => 1024L * StatusNumber("VmRSS:");
+
+    /// <summary>The ID of the process that traces this one.</summary>
+    public int Tracer => StatusNumber("TracerPid:") is > 0 and long id
+        ? (int)id
+        : throw new InvalidOperationException($"Nothing traces {Description}");
 
     /// <summary>The processor time used, in user mode and in the kernel.</summary>
     public TimeSpan ProcessorTime
@@ -208,7 +213,8 @@ public sealed partial class SerfProcess : IDisposable
             : throw new InvalidOperationException($"It ended without '{text}'.\n{Describe()}");
     }
 
-    private static bool IsSetting(string name) => name.StartsWith("SERF_", StringComparison.Ordinal);
+    private static bool IsSetting(string name) =>
+        name.StartsWith("SERF_", StringComparison.Ordinal) || name == "SSH_AUTH_SOCK";
 
     private static bool InterruptIsIgnored()
     {
