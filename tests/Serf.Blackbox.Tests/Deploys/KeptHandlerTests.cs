@@ -1,0 +1,114 @@
+using System;
+using System.Buffers.Binary;
+using System.IO;
+using System.Linq;
+using Serf.Blackbox.Events;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Deploys;
+
+/// <summary>The promises of a deploy, where <c>serf event -keep</c> and its handlers differ from one.</summary>
+public sealed class KeptHandlerTests : KeptCluster
+{
+    [Fact]
+    public void A_selected_node_without_a_handler_is_named_and_no_handler_can_damage_the_kept_files()
+    {
+        Write("after.sh", "echo damage >> \"$SERF_FILE\"; rm \"$SERF_FILE\"");
+        Agent web1 = Web("web1", null);
+        Node("bare", web1, "-tag=role=web", "-ephemeral");
+
+        AssertEnds(0, "Selected, but without a handler: bare", Roll(web1, "v1"));
+
+        Agent web2 = Web("web2", web1);
+        AwaitRow(web1, 1, "deploy v1 - 2 of 3; bare: has no handler");
+        Assert.Equal("v1", Runs(web2));
+    }
+
+    [Fact]
+    public void A_rollback_ends_the_retries_of_the_bad_version()
+    {
+        Agent web = Node("web", null, "-tag=role=web", Handler("user:deploy,retries:50"));
+        RollOut(web, "v1");
+        Write("fail-web-v2", "");
+        AssertEnds(1, "not kept", Roll(web, "v2", "-wait=1s"));
+        AwaitRecorded("runs", 2);
+
+        AssertEnds(0, "Kept deploy v1", web.Cli("rollback", "-wait=30s", "deploy"));
+
+        AwaitRow(web, 0, "deploy v1 - 1 of 1");
+        Assert.Matches("^v1( v2)+ v1$", Runs(web));
+    }
+
+    [Fact]
+    public void A_second_handler_does_not_take_the_tag_while_it_runs_or_after_it_has_failed()
+    {
+        Agent web = Web("web", null, $"-config-file={Write("more.json", "{}")}");
+        RollOut(web, "v1");
+        string hold = Write("hold", "");
+        string notify = $"echo >> {PathOf("notified")}; while [ -e {hold} ]; do sleep 0.05; done; exit 7";
+        Write("more.json", $$"""{"event_handlers": ["user:deploy={{notify}}"]}""");
+
+        web.Run("reload");
+
+        AwaitRecorded("notified", 1);
+        Assert.Equal("v1", TagOf(web));
+        File.Delete(hold);
+        AwaitTag(web, "deploy", "kept-failed");
+        Assert.Equal(("v1", "v1"), (TagOf(web), Runs(web)));
+    }
+
+    [Fact]
+    public void A_node_that_returns_skips_a_plain_trial_that_was_rolled_back()
+    {
+        Agent web1 = Web("web1", null);
+        Agent web2 = Web("web2", web1);
+        RollOut(web1, "v1");
+        End(web2, Signal.Terminate);
+        AssertEnds(0, "web1: ok", Deploy(web1, "-expect=alive", "deploy", "trial"));
+        AssertEnds(0, "Kept deploy v1", web1.Cli("rollback", "deploy"));
+
+        web2 = Return("web2", web1);
+
+        // This run comes after any that the missed events have caused.
+        AssertEnds(0, "web2: ok", Deploy(web1, "-node=web2", "deploy", "last"));
+        Assert.Equal("v1 last?", Runs(web2));
+    }
+
+    [Fact]
+    public void A_node_does_not_go_back_to_the_kept_version_after_an_earlier_release_has_run_there()
+    {
+        Agent web = Web("web", null);
+        RollOut(web, "v1");
+        End(web, Signal.Terminate);
+        EraseKeptVersions(Directory.GetFiles(PathOf("web.store"), "handler-*").Single());
+
+        web = Return("web", null);
+
+        AwaitOutput(web, "an earlier release has run here since", "history");
+        Assert.Equal(("v1", null), (Runs(web), TagOf(web)));
+        RollOut(web, "v1");
+        Assert.Equal(("v1 v1", "v1"), (Runs(web), TagOf(web)));
+    }
+
+    /// <summary>Rewrites the progress of a handler as release 1.18 does (<c>docs/protocol/kept.md#progress</c>).</summary>
+    private static void EraseKeptVersions(string path)
+    {
+        byte[] file = File.ReadAllBytes(path);
+        Span<byte> progress = file.AsSpan(0, 512);
+        progress[33] = 0;
+        progress[^120..].Clear();
+        uint crc = uint.MaxValue;
+        foreach (byte next in progress[4..])
+        {
+            crc ^= next;
+            for (int bit = 0; bit < 8; bit++)
+            {
+                crc = (crc >> 1) ^ ((crc & 1) * 0xEDB88320);
+            }
+        }
+
+        BinaryPrimitives.WriteUInt32LittleEndian(progress, ~crc);
+        File.WriteAllBytes(path, file);
+    }
+}
