@@ -25,10 +25,15 @@ internal sealed class AlarmRules(
         .SelectMany(static pair => pair.Value.Records.Select(record => new Run(pair.Key, record)))
         .ToLookup(static run => run.Record.Key, ByteString.Comparer);
 
+    private readonly ILookup<ByteString, FailedRollout> _closed = summaries.Values
+        .SelectMany(static summary => summary.FailedRollouts)
+        .ToLookup(static rollout => rollout.Key, ByteString.Comparer);
+
     /// <returns>Failures come before their consequences.</returns>
     public List<Alarm> Apply() =>
     [
         .. _runs.SelectMany(runs => FailedRollouts([.. runs])),
+        .. _closed.Select(UnrecordedFailure).OfType<Alarm>(),
         .. _runs.Select(runs => StoppedRollout([.. runs])).OfType<Alarm>(),
         .. kept.Select(WrongVersions).OfType<Alarm>(),
         .. FailedJobs(),
@@ -38,9 +43,11 @@ internal sealed class AlarmRules(
 
     private static string NameOf(RecordSummary record) => $"{RecordProbe.NameOf(record.Key)}";
 
-    private static string TitleOf(RecordSummary record) => record.Key == RecordProbe.Commands
-        ? $"Rollout of '{record.Label}'"
-        : $"Rollout of {NameOf(record)} {record.Label}".TrimEnd();
+    private static string TitleOf(RecordSummary record) => TitleOf(record.Key, record.Label);
+
+    private static string TitleOf(ByteString key, string label) => key == RecordProbe.Commands
+        ? $"Rollout of '{label}'"
+        : $"Rollout of {RecordProbe.NameOf(key)} {label}".TrimEnd();
 
     private static string Describe(KeptNode node) => node.State switch
     {
@@ -50,10 +57,11 @@ internal sealed class AlarmRules(
         _ => "version " + node.Version,
     };
 
-    private static bool IsTooEarly(List<Run> reached)
+    private bool IsTooEarly(List<Run> reached)
     {
         // A node that refuses its batch has no record of it, so no other alarm shows that failure.
-        if (reached.Exists(static run => run.Record.HasRolloutFailed)
+        RecordSummary first = reached[0].Record;
+        if (_closed[first.Key].Any(closed => closed.Rollout == first.Mark.Rollout)
             && reached.TrueForAll(static run => run.Record.State != RecordState.Failed))
         {
             return false;
@@ -83,8 +91,39 @@ internal sealed class AlarmRules(
             return false;
         }
 
-        ByteString name = RecordProbe.NameOf(record.Key);
-        return record.Mark.Origin != RunOrigin.Kept || !kept.Exists(one => one.Name == name && one.IsDeleted);
+        return record.Mark.Origin != RunOrigin.Kept || !IsDeleted(record.Key);
+    }
+
+    private bool IsDeleted(ByteString key) => kept.Exists(one => one.Name == RecordProbe.NameOf(key) && one.IsDeleted);
+
+    /// <returns>Null unless the last rollout of the name has failed, and the records do not show that.</returns>
+    private Alarm? UnrecordedFailure(IEnumerable<FailedRollout> ofName)
+    {
+        FailedRollout last = ofName.MaxBy(static one => (one.Rollout.Time, one.Rollout.Hash))!;
+        List<RecordSummary> records = [.. _runs[last.Key].Select(static run => run.Record)];
+        if (records.Exists(record => record.Mark.IsNewerThan(last.Rollout)) || (last.IsKept && IsDeleted(last.Key)))
+        {
+            return null;
+        }
+
+        // That has an alarm of its own.
+        List<RecordSummary> reached = records.FindAll(record => record.Mark.Rollout == last.Rollout);
+        if (reached.Exists(IsFailedBatch))
+        {
+            return null;
+        }
+
+        // The records tell whom it has left behind. Only a kept rollout stays failed if all nodes succeed late.
+        if (reached.Count > 0 && !last.IsKept)
+        {
+            return null;
+        }
+
+        List<string> nodes = [.. last.Nodes.Order(StringComparer.Ordinal)];
+        string place = nodes.Count > 0 ? " on " + NamesOf(nodes) : "";
+        return new Alarm(
+            Alarm.Rollout, $"{RecordProbe.NameOf(last.Key)}", $"{TitleOf(last.Key, last.Label)} failed{place}",
+            last.Reason, nodes, last.Event.ToString());
     }
 
     /// <returns>Null unless the newest run of the name is of a rollout that has left nodes behind.</returns>

@@ -9,6 +9,8 @@ namespace Serf.Cluster.Results;
 // What rollouts ask: the node's record, and the verdict of a check as a part of the run's result.
 internal sealed partial class HandlerResultStore
 {
+    private readonly LastRollouts _rollouts = new();
+
     public OnceEnds OnceEnds { get; } = new();
 
     /// <inheritdoc cref="IRecordHost.OnSaving"/>
@@ -64,26 +66,12 @@ internal sealed partial class HandlerResultStore
     });
 
     // Adds what only the node's thread knows.
-    private NodeSummary Complete(NodeSummary summary)
+    private NodeSummary Complete(NodeSummary summary) => summary with
     {
-        HashSet<EventId> failed = [];
-        foreach (EventRuns entry in _entries.Values)
-        {
-            if (entry.Event is { IsClosing: true } and not { Admission.Rejection: not null }
-                && ClosingEvent.Parse(entry.Event.Payload) is { Verdict.State: RolloutVerdict.Failed } end)
-            {
-                failed.Add(end.Rollout);
-            }
-        }
-
-        return summary with
-        {
-            Records = summary.Records.ConvertAll(
-                record => record with { HasRolloutFailed = failed.Contains(record.Mark.Rollout) }),
-            OnceEnds = OnceEnds.List(clock.WallTime),
-            NewSince = node.NewSince,
-        };
-    }
+        FailedRollouts = _rollouts.Failed,
+        OnceEnds = OnceEnds.List(clock.WallTime),
+        NewSince = node.NewSince,
+    };
 
     private RecordAnswer WithNewest(RecordAnswer record, EventId probe)
     {

@@ -65,6 +65,7 @@ internal sealed partial class HandlerResultStore(
     /// <returns>False if it was <see cref="Merging"/> before.</returns>
     public bool Delivered(UserEvent userEvent, int runCount)
     {
+        _rollouts.Take(userEvent);
         Announce(userEvent);
         if (!NeedsEntry(userEvent, runCount))
         {

@@ -16,9 +16,13 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
     private const string ResultName = "-summary";
     private const ulong RecordType = 1;
     private const ulong OnceEndType = 2;
+    private const ulong FailedRolloutType = 3;
 
     /// <summary>It may have run a rollout of which it has no record, as before an upgrade.</summary>
     public bool MayLackRecords { get; init; }
+
+    /// <summary>The newest first.</summary>
+    public List<FailedRollout> FailedRollouts { get; init; } = [];
 
     /// <summary>The result is a summary, but perhaps not a whole one.</summary>
     public static bool IsIn(IReadOnlyList<HandlerResult> results) => results is [{ Command: ResultName }];
@@ -44,6 +48,10 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
             else if (type == OnceEndType)
             {
                 summary.OnceEnds.Add(OnceEnd.Read(ref fields));
+            }
+            else if (type == FailedRolloutType)
+            {
+                summary.FailedRollouts.Add(FailedRollout.Read(ref fields));
             }
 
             if (fields.IsDamaged)
@@ -71,6 +79,12 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
         {
             record.Write(entry);
             Append(RecordType, entry, output, Limits.RunOutputSizeMax);
+        }
+
+        foreach (FailedRollout rollout in FailedRollouts)
+        {
+            rollout.Write(entry);
+            Append(FailedRolloutType, entry, output, Limits.RunOutputSizeMax);
         }
 
         return new HandlerResult(ResultName, 1, "", default, 0, output.Written.ToArray(), IsOver: true);

@@ -60,6 +60,43 @@ public sealed class AlarmRulesTests
     }
 
     [Fact]
+    public void A_rollout_that_its_first_node_has_refused_is_an_alarm_until_a_later_one_begins()
+    {
+        Node("web1", Batch(1) with { NodeCount = 1 });
+        Node("db1");
+        _summaries["db1"] = NodeSummary.In([new NodeSummary([], []) { FailedRollouts = [Refused(2)] }.ToResult()])!;
+
+        Assert.Equal(["Rollout of deploy v2 failed on web1|web1: refused"], Alarms());
+
+        _summaries["web1"] = new([Batch(3) with { State = RecordState.Running, IsRecent = true }], []);
+        Assert.Empty(Alarms());
+    }
+
+    [Fact]
+    public void A_failed_rollout_has_one_alarm_and_does_not_wait_for_its_next_batch()
+    {
+        Node("web1", Batch(1));
+        Node("web2", Batch(2) with { IsRecent = true });
+        _summaries["web1"].FailedRollouts.Add(Refused(2));
+        Assert.Equal(["Rollout of deploy v2 has reached only 1 of 3 nodes|left behind: web1"], Alarms());
+
+        _summaries["web1"].Records[0] = Batch(2) with { State = RecordState.Failed, Failure = "exit status 3" };
+        Assert.Equal(["Rollout of deploy v2 failed on web1|exit status 3"], Alarms());
+    }
+
+    [Fact]
+    public void A_kept_rollout_that_a_later_node_has_refused_is_an_alarm_until_its_name_is_deleted()
+    {
+        Node("web1");
+        Node("web2", Batch(2) with { IsRecent = true, Mark = Batch(2).Mark with { Origin = RunOrigin.Kept } });
+        _summaries["web1"].FailedRollouts.Add(Refused(2) with { IsKept = true });
+        Assert.Equal(["Rollout of deploy v2 failed on web1|web1: refused"], Alarms());
+
+        _kept.Add(new(_deploy, 3, IsUnfinished: false, [], "", []));
+        Assert.Empty(Alarms());
+    }
+
+    [Fact]
     public void A_member_that_cannot_tell_may_have_had_its_batch()
     {
         Node("web1", Batch(2));
@@ -115,7 +152,7 @@ public sealed class AlarmRulesTests
     [Fact]
     public void A_summary_that_is_too_long_keeps_its_first_records()
     {
-        RecordSummary record = Batch(2) with { Failure = new string('x', 200), HasRolloutFailed = true };
+        RecordSummary record = Batch(2) with { Failure = new string('x', 200) };
 
         NodeSummary read = NodeSummary.In([new NodeSummary([.. Enumerable.Repeat(record, 64)], [], 7).ToResult()])!;
 
@@ -130,6 +167,9 @@ public sealed class AlarmRulesTests
             NodeCount = 3,
             Filters = EventTarget.Of([], [new(ByteString.FromText("role"), ByteString.FromText("web"))]).Bytes,
         };
+
+    private static FailedRollout Refused(ulong version) => new(
+        _deploy, new(10 * version, 2), new(10 * version, 1), IsKept: false, $"v{version}", "web1: refused", ["web1"]);
 
     private static RecordSummary Plain(ulong version) =>
         new(_deploy, new(new((10 * version) + 5, 1), default, version, "", RunOrigin.Sent), RecordState.Ok);

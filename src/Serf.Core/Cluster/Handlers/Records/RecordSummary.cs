@@ -27,8 +27,8 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
     /// <summary>The run is not over, or has ended so recently that the next batch may follow.</summary>
     public bool IsRecent { get; init; }
 
-    /// <summary>The client has closed the run's rollout as failed, so no batch follows.</summary>
-    public bool HasRolloutFailed { get; init; }
+    public static string LabelOf(UserEvent batch) =>
+        batch is { IsDeploy: true, Details: { } details } ? details.Label : Shorten(batch.Payload);
 
     public static RecordSummary Of(ByteString key, RecordedRun run, bool isRecent)
     {
@@ -49,7 +49,7 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
         ByteString filters = EventTarget.Of([], batch.Target?.Filters ?? []).Bytes;
         return summary with
         {
-            Label = batch.IsDeploy ? batch.Details!.Label : Shorten(batch.Payload),
+            Label = LabelOf(batch),
             NodeCount = batch.Plan?.NodeCount ?? 0,
             Filters = filters.Length <= FilterSizeMax ? filters : default,
         };
@@ -63,7 +63,6 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
         NodeCount = (int)fields.Number(int.MaxValue),
         Filters = ByteString.Copy(fields.Text()),
         IsRecent = fields.Number() != 0,
-        HasRolloutFailed = fields.Number() != 0,
     };
 
     /// <summary>The start of a text, on one line. Bytes that are not UTF-8 are replaced.</summary>
@@ -83,6 +82,5 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
         Varint.Write((ulong)NodeCount, output);
         Varint.WriteText(Filters.Span, output);
         Varint.Write(IsRecent ? 1UL : 0, output);
-        Varint.Write(HasRolloutFailed ? 1UL : 0, output);
     }
 }

@@ -1,0 +1,84 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// Follows the last rollout of each name, whichever nodes it selects. A node that refuses its batch has no record of
+/// it, so only the closing event shows that failure (<c>docs/protocol/alarms.md#failed-rollouts</c>).
+/// </summary>
+internal sealed class LastRollouts
+{
+    // The oldest first.
+    private readonly List<Entry> _entries = [];
+
+    /// <summary>The newest first.</summary>
+    public List<FailedRollout> Failed =>
+        [.. _entries.Select(static entry => entry.Failure).OfType<FailedRollout>().Reverse()];
+
+    public void Take(UserEvent userEvent)
+    {
+        bool isStep = userEvent.Rollout != default
+            || userEvent is { Files.IsFetchOnly: true } or { Keep.Step: KeepStep.Deletion };
+        if (isStep && HasListedSender(userEvent))
+        {
+            TakeStep(userEvent);
+        }
+        else if (userEvent.IsClosing && HasListedSender(userEvent))
+        {
+            Close(userEvent);
+        }
+    }
+
+    private static bool HasListedSender(UserEvent userEvent) =>
+        userEvent.Admission is { } admission ? admission.Signer is not null : userEvent.Command is null;
+
+    // A rollout has the Lamport time of its first event, which may be the transfer of its files.
+    private static ulong StartOf(UserEvent step) => step.Rollout == default ? step.LamportTime : step.Rollout.Time;
+
+    private void TakeStep(UserEvent step)
+    {
+        ByteString key = RecordProbe.KeyOf(step);
+        if (_entries.Find(entry => RecordProbe.KeyOf(entry.Last) == key) is { } known)
+        {
+            if ((StartOf(step), step.LamportTime).CompareTo((StartOf(known.Last), known.Last.LamportTime)) <= 0)
+            {
+                return;
+            }
+
+            _entries.Remove(known);
+        }
+
+        if (_entries.Count == RecordTable.SlotCountMax)
+        {
+            _entries.Remove(_entries.Find(static entry => entry.Failure is null) ?? _entries[0]);
+        }
+
+        _entries.Add(new Entry(step));
+    }
+
+    private void Close(UserEvent closing)
+    {
+        if (ClosingEvent.Parse(closing.Payload) is not { Verdict.State: RolloutVerdict.Failed } end)
+        {
+            return;
+        }
+
+        Entry? closed = _entries.Find(entry => entry.Last.Name == end.Name && StartOf(entry.Last) == end.Rollout.Time);
+        if (closed is not null && closed.Last.Admission?.Signer?.Name == closing.Admission?.Signer?.Name)
+        {
+            closed.Failure ??= FailedRollout.Of(closed.Last, end);
+        }
+    }
+
+    private sealed class Entry(UserEvent last)
+    {
+        public UserEvent Last => last;
+
+        /// <summary>Null unless the rollout was closed as failed.</summary>
+        public FailedRollout? Failure { get; set; }
+    }
+}
