@@ -40,6 +40,19 @@ public sealed class AlarmTests : CommandCluster
     }
 
     [Fact]
+    public void A_rollout_that_its_first_node_has_refused_is_an_alarm_until_another_succeeds()
+    {
+        Agent[] webs = Webs(1);
+        Agent refusing = Node("db1", webs[0]);
+
+        AssertEnds(1, "db1: refused", RunAsAnna(webs[0], "-batch=1", "true"));
+        AwaitAlarms(refusing, "Rollout of 'true' failed on db1");
+
+        AssertEnds(0, "1 of 1", RunAsAnna(webs[0], "-batch=1", "-node=web1", "true"));
+        AwaitAlarms(refusing, "");
+    }
+
+    [Fact]
     public void A_failed_job_outlives_a_restart_until_a_later_period_succeeds()
     {
         Agent web = Node("web", null);
@@ -81,6 +94,38 @@ public sealed class AlarmTests : CommandCluster
         browser.AwaitText("#results .good", $"{Image} web2");
         Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
         Assert.Empty(browser.Surprises);
+    }
+
+    [Fact]
+    public void The_page_and_top_show_a_failed_deploy_its_rollback_and_a_catch_up()
+    {
+        Require.Browser();
+        string sign = $"-sign={PathOf("anna")}";
+        Agent web = Webs(1)[0];
+        web.Run("deploy", sign, "app", "v1", "--", "true");
+        Assert.Equal(1, web.Cli("deploy", sign, "app", "<img>", "--", "echo no room; false").ExitCode);
+        Browser browser = Keep(new Browser(PathOf("browser"), width: 1280));
+        browser.Open($"http://{web.Address}:{HttpPort.Port}/");
+
+        browser.AwaitText("header.alarm", "Rollout of app <img> failed on web1");
+        browser.AwaitText("#timeline .alarm", "Deploy app <img> by anna\n✕ 1 failed");
+        browser.AwaitText("#kept .versions", "<img>\nfailed\nanna");
+        browser.Click("#alarms button");
+        browser.AwaitText("#results .bad", "no room");
+
+        web.Run("rollback", sign, "app");
+        Node("web2", web, AllowsAnna);
+        browser.AwaitText("#timeline", "Rollback to app v1 by anna\n✓ 1 ok");
+        browser.AwaitText("#timeline", "web2 catches up with app v1\n✓ 1 ok");
+        browser.AwaitText("#kept .good", "v1 on 2 of 2 nodes");
+        browser.AwaitText("header:not(.alarm)", "No failed rollout");
+        Assert.Equal(4, (int)browser.Evaluate("document.querySelectorAll('#timeline button').length")!);
+        Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
+        Assert.Empty(browser.Surprises);
+
+        string top = web.Run("top");
+        Assert.Matches("web2 catches up with app v1 .*\nrollback to app v1 by anna .*\ndeploy app <img> by anna ", top);
+        Assert.Matches("app +v1 +kept +anna .* 2 of 2\napp +<img> +failed +anna ", top);
     }
 
     private static void AwaitAlarms(Agent agent, string texts)

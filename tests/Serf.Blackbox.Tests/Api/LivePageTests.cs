@@ -341,17 +341,20 @@ public sealed class LivePageTests : BlackboxTest
 
         first.Run("event", "-keep", Name, "v1");
         first.Run("event", "-keep", Name, "<img>");
-        browser.AwaitText("#kept", $"{Name} kept <img>, before v1\n");
+        browser.AwaitText("#kept", $"{Name} <img> on 2 of 2 nodes");
         browser.AwaitText("#kept .good", "2 of 2");
+        browser.AwaitText("#kept .versions", "v1\nearlier");
 
         Assert.Equal(1, first.Cli("event", "-keep", Name, "second").ExitCode);
-        browser.AwaitText("#kept", "0 of 2; first: second; second: failed");
+        browser.AwaitText("#kept", "<img> on 0 of 2 nodes");
+        browser.AwaitText("#kept", "first: second");
+        browser.AwaitText("#kept", "second: failed");
         browser.AwaitText("#kept", "A rollout has not finished.");
 
         string key = first.Run("keygen", "-sign", PathOf("key")).Trim();
         Write("signers.json", $$"""{"signers": {"*": ["ops:{{key}}"]} }""");
         first.Run("reload");
-        browser.AwaitText("#kept .bad", "New nodes refuse it: it is not signed");
+        browser.AwaitText("#kept", "✕ New nodes refuse it: it is not signed");
         Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
 
         first.Run("kept", "-delete", $"-sign={PathOf("key")}", Name);

@@ -21,16 +21,25 @@ internal static class HistoryText
             ? $"deploy {entry.Name} {target.Details!.Label}"
             : null;
 
-    /// <summary>Name and payload, as visible text.</summary>
+    /// <summary>The entry is of a node that installs a kept version by itself.</summary>
+    public static bool IsCatchUp(HistoryEntry entry) =>
+        entry.Kind == HistoryEntry.Kept && TargetOf(entry) is { Nodes.Count: > 0 };
+
+    /// <summary>Name and payload, or the version of a deploy, as visible text.</summary>
     public static string Brief(HistoryEntry entry)
     {
-        string name = entry switch
+        EventTarget? target = TargetOf(entry);
+        string payload = ByteText.FromBytes(entry.Payload ?? []);
+        string version = $"{entry.Name} {(target is { IsDeploy: true } ? target.Details!.Label : payload)}".TrimEnd();
+        string signer = entry.Signer.Length > 0 ? " by " + entry.Signer : "";
+        return VisibleText.Of(target switch
         {
-            { IsCommand: false } => entry.Name,
-            { Signer: "" } => $"{DeployOf(entry) ?? "command"}:",
-            _ => $"{DeployOf(entry) ?? "command"} by {entry.Signer}:",
-        };
-        return VisibleText.Of($"{name} {ByteText.FromBytes(entry.Payload ?? [])}".TrimEnd());
+            { Nodes: [{ } node] } when IsCatchUp(entry) => $"{node} catches up with {version}",
+            { Details.IsRollback: true } => $"rollback to {version}{signer}",
+            { IsDeploy: true } => $"deploy {version}{signer}",
+            _ when entry.IsCommand => $"command{signer}: {payload}".TrimEnd(),
+            _ => version,
+        });
     }
 
     /// <summary>Name and payload, for a line that shows the kind of the entry.</summary>
@@ -59,6 +68,11 @@ internal static class HistoryText
             json.Text("version"u8, EventTarget.In(entry.WholeTarget).Details!.Label);
         }
 
+        if (IsCatchUp(entry))
+        {
+            json.Key("catch_up"u8).Bool(true);
+        }
+
         json.Text("payload"u8, entry.Payload ?? []);
     }
 
@@ -69,4 +83,8 @@ internal static class HistoryText
         { IsCommand: true } => ", signer unknown",
         _ => "",
     };
+
+    /// <returns>Null unless the target has options.</returns>
+    public static EventTarget? TargetOf(HistoryEntry entry) =>
+        entry.WholeTarget.IsEmpty ? null : EventTarget.In(entry.WholeTarget);
 }

@@ -37,8 +37,8 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
           Shows a live overview of the cluster. The first line is red if a member is
           missing or unhealthy, a rollout or a job of serf once has failed, or a node
           has the wrong version. Below are the reasons, recent events with their
-          results, work queues, handlers and members. In a terminal, the display
-          refreshes every second. In a pipe or file, it is printed once.
+          results, kept versions, work queues, handlers and members. In a terminal, the
+          display refreshes every second. In a pipe or file, it is printed once.
 
           Scroll with the arrow keys, Page Up, Page Down, Home and End. Press / to
           filter, Esc to clear the filter, and q or Ctrl-C to quit. To turn colours off,
@@ -152,6 +152,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             DiskErrors = Section(RpcNames.DiskErrors),
             Queues = _hasQueues ? client.Queues() : default,
             Alarms = _hasAlarms ? client.Alarms() : null,
+            Kept = _hasAlarms ? client.Kept().FindAll(static status => !status.IsDeleted) : [],
         };
     }
 

@@ -12,6 +12,10 @@ namespace Serf.Cli.Kept;
 /// <summary>The text of <c>serf kept</c>.</summary>
 internal static class KeptList
 {
+    private const int NameCountMax = 10;
+
+    public static string[] VersionHeading => ["VERSION", "STATE", "BY", "WHEN", "NODES"];
+
     /// <summary>A row for each name.</summary>
     public static string OfNames(List<KeptStatus> statuses)
     {
@@ -23,22 +27,27 @@ internal static class KeptList
 
     /// <summary>A row for each version of one name.</summary>
     /// <param name="now">Milliseconds since 1970.</param>
-    public static string OfVersions(KeptStatus status, long now)
+    public static string OfVersions(KeptStatus status, long now) =>
+        OutputFormat.Columns([VersionHeading, .. VersionRows(status, now, NameCountMax)]) + "\n";
+
+    /// <summary>The fields under <see cref="VersionHeading"/>, in the order of the history.</summary>
+    /// <param name="nameCountMax">Further nodes of a list are only counted.</param>
+    public static List<string[]> VersionRows(KeptStatus status, long now, int nameCountMax)
     {
-        List<string[]> rows = [["VERSION", "STATE", "BY", "WHEN", "NODES"]];
+        List<string[]> rows = [];
         foreach (RememberedVersion version in status.History)
         {
             string state = status.StateOf(version);
             List<string> names = status.NodesOf(version).ConvertAll(static node => node.Name);
-            string nodes = names.Count == 0 ? "-" : NameList.Of(names);
+            string nodes = names.Count == 0 ? "-" : NameList.Of(names, nameCountMax);
             rows.Add(
             [
                 status.NameOf(version), state, SignerOf(version), WhenOf(version.Time, now),
-                state == RememberedVersion.Kept ? Describe(status.Nodes) : nodes,
+                state == RememberedVersion.Kept ? Describe(status.Nodes, nameCountMax) : nodes,
             ]);
         }
 
-        return OutputFormat.Columns(rows) + "\n";
+        return rows;
     }
 
     /// <returns>What no row shows, and what to do about it.</returns>
@@ -51,6 +60,15 @@ internal static class KeptList
             yield return $"a rollout of {status.Name} has not finished. Repeat its command, or run: serf {undo} {name}";
         }
 
+        foreach (string obstacle in ObstaclesOf(status))
+        {
+            yield return obstacle;
+        }
+    }
+
+    /// <returns>Why a new node could not get the kept version.</returns>
+    public static IEnumerable<string> ObstaclesOf(KeptStatus status)
+    {
         if (status.Warning.Length > 0)
         {
             yield return $"new nodes refuse {status.Name}: {status.Warning}. Repeat its command as a listed signer";
@@ -84,11 +102,11 @@ internal static class KeptList
         };
     }
 
-    private static string Describe(List<KeptNode> nodes)
+    private static string Describe(List<KeptNode> nodes, int nameCountMax = NameCountMax)
     {
         List<KeptNode> rest = nodes.FindAll(static node => node.State != KeptNode.Current);
         IEnumerable<string> groups = rest.GroupBy(static node => node.Reason, static node => node.Name)
-            .Select(static same => $"; {NameList.Of(same.ToList())}: {same.Key}");
+            .Select(same => $"; {NameList.Of(same.ToList(), nameCountMax)}: {same.Key}");
         return $"{nodes.Count - rest.Count} of {nodes.Count}{string.Concat(groups)}";
     }
 }

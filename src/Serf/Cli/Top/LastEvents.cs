@@ -40,7 +40,8 @@ internal static class LastEvents
         bool Take(HistoryRecord record)
         {
             HistoryEntry entry = HistoryText.WithShownName(record.Entry);
-            if (entry.Kind is HistoryEntry.Event or HistoryEntry.CommandEvent && admits?.Invoke(entry, events) != false)
+            bool runs = entry.Kind is HistoryEntry.Event or HistoryEntry.CommandEvent || HistoryText.IsCatchUp(entry);
+            if (runs && admits?.Invoke(entry, events) != false)
             {
                 events.Insert(0, entry);
                 events.RemoveRange(Math.Min(count, events.Count), Math.Max(events.Count - count, 0));

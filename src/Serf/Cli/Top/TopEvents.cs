@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Agent.Handlers;
+using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
@@ -141,11 +142,15 @@ internal sealed class TopEvents(RpcClient client)
             parts.AddRange(counts[index] > 0 ? [$"{counts[index]} {words[index]}"] : []);
         }
 
+        // The other nodes of a rollout have not begun, or their batches are older than the events that were read.
+        int plannedCount = HistoryText.TargetOf(entry)?.Plan?.NodeCount ?? 0;
+        bool isPart = outcome.CountedCount < plannedCount;
+        string share = isPart ? $" ({outcome.CountedCount} of {plannedCount} nodes)" : "";
         Colour colour = failure.Length > 0 ? Colour.Bad
-            : outcome.Verdict == OutcomeVerdict.Success ? Colour.Good
+            : outcome.Verdict == OutcomeVerdict.Success && !isPart ? Colour.Good
             : outcome.CountedCount > 0 ? Colour.Warning
             : Colour.None;
-        return new TopEvent(entry, string.Join(", ", parts) + failure, colour);
+        return new TopEvent(entry, string.Join(", ", parts) + share + failure, colour);
     }
 
     private static bool IsOpen(EventReport report) => report.IsCounted && !report.IsSuccess;

@@ -1,11 +1,14 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using System.Text;
 using Serf.Agent.Results;
 using Serf.Cli.Formatting;
+using Serf.Cli.Kept;
 using Serf.Cli.Queues;
 using Serf.Cluster.Health;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -43,6 +46,9 @@ internal sealed record TopState(
 
     /// <summary>Null if the agent does not report them.</summary>
     public AlarmReport? Alarms { get; init; }
+
+    /// <summary>The kept names; empty if the agent does not report their versions.</summary>
+    public List<KeptStatus> Kept { get; init; } = [];
 
     /// <summary>Something needs attention.</summary>
     public bool IsBad => NotReadyReason is not null || MissingVoters is not null || ClockErrors.Count > 0
@@ -138,6 +144,7 @@ internal static class TopLayout
         }
 
         table.End("EVENT", "AGE", "RESULT");
+        AddKept(table, state.Kept, now);
         AddQueues(table, state.Queues, now);
         foreach (HandlerState handler in state.Handlers ?? [])
         {
@@ -213,6 +220,36 @@ internal static class TopLayout
             table.Add(Colour.Bad, member.ToString(), text.ToString());
         }
     }
+
+    private static void AddKept(Table table, List<KeptStatus> statuses, long now)
+    {
+        foreach (KeptStatus status in statuses)
+        {
+            // Longer lists would push the failed nodes off the screen.
+            List<string[]> rows = KeptList.VersionRows(status, now, nameCountMax: 2);
+            foreach ((RememberedVersion version, string[] row) in status.History.Zip(rows))
+            {
+                table.Add(ColourOf(status, version), [status.Name.ToString(), .. row]);
+            }
+        }
+
+        table.End(["KEPT", .. KeptList.VersionHeading]);
+        foreach (string warning in statuses.SelectMany(KeptList.ObstaclesOf))
+        {
+            table.Add(Colour.Bad, warning);
+        }
+
+        table.End("WARNINGS");
+    }
+
+    // A failed version needs no attention once it has been rolled back.
+    private static Colour ColourOf(KeptStatus status, RememberedVersion version) => status.StateOf(version) switch
+    {
+        RememberedVersion.Kept => status.IsHealthy ? Colour.Good : Colour.Warning,
+        RememberedVersion.Unfinished => Colour.Warning,
+        RememberedVersion.Failed when status.IsUnfinished => Colour.Bad,
+        _ => Colour.Faint,
+    };
 
     private static void AddQueues(Table table, QueueList list, long now)
     {

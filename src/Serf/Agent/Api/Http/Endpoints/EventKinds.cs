@@ -90,6 +90,15 @@ internal static class EventKinds
         {
             json.Text("check"u8, health.Check);
         }
+
+        if (userEvent.Keep is { Step: KeepStep.Record })
+        {
+            json.Key("catch_up"u8).Bool(true);
+        }
+        else if (userEvent.Details is { IsRollback: true })
+        {
+            json.Key("rollback"u8).Bool(true);
+        }
     }
 
     public static void WriteFiles(UserEvent userEvent, JsonWriter json)
