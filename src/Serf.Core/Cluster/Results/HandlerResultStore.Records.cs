@@ -9,8 +9,6 @@ namespace Serf.Cluster.Results;
 // What rollouts ask: the node's record, and the verdict of a check as a part of the run's result.
 internal sealed partial class HandlerResultStore
 {
-    private readonly LastRollouts _rollouts = new();
-
     public OnceEnds OnceEnds { get; } = new();
 
     /// <inheritdoc cref="IRecordHost.OnSaving"/>

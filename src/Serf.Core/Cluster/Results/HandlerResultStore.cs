@@ -22,6 +22,7 @@ internal sealed partial class HandlerResultStore(
     public const int EventCountMax = Limits.HandlerQueueDepthMax + Limits.HistoryCountMax;
 
     private readonly Dictionary<EventId, EventRuns> _entries = [];
+    private readonly LastRollouts _rollouts = new();
 
     // Runs that have ended, and whose records are on their way to the disk.
     private readonly List<EventId> _saving = [];
