@@ -70,7 +70,6 @@ public sealed class CliTests : BlackboxTest
     [InlineData("agent")]
     [InlineData("completion")]
     [InlineData("decode")]
-    [InlineData("deploy")]
     [InlineData("event")]
     [InlineData("force-leave")]
     [InlineData("info")]

@@ -31,13 +31,15 @@ public sealed class KeptHandlerTests : KeptCluster
         Agent web = Node("web", null, "-tag=role=web", Handler("user:deploy,retries:50"));
         RollOut(web, "v1");
         Write("fail-web-v2", "");
-        AssertEnds(1, "not kept", Roll(web, "v2", "-wait=1s"));
+        SerfProcess rollout = Keep(new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={web.Rpc}", "-keep", "deploy", "v2"]));
         AwaitRecorded("runs", 2);
+        rollout.Send(Signal.Interrupt);
+        Assert.Equal(1, rollout.WaitForExit(Patience));
 
         AssertEnds(0, "Kept deploy v1", web.Cli("rollback", "-wait=30s", "deploy"));
 
         AwaitRow(web, 0, "deploy v1 - 1 of 1");
-        Assert.Matches("^v1( v2)+ v1$", Runs(web));
+        Assert.Matches(@"^v1( v2\?)+ v1$", Runs(web));
     }
 
     [Fact]

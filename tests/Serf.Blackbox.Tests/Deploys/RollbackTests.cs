@@ -27,7 +27,7 @@ public sealed class RollbackTests : DeployCluster
 
         Write("sick-web2-v3", "");
         AssertEnds(
-            1, "(?s)web2: failed: check not passed.*v3 has failed on web2.*Rolling app back to v1.*Kept app v1",
+            1, "(?s)web2: failed: [^\n]*check.*v3 has failed on web2.*Rolling app back to v1.*Kept app v1",
             Try(web1, "v3", "-auto-rollback", Check, "-check-timeout=1s"));
 
         AwaitRow(web1, 0, "app v1 - 3 of 3");

@@ -79,7 +79,7 @@ public sealed class KeptRefusalTests : KeptCluster
     public void Both_kept_versions_outlast_the_age_and_the_size_of_the_stores()
     {
         string limits = Setting("\"event_store_age\": \"2s\", \"file_store_size\": \"2MiB\"");
-        Agent web1 = Web("web1", null, limits);
+        Agent web1 = Web("web1", null, limits, "-event-handler=user:other=true");
         Agent web2 = Web("web2", web1, limits);
         RollOut(web1, "v1");
         End(web2, Signal.Kill);
@@ -90,7 +90,7 @@ public sealed class KeptRefusalTests : KeptCluster
         End(web1, Signal.Kill);
         web1 = Return("web1", null);
         Array.ForEach(["a.tar", "b.tar", "c.tar", "d.tar"], name =>
-            AssertEnds(0, "web1: ok", Deploy(web1, "-node=web1", Archive(name), "deploy", "canary")));
+            AssertEnds(0, "web1: ok", Deploy(web1, "-node=web1", Archive(name), "other")));
         Assert.Equal(["v3.tar", "v4.tar"], Stored("web1").Where(name => name.StartsWith('v')));
 
         web2 = Return("web2", web1);
