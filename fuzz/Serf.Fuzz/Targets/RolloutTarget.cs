@@ -13,7 +13,7 @@ using Serf.Wire.Messages;
 namespace Serf.Fuzz.Targets;
 
 /// <summary>
-/// What rollouts read from others: the plan of a batch, as it travels and inside its base64, a node's answer with its
+/// What rollouts read from others: a plan or details, as they travel and inside their base64, a node's answer with its
 /// record, and <c>-resume</c>. Each reader gets each input, and what it accepts can be written and read again.
 /// </summary>
 internal sealed class RolloutTarget : FuzzTarget
@@ -29,6 +29,7 @@ internal sealed class RolloutTarget : FuzzTarget
         RunRecord record = new(mark, RecordState.Failed, "exit status 1") { Output = [1, 2], HasReturned = true };
         yield return _plan.TagValue.Span.ToArray();
         yield return Base64Url.DecodeFromUtf8(_plan.TagValue.Span[2..]);
+        yield return Base64Url.DecodeFromUtf8(new KeptDetails { Label = "v1", Health = _plan.Health }.TagValue.Span[2..]);
         yield return new RecordAnswer(record) { Accepted = mark, Seen = mark, Boot = "b", KeptSerial = 4 }.ToResult().Output;
         yield return Encoding.ASCII.GetBytes(new ResumeState(5, 6, [new(0, 8)], [mark.Event]).ToString());
     }
@@ -58,6 +59,12 @@ internal sealed class RolloutTarget : FuzzTarget
         {
             FuzzException.Check(plan.TagValue == value, "a plan has two forms");
             FuzzException.Check(plan.Health is not { } health || health.Timeout <= HealthWait.TimeoutMax, "a wait has no end");
+        }
+
+        if (KeptDetails.Parse(value) is { } details)
+        {
+            FuzzException.Check(details.TagValue == value, "details have two forms");
+            FuzzException.Check(!details.Label.Contains(','), "a label does not fit into a tag");
         }
     }
 }

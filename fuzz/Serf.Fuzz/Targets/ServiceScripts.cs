@@ -141,6 +141,9 @@ internal static class ServiceScripts
         KeptTable table = new();
         table.Use(Text("h"))!.Add(new UserEvent(0, Marked(KeepStep.Record, 3), [1], coalesce: false));
         table.Use(Text("h"))!.Add(new UserEvent(0, Marked(KeepStep.Record, 9), [2], coalesce: false));
+        EventTarget deploy = EventTarget.Of([], []).With(new RemoteCommand(1)).With(new KeepMark(KeepStep.Record, 4))
+            .With(new KeptDetails { Label = "v1" }).With(new EventFiles(new ByteString(new byte[32])));
+        table.Use(Text("d"))!.Add(new UserEvent(0, deploy.AddTo(Text("d")), [3], coalesce: false));
         using ByteBuffer records = new();
         records.WriteByte((byte)SerfMessageType.KeptTable);
         table.WriteRecords(records);

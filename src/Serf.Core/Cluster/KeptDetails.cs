@@ -13,6 +13,9 @@ internal sealed record KeptDetails
 {
     public const int LabelSizeMax = 40;
 
+    /// <summary>The last millisecond of the year 9999.</summary>
+    public const ulong TimeMax = 253_402_300_799_999;
+
     private const ulong FormatVersion = 1;
     private const ulong RollbackFlag = 1;
     private const ulong ForcedFlag = 2;
@@ -94,7 +97,7 @@ internal sealed record KeptDetails
             IsRollback = (flags & RollbackFlag) != 0,
             IsForced = (flags & ForcedFlag) != 0,
             Cluster = ByteString.Copy(fields.Text()),
-            Time = (long)fields.Number((ulong)DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()),
+            Time = (long)fields.Number(TimeMax),
             LamportTime = fields.Number(),
             FirstSerial = fields.Number(),
             Batch = ByteText.FromBytes(fields.Text()),

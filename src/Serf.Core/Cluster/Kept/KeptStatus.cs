@@ -23,8 +23,7 @@ internal sealed record RememberedVersion(UserEvent Record, string Signer)
     public string Label => KeptEntry.LabelOf(Record);
 
     /// <summary>When its rollout began by the client's clock, in milliseconds since 1970.</summary>
-    public long Time =>
-        Record.Details?.Time ?? Math.Min((long)Serial, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
+    public long Time => Record.Details?.Time ?? (long)Math.Min(Serial, KeptDetails.TimeMax);
 
     /// <summary>It was tried, and never kept.</summary>
     public bool IsAttempt => Record.Keep!.Step == KeepStep.Attempt;

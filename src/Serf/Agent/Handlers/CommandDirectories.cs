@@ -28,9 +28,6 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
 
     private readonly DiskWorker _disk = new("commands");
 
-    // A file system that hangs must not hold up other commands.
-    private readonly DiskWorker _sync = new("sync");
-
     /// <summary>
     /// Ends the commands that an earlier agent has left running, in case its <see cref="CommandGuard"/> has not, and
     /// removes their directories. Before the handler thread starts.
@@ -99,13 +96,6 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
             post(() => onCompleted(directory, failure));
         });
     }
-
-    /// <inheritdoc cref="Cluster.Handlers.ICommandHost.SyncDisks"/>
-    public void SyncDisks(Action onSynced) => _sync.Run(() =>
-    {
-        Libc.SyncFileSystems();
-        post(onSynced);
-    });
 
     /// <summary>Without the record, a later agent cannot end the command.</summary>
     /// <param name="process">0 just before the start. The later record is longer, and overwrites this one.</param>

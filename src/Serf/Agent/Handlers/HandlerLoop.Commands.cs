@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Files;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
+using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives.Text;
 
@@ -22,6 +24,9 @@ internal sealed partial class HandlerLoop : ICommandHost
 
     // The commands that have been told that they and the agent wait for each other.
     private readonly List<Script> _advised = [];
+
+    // A thread of its own, because a file system that hangs must hold up nothing else.
+    private DiskWorker? _sync;
 
     /// <summary>Null without an event store. Set before the thread starts.</summary>
     public CommandDirectories? Directories { get; set; }
@@ -80,7 +85,15 @@ internal sealed partial class HandlerLoop : ICommandHost
         }
     }
 
-    void ICommandHost.SyncDisks(Action onSynced) => Directories!.SyncDisks(onSynced);
+    void ICommandHost.SyncDisks(Action onSynced)
+    {
+        _sync ??= new DiskWorker("sync");
+        _sync.Run(() =>
+        {
+            Libc.SyncFileSystems();
+            _inbox.Post(onSynced);
+        });
+    }
 
     private List<HandlerProcess> CommandsThatRun(Predicate<List<string>> isProgram) =>
         _guarded.FindAll(process => process.Process > 0 && ProcessTable.SessionRuns(process.Process, isProgram));

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -100,6 +101,25 @@ public sealed class ClockHoldTests
         Send("deploy", 2);
         _cluster.Run(5);
         Assert.Equal([2], Ran);
+    }
+
+    [Fact]
+    public void A_kept_batch_passes_a_waiting_event_and_does_not_end_its_wait()
+    {
+        _server.Handlers[0] = "user:deploy,user:site=deploy";
+        _cluster.Restart(_server.Agent!, isOrderly: true, downSeconds: 1);
+        _cluster.Run(10);
+        _server.ClockError = -10 * Hour;
+        Send("deploy", 1);
+        EventTarget batch = EventTarget.Of([], []).With(new KeepMark(KeepStep.Batch, 5));
+        _server.Agent!.Send(
+            batch.AddTo(ByteString.FromText("site")), [2], coalesce: false, static (_, error) => Assert.Null(error));
+        _cluster.Run(60);
+        Assert.Equal([2], Ran);
+
+        _server.ClockError = 0;
+        _cluster.Run(5);
+        Assert.Equal([2, 1], Ran);
     }
 
     [Fact]
