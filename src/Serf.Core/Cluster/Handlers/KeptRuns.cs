@@ -226,8 +226,9 @@ internal sealed class KeptRuns
         return isLater ? name.Latest : 0;
     }
 
-    private bool MayBeReplaced(UserEvent userEvent) =>
-        userEvent.Keep is not null || Find(userEvent.Name) is { IsDeleted: false, IsDeploy: not true };
+    // A plain event that this agent has just sent has not waited anywhere.
+    private bool MayBeReplaced(UserEvent userEvent) => userEvent.Keep is not null
+        || (!userEvent.IsOwn && Find(userEvent.Name) is { IsDeleted: false, IsDeploy: not true });
 
     private bool IsOfEarlierRollout(UserEvent userEvent) => userEvent.Keep?.Serial < Find(userEvent.Name)?.Newest;
 

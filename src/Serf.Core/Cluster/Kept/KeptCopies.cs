@@ -23,6 +23,9 @@ internal sealed class KeptCopies(
     // Members change in bursts.
     private static readonly TimeSpan _settleTime = TimeSpan.FromSeconds(1);
 
+    // A fetch goes on for minutes if a member is down, but a live holder answers sooner than this.
+    private static readonly TimeSpan _searchTime = TimeSpan.FromSeconds(4);
+
     // After a fetch that has failed, as when no live member has the files or this node has no room.
     private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(10), TimeSpan.FromHours(1));
 
@@ -43,12 +46,13 @@ internal sealed class KeptCopies(
         Copy copy = Use(record);
         if (copy.Claim is null && now >= copy.FailedAt + _backoff.DelayAfter(0))
         {
-            Fetch(copy);
+            Fetch(copy, now);
         }
     }
 
-    /// <summary>A fetch for <see cref="Probe"/> or for a copy has begun, and no member has answered yet.</summary>
-    public bool IsSearching => _copies.Exists(one => one.Claim is not null && files.ManifestOf(one.Id) is null);
+    /// <summary>A fetch has just begun, and no member has answered yet. A client waits for that.</summary>
+    public bool IsSearching(Instant now) => _copies.Exists(
+        one => one.Claim is not null && now < one.BegunAt + _searchTime && files.ManifestOf(one.Id) is null);
 
     /// <summary>This node has the files, or is getting them from a member.</summary>
     public bool HasSource(ByteString id) => files.Has(id)
@@ -76,7 +80,7 @@ internal sealed class KeptCopies(
             Instant retryAt = copy.FailedAt + _backoff.DelayAfter(Math.Max(copy.FailureCount - 1, 0));
             if (copy.Claim is null && retryAt <= now)
             {
-                Fetch(copy);
+                Fetch(copy, now);
             }
             else if (copy.Claim is null)
             {
@@ -120,13 +124,14 @@ internal sealed class KeptCopies(
         return copy;
     }
 
-    private void Fetch(Copy copy)
+    private void Fetch(Copy copy, Instant now)
     {
         FileClaim claim = new(copy.Record, isReplaceable: false, ended => Node.Later(at => Fetched(copy, ended, at)))
         {
             IsForProgram = false,
         };
         copy.Claim = claim;
+        copy.BegunAt = now;
         Node.Later(at => files.Claim(claim, at));
     }
 
@@ -165,6 +170,8 @@ internal sealed class KeptCopies(
 
         /// <summary>Null unless the files are being fetched.</summary>
         public FileClaim? Claim { get; set; }
+
+        public Instant BegunAt { get; set; }
 
         public int FailureCount { get; set; }
 

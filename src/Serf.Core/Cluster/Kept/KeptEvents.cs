@@ -352,7 +352,17 @@ internal sealed class KeptEvents : NodePart
 
     private string? SignerErrorOf(UserEvent record) => Node.Effects.Gate?.Admit(record, Node.WallTime)?.Rejection;
 
-    private string? Check(UserEvent record) => FlawOf(record) ?? SignerErrorOf(record);
+    private string? Check(UserEvent record) => FlawOf(record) ?? SignerErrorOf(record) ?? DeployErrorOf(record);
+
+    // Otherwise anybody who may send events could take a deploy, and its tag, from all nodes.
+    private string? DeployErrorOf(UserEvent record)
+    {
+        bool replacesDeploy = !record.IsDeploy
+            && Table.Find(record.Name) is { Record.IsDeploy: true } entry && record.Keep!.Serial >= entry.Serial;
+        return replacesDeploy && Node.Effects.Gate?.SignersOf(record.Name, isCommand: true) is not null
+            ? $"'{record.Name}' is kept as a deploy, which only a run signer can replace or delete"
+            : null;
+    }
 
     /// <returns>Whether the table has changed.</returns>
     private bool Take(UserEvent record, Instant now)

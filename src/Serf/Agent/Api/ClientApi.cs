@@ -66,7 +66,8 @@ internal sealed class ClientApi(
 
     IStoredEvents? IClientAgent.StoredEvents => router.Streamed;
 
-    bool IClientAgent.IsFetchingKept => _node.Kept.Exchange.IsFetching || _node.Kept.Copies.IsSearching;
+    bool IClientAgent.IsFetchingKept =>
+        _node.Kept.Exchange.IsFetching || _node.Kept.Copies.IsSearching(MonotonicClock.Now);
 
     ByteString IClientAgent.ClusterId => _node.Kept.Cluster;
 

@@ -25,7 +25,7 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
         text += failed.Count > 0 ? $" on {NameList.Of(failed)}." : ".";
         List<string> groups =
         [
-            .. status.Nodes.Where(node => !failed.Contains(node.Name) || node.State == KeptNode.Current)
+            .. status.Nodes.Where(node => !failed.Contains(node.Name))
                 .GroupBy(static node => (node.State, node.Version), static node => node.Name)
                 .Select(static same => Describe([.. same], same.Key.State, same.Key.Version)),
         ];
