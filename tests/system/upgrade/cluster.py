@@ -28,6 +28,7 @@ class Program:
         # Release 1.18 has brought `serf init`, files and agreed voters. The new one shares no work with those before.
         self.is_supported = number >= [1, 18]
         self.knows_lifetimes = number >= [1, 19]
+        self.keeps_events = number >= [1, 19]
 
 
 class Node(Agent):
@@ -78,10 +79,10 @@ class Cluster:
     def __init__(self, root: Path, count: int, program: Program):
         self.root = root
         self.nodes = [Node(root, number, program) for number in range(1, count + 1)]
-        self.nodes[-1].is_worker = False
 
     def set_up(self) -> None:
         """All nodes have handlers for events and files. All but the last are workers."""
+        self.nodes[-1].is_worker = False
         script = self.root / "handler"
         script.write_text(HANDLER)
         script.chmod(0o755)
