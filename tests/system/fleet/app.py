@@ -1,4 +1,4 @@
-"""A web application that answers with its version. One whose version ends in "bad" answers with an error."""
+"""A web application that answers with its version. The file /etc/breaks-VERSION makes it answer with an error."""
 import http.server
 import pathlib
 import time
@@ -9,7 +9,7 @@ VERSION = pathlib.Path(__file__).with_name("version").read_text().strip()
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         time.sleep(0.05)
-        self.send_response(500 if VERSION.endswith("bad") else 200)
+        self.send_response(500 if pathlib.Path(f"/etc/breaks-{VERSION}").exists() else 200)
         self.send_header("Content-Length", str(len(VERSION)))
         self.end_headers()
         self.wfile.write(VERSION.encode())

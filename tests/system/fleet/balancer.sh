@@ -1,52 +1,150 @@
-# Deploys behind load balancers, under load. web5 runs HAProxy on port 80, as in the recipe, and nginx on port 81.
+# The recipe for rolling deploys, under load. web6 runs HAProxy on port 80, and nginx on port 81.
 
-# in_pairs NAME: prints a block of the recipe, signed and for two servers at a time.
-in_pairs() {
-    block docs/recipes.md "$1" | sed 's/-batch=1/-batch=2 -sign=ssh-agent/'
+balancer=web6
+
+# put PATH: installs the recipes' file of that name on the current system.
+put() {
+    block docs/recipes.md "$1" >"$directory/$host$1"
+    case $1 in *.service) ;; *) chmod 755 "$directory/$host$1" ;; esac
 }
 
-# recipe VERSION: prints the recipe's deploy.
+start_balancers() {
+    host=$balancer
+    units=$directory/$host/etc/systemd/system
+    put /usr/local/bin/write-haproxy
+    put /usr/local/bin/write-nginx
+    put /etc/systemd/system/serf-haproxy.service
+    sed -i "s/serf watch/& $(block docs/recipes.md filter)/" "$units/serf-haproxy.service"
+    sed 's/haproxy/nginx/; s/HAProxy/nginx/' "$units/serf-haproxy.service" >"$units/serf-nginx.service"
+    check 'the load balancers start' 'rm /etc/nginx/sites-enabled/default && systemctl daemon-reload &&
+        systemctl enable --now nginx && systemctl enable --now serf-haproxy serf-nginx'
+    await 'nginx has the upstream' '[ -e /etc/nginx/conf.d/web.conf ]'
+    echo 'server { listen 81; location / { proxy_pass http://web; proxy_connect_timeout 1s; } }' \
+        >"$directory/$host/etc/nginx/sites-enabled/web"
+    check 'nginx has the site' 'nginx -s reload'
+}
+
+# Waits until both load balancers have exactly the web servers.
+balances() {
+    host=$balancer
+    expected=$(for one in $members; do echo "10.0.0.${one#web}:8080"; done | sort)
+    for file in /run/serf-haproxy/haproxy.cfg /etc/nginx/conf.d/web.conf; do
+        await "$file has$members" "[ \"\$(grep -o '10[0-9.]*:8080' $file | sort)\" = '$expected' ]"
+    done
+}
+
+# recipe VERSION [FLAGS]: builds the version, and prints the recipe's deploy with these flags in place of -batch=1.
 recipe() {
-    echo "rm build/version; echo $1 >build/version"
-    in_pairs deploy | sed "s/deploy v2/deploy $1/"
+    echo "$1" >"$home/build/version"
+    block docs/recipes.md deploy | sed "s/app v2/app $1/; s/-batch=1/${2:-&}/"
 }
 
-say "Two load balancers"
-grow
-web='web1 web2 web3 web4'
-for host in $web; do
-    check 'it has the handler of the setup' "$(block docs/setup.md handler)"
-    put /etc/serf/handlers/deploy
-    install "$parts/install-app" "$directory/$host/usr/local/bin"
-    check 'it is a web server' 'serf reload && serf tags -set role=web'
-done
-locally 'r0 is deployed' "$(recipe r0)"
-start_balancers web5
-balances web5 $web
+deploy_base() {
+    locally "base $1 is deployed" "serf deploy -tag=role=web -file=base.sh base $1 -- sh base.sh $1"
+}
 
-say "The README's deploy"
-begin_load web5:80 web5:81
-deploy
-end_load
-host=web5
-check 'nginx always had a live server' '[ -e /run/serf-nginx/error.log ] && ! grep "no live upstreams" /run/serf-nginx/error.log'
+# Prints an ID for each web server, which changes when its application starts.
+app_ids() (
+    for host in $members; do inside 'systemctl show -P InvocationID myapp'; done
+)
 
-say "The recipe's deploys"
-sleep 11 # nginx avoids a server for ten seconds after an error.
-begin_load web5:80 web5:81
-for good in r1 r2 r3; do
-    locally "$good is deployed" "$(recipe $good)"
-    serves $good $web
+# on_all WHAT COMMAND: runs the command on the workstation for each $server.
+on_all() {
+    locally "$1" "for server in $members $balancer; do $2; done"
+}
+
+# retire SERVER: takes a server out of the cluster.
+retire() {
+    locally "$1 is reset" "ssh $1 sudo serf reset -yes"
+    forget "$1"
+}
+
+# destroy SERVER: deletes a server with its disk.
+destroy() {
+    power_off "$1"
+    rm -rf "${directory:?}/$1"
+}
+
+say "Two load balancers, before the first deploy"
+locally 'nothing is kept' 'serf kept -delete app'
+add_server "$balancer"
+locally "$balancer joins" "$(block README.md join | sed "s/web4/$balancer/g; s/ -tag=role=web//")"
+start_balancers
+install -m 644 "$parts/base.sh" "$home"
+
+# From here on, the application cannot start without the base.
+printf '[Service]\nEnvironmentFile=/etc/myapp.env\n' >>"$home/build/myapp.service"
+deploy_base b1
+locally 'a1 is deployed' "$(recipe a1)"
+balances
+await 'both answer' 'curl -fsS localhost:80 && curl -fsS localhost:81'
+
+say "A base deploy, and three versions"
+begin_load "$balancer:80" "$balancer:81"
+deploy_base b2
+for good in a2 a3 a4; do
+    locally "$good is deployed" "$(recipe $good -batch=2)"
+    serves $good $members
 done
-touch "$directory/web3/etc/breaks-r4" "$directory/web4/etc/breaks-r4"
-as_anna "$(recipe r4)" >"$directory/out" 2>&1 && fail 'a failed deploy has succeeded'
+
+say "A version that fails in its second batch"
+touch "$directory/web4/etc/breaks-a5"
+locally 'it exits with 1' "status=0
+$(recipe a5 '-batch=2 -auto-rollback' | sed s/-check-timeout=1m/-check-timeout=15s/) || status=\$?
+[ \$status = 1 ]"
 cat "$directory/out"
-serves r4 web1 web2
-balances web5 web1 web2
-locally 'it is rolled back' "$(in_pairs rollback)"
+said '^Batch 2 of .*web4'
+said '^app a5 has failed on web4\. .* run a5'
+serves a4 $members
+before=$(app_ids)
+locally 'another rollback succeeds' "$(block docs/recipes.md rollback)"
+[ "$before" = "$(app_ids)" ] || fail 'it has restarted the application'
+
+say "A rollback to the oldest version"
+locally 'it succeeds' 'serf rollback app a1 && serf kept app'
 cat "$directory/out"
-serves r3 $web
-locally 'all have the kept version' 'serf kept'
+serves a1 $members
+
+say "A signer hands over"
+before=$(app_ids)
+locally 'bob has a key' 'ssh-keygen -q -t ed25519 -N "" -C bob -f bob'
+on_all 'all list bob' 'ssh $server sudo serf init -signer=- <bob.pub'
+locally 'bob takes over, without the files' 'ssh-add -D && ssh-add bob && rm app.tar.gz base.sh
+    serf deploy base b2
+    serf deploy app a1'
+on_all 'anna is removed' 'ssh $server sudo serf init -remove-signer=anna'
+locally 'her rollback is refused' 'ssh-add -D && ssh-add && ! serf rollback app a4'
+said 'not in run_signers'
+locally 'new servers can get both names' 'ssh-add bob && serf kept && serf kept app'
+said '^a1  *kept  *bob '
+[ "$before" = "$(app_ids)" ] || fail 'the application has restarted'
+
+say "The agents restart, and a server is replaced"
 locally 'all agents restart' 'serf run -batch=1 -restart -- systemctl restart --no-block serf'
+join_bare web11
+serves a1 web11
+balances
+retire web2
+balances
+await 'its requests are over' '[ "$(pgrep -c -x -r R,S,D haproxy)" = 1 ] && ! pgrep -f "[w]orker process is shutting"'
+destroy web2
 end_load
 [ "$failures" = 0 ] || fail "$failures requests have failed"
+
+say "All web servers are removed, and two bare ones join"
+echo "export SERF_RPC_ADDR=ssh://$balancer" >>"$home/exports"
+for old in $members; do
+    retire "$old"
+    destroy "$old"
+done
+add_server web12
+touch "$directory/web12/etc/busy"
+join web12
+join_bare web3
+serves a1 web3 web12
+balances
+host=web3
+check 'the base has run once' '[ "$(cat /var/log/base-runs)" = b2 ]'
+host=web12
+check 'the base has run twice' '[ "$(xargs </var/log/base-runs)" = "b2 b2" ]'
+locally 'all have the kept versions' "serf kept && [ \$(curl -fsS $balancer:80)\$(curl -fsS $balancer:81) = a1a1 ]"

@@ -4,7 +4,7 @@ say "The service"
 for host in $members; do
     check 'the agent is encrypted, and starts at boot' 'serf info | grep "encrypted = true" && systemctl is-enabled serf'
 done
-locally 'commands run as root' '[ "$(serf run -- id -un | grep -c "| root$")" = 3 ]'
+locally 'commands run as root' '[ "$(serf run -- id -un | grep -c "| root$")" = 4 ]'
 host=laptop
 check 'no ssh client remains' '! pgrep -x ssh'
 host=web1
@@ -15,13 +15,13 @@ host=web2
 before=$(inside 'cat /proc/sys/kernel/random/boot_id')
 inside 'systemctl reboot' || :
 await 'it has booted again' "[ \"\$(cat /proc/sys/kernel/random/boot_id)\" != $before ]"
-serves "v$version" web2
+serves v1 web2
 deploy
 
 say "A power cut"
 for server in $members; do power_off "$server"; done
 locally 'a deploy fails meanwhile' '! serf run -- true'
-for server in web3 web2 web1; do switch_on "$server"; done
+for server in web4 web3 web2 web1; do switch_on "$server"; done
 for server in $members; do booted "$server"; done
 deploy
 
@@ -53,8 +53,8 @@ say "A reset"
 locally 'a node is reset' 'ssh web2 sudo serf reset -yes'
 host=web2
 check 'no agent runs there' '! pgrep -x serf'
-members=' web1 web3'
+forget web2
 deploy
-locally 'it joins again' 'serf invite | ssh web2 sudo serf join -service -root -'
-members=' web1 web2 web3'
+join web2
+serves "v$version" web2
 deploy

@@ -18,10 +18,8 @@ have_rebooted() {
 }
 
 say "Five servers reboot, with an application that starts slowly"
-grow
-next_version slow
-locally 'the slow version is deployed' "tar -czf app.tar.gz -C build .
-    serf run -batch=5 $check_app -file=deploy.sh -file=app.tar.gz -- sh deploy.sh"
+join_bare web5
+deploy slow
 before=$(boot_ids $members)
 begin_load web1:8080 web2:8080 web3:8080 web4:8080 web5:8080
 locally 'two reboot at a time, and the entry node' "$(block docs/recipes.md patch | sed s/-batch=1/-batch=2/)"

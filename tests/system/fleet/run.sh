@@ -11,11 +11,19 @@ parts=$(dirname "$(realpath "$0")")
 
 say "The README"
 add_workstation
-for number in 1 2 3; do add_server "$number"; done
+members=' web1 web2 web3'
+for new in $members; do add_server "$new"; done
 follow README.md servers
-follow_deploy
+echo v1 >"$home/build/version"
+follow README.md deploy
+serves v1 $members
+deploy
+follow README.md rollback
+serves v1 $members
+join_bare web4
+serves v1 web4
 
-[ $# -gt 0 ] || set -- lifetime reboots balancer kept
+[ $# -gt 0 ] || set -- lifetime reboots balancer
 for part; do . "$parts/$part.sh"; done
 
 say "The README's last step"
@@ -23,7 +31,7 @@ follow README.md undo
 host=web3
 check 'nothing of Serf runs or can start' '! pgrep -x serf && ! systemctl cat serf && [ ! -e /usr/local/bin/serf ]'
 check 'the key is gone' '[ ! -e /var/lib/serf/keyring.json ] && [ ! -e /etc/serf/00-cluster.json ]'
-members=$(echo "$members" | sed 's/ web3//')
+forget web3
 deploy
 
 say "The fleet works"

@@ -1,0 +1,10 @@
+# base.sh VERSION: prepares a server for the application. The file /etc/busy makes it fail once, as a package lock would.
+set -eu
+
+echo "$1" >>/var/log/base-runs
+if [ -e /etc/busy ]; then
+    rm /etc/busy
+    echo 'the package database is locked' >&2
+    exit 1
+fi
+echo "BASE=$1" >/etc/myapp.env
