@@ -1,4 +1,4 @@
-# base.sh VERSION: prepares a server for the application. The file /etc/busy makes it fail once, as a package lock would.
+# base.sh VERSION: prepares a server for the application. The file /etc/busy makes it fail once, like a package lock.
 set -eu
 
 echo "$1" >>/var/log/base-runs

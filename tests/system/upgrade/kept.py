@@ -32,7 +32,7 @@ class Scenario:
         self.check_takeover("v2", "v1", "rollback")
 
         # This fills the table with what the earlier release does not know: a deploy, and more than two versions.
-        self.call("deploy", "app", "a1", "--", "true")
+        self.deploy("a1")
         self.keep("v3")
         self.keep("v4")
         self.replace(self.old, *self.nodes)
@@ -45,6 +45,10 @@ class Scenario:
         self.replace(self.new, *self.nodes)
         self.check_takeover("v6", "v5", "rollback")
 
+        # The earlier release has forgotten the deploy, and the next one replaces it.
+        self.deploy("a2")
+        wait_for("`serf kept` succeeds", lambda: self.nodes[0].attempt("kept").returncode == 0, 60)
+
         # The manual's way needs no deletion: beside an earlier member, the new release writes no details.
         self.replace(self.old, *self.nodes[1:])
         self.call("deploy", "site", "v5")
@@ -52,6 +56,9 @@ class Scenario:
         self.expect_kept("v5", "v6")
         self.keep("v7")
         self.expect_kept("v7", "v5")
+        deploys = (self.root / "deploys").read_text().splitlines()
+        if len(deploys) != len(set(deploys)):
+            raise Failure(f"a deploy has run twice: {deploys}")
 
     def check_takeover(self, version: str, before: str, *rollback: str) -> None:
         """After a change of the release, the version is kept, a new node gets it, and the one before can return."""
@@ -84,6 +91,9 @@ class Scenario:
 
     def call(self, command: str, *words: str) -> None:
         self.nodes[0].run(command, f"-sign={self.key}", *words)
+
+    def deploy(self, version: str) -> None:
+        self.call("deploy", "app", version, "--", f"echo {version} $SERF_SELF_NAME >>'{self.root}/deploys'")
 
     def keep(self, version: str) -> None:
         path = self.root / "site.txt"
