@@ -78,7 +78,7 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
     {
         string tag = subject.TagOf(machine.Agent!);
         bool isUntrue = tag.Length > 0
-            && LastRunsOn(machine).Exists(run => run is null || !HasVersion(run) || runs.ReleaseOf(run).Label != tag);
+            && LastRunsOn(machine).Exists(run => run is null || !HasVersion(run) || !runs.IsLabelOf(run, tag));
         return isUntrue ? $"{machine} shows {subject} {tag}, and has another version" : null;
     }
 
@@ -101,7 +101,8 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
             return null;
         }
 
-        if (subject.TagOf(machine.Agent!) == kept.Label || last.Exists(run => runs.ReleaseOf(run!).Serial > kept.Serial))
+        if (subject.TagOf(machine.Agent!) == kept.Label
+            || last.Exists(run => KeptRunChecker.IsPlain(run!) || runs.ReleaseOf(run!).Serial > kept.Serial))
         {
             return null;
         }
@@ -118,6 +119,13 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
     // A node stays where a person's rollout has left it, if that is the kept one or later.
     private bool IsCurrent(SimRun run, KeptRelease kept)
     {
+        // The record does not undo a plain event that is later, or has followed the kept version.
+        if (KeptRunChecker.IsPlain(run))
+        {
+            return run.Event.LamportTime >= kept.LamportTime
+                || (runs.LastKeptRunOf(run) is { } before && IsCurrent(before, kept));
+        }
+
         KeptRelease last = runs.ReleaseOf(run);
         if (HasVersion(run))
         {

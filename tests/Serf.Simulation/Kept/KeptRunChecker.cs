@@ -30,6 +30,24 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
 
     public static bool IsCatchUp(SimRun run) => run.Event.Keep is { Step: KeepStep.Record };
 
+    /// <summary>An event with the kept name, but without the mark.</summary>
+    public static bool IsPlain(SimRun run) => run.Event.Keep is null;
+
+    /// <summary>The label of a plain event may be lost with its agent. A hash stands for it then.</summary>
+    public bool IsLabelOf(SimRun run, string tag)
+    {
+        if (IsPlain(run))
+        {
+            return tag.StartsWith('#') || tag == new ByteString(run.Event.Payload!).ToString();
+        }
+
+        return tag == ReleaseOf(run).Label;
+    }
+
+    /// <returns>The machine's last run of this installer for a rollout; null for none.</returns>
+    public SimRun? LastKeptRunOf(SimRun run) =>
+        subject.RunsOf(run.Machine, subject.InstallerOf(run.Handler)).FindLast(static one => !IsPlain(one));
+
     public KeptRelease ReleaseOf(SimRun run) => subject.Find(run.Event.Keep!.Serial)!;
 
     /// <summary>The run has succeeded for good, and the node has returned and passed its check.</summary>
@@ -79,6 +97,12 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             return;
         }
 
+        if (IsPlain(run))
+        {
+            run.Agent.Host.Require(ExaminePlain(run));
+            return;
+        }
+
         run.Agent.Host.Require(ExamineOrigin(run));
         if (!run.Invocation.IsCheck)
         {
@@ -93,6 +117,8 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     public override void OnOutcome(
         SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
     {
+        cluster.See("kept: plain event skipped", invocation.Event is UserEvent { Keep: null } plain
+            && plain.Name == subject.Name && outcome.Failure == KeptRuns.Replaced.Failure);
         if (invocation.Event is not UserEvent { Keep: not null, Files: not { IsFetchOnly: true } } step
             || step.Name != subject.Name || !outcome.IsSuccess)
         {
@@ -122,7 +148,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         if (tag.Length > 0 && tag != _tags.GetValueOrDefault(agent))
         {
             bool isTrue = subject.InstallersOn(agent.Machine).TrueForAll(installer =>
-                LastRunsOf(agent, installer).Any(run => ReleaseOf(run).Label == tag && MayShow(run)));
+                LastRunsOf(agent, installer).Any(run => IsLabelOf(run, tag) && MayShow(run)));
             agent.Host.Require(isTrue ? null : $"it shows {subject} {tag} without a success, its sync and its check");
         }
 
@@ -140,6 +166,22 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
 
         bool IsRecent(SimRun run) => run.Agent == agent
             && (run.StartedAt + _threadDelayMax > agent.Now || agent.WasFrozenSince(run.StartedAt));
+    }
+
+    // The node has caught up with the record, or all members had it. A later record has a Lamport time of its own.
+    private string? ExaminePlain(SimRun run)
+    {
+        cluster.See("kept: plain event ran");
+        ulong serial = _floors[run.Agent];
+        if (LastKeptRunOf(run) is { } last && IsCatchUp(last))
+        {
+            serial = Math.Max(serial, ReleaseOf(last).Serial);
+        }
+
+        return KeptRelease.Selects(run.Machine.Tags) && subject.Find(serial) is { } known
+            && subject.SerialOn(run.Machine) <= serial && run.Event.LamportTime < known.LamportTime
+                ? $"it goes back from {known} to the plain event {run.Event.Id}"
+                : null;
     }
 
     // Only users have the listed key, and only what they roll out is a release.
@@ -215,7 +257,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
 
     private string? ExamineSequel(SimRun run, KeptRelease release)
     {
-        if (subject.RunsOf(run.Machine, subject.InstallerOf(run.Handler)).LastOrDefault() is not { } last)
+        if (LastKeptRunOf(run) is not { } last)
         {
             return null;
         }
@@ -224,6 +266,12 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         if (before.Serial > release.Serial)
         {
             return $"and so goes back from {before}";
+        }
+
+        // A plain event has changed what the handler has.
+        if (IsPlain(subject.RunsOf(run.Machine, subject.InstallerOf(run.Handler))[^1]))
+        {
+            return null;
         }
 
         if (before.Version == release.Version && HasVersion(last, run))

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
@@ -13,8 +14,8 @@ using Serf.Simulation.Rollouts;
 namespace Serf.Simulation.Kept;
 
 /// <summary>
-/// Users roll out versions of one deploy or kept event, repeat or force old ones, and roll back. Machines get the
-/// handler late, and a <see cref="KeptForger"/> interferes.
+/// Users roll out versions of one deploy or kept event, repeat or force old ones, roll back, and send plain
+/// events. Machines get the handler late, and a <see cref="KeptForger"/> interferes.
 /// </summary>
 internal sealed class KeptWorkload : Workload
 {
@@ -23,6 +24,7 @@ internal sealed class KeptWorkload : Workload
     private readonly KeptForger _forger;
     private readonly RolloutClients _rollouts;
     private readonly List<KeptClient> _clients = [];
+    private int _plainCount;
 
     public KeptWorkload(SimCluster cluster, RolloutClients rollouts, KeptSubject subject)
         : base(cluster)
@@ -55,6 +57,7 @@ internal sealed class KeptWorkload : Workload
         Cluster.Repeat(pace * Share * 0.3, Send);
         Cluster.Repeat(pace * Share * 0.1, RollBack);
         Cluster.Repeat(_subject.IsDeploy ? pace * Share * 0.05 : 0, Repair);
+        Cluster.Repeat(_subject.IsDeploy ? 0 : Random.Swarm(0.1, 0.3), SendPlain);
         Cluster.Repeat(0.15, _forger.Send);
         Cluster.Repeat(0.05, agent =>
         {
@@ -161,6 +164,19 @@ internal sealed class KeptWorkload : Workload
         Cluster.See("kept: rolled back");
         return new Plan(target.Version, target.Files, details with { IsRollback = true }) { Remembered = target };
     });
+
+    private void SendPlain(SimAgent agent)
+    {
+        byte[] payload = ByteString.FromText($"plain{++_plainCount}").Span.ToArray();
+        ByteString name = _subject.Name;
+        if (_subject.IsSigned)
+        {
+            SignedContent content = new(SignedKind.Event, name, default, payload);
+            name = SimSigner.Sign(content, agent.RightTime, TimeSpan.FromDays(1), SimSigner.Key).AddTo(name);
+        }
+
+        agent.Send(name, payload, coalesce: false, static (_, _) => { });
+    }
 
     // As with -force -node.
     private void Repair(SimAgent agent) => Start(agent, details =>
