@@ -59,6 +59,9 @@ internal sealed class Machine
     /// <summary>It has <c>run_signers</c>.</summary>
     public bool AllowsCommands { get; set; } = true;
 
+    /// <summary>Its <c>run_signers</c> have the users' key, and not only that of somebody who signs nothing.</summary>
+    public bool ListsRunSigner { get; set; } = true;
+
     public HandlerRetryPolicy Retries { get; set; } = new(2, KeepsOrder: true, TimeSpan.Zero);
 
     public int ProcessCountMax { get; set; } = 4;

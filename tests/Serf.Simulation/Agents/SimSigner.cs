@@ -18,9 +18,10 @@ internal static class SimSigner
     public static Signers SignersOf(Machine machine)
     {
         List<string> entries = ["anna:" + Convert.ToBase64String(Key)];
+        List<string> ofCommands = machine.ListsRunSigner ? entries : ["bert:" + Convert.ToBase64String(new byte[32])];
         return new(machine.SignedNames.Select(name => KeyValuePair.Create(name, entries)))
         {
-            OfCommands = machine is { AllowsCommands: true, Store: not null } ? entries.ConvertAll(Signer.Of) : [],
+            OfCommands = machine is { AllowsCommands: true, Store: not null } ? ofCommands.ConvertAll(Signer.Of) : [],
         };
     }
 

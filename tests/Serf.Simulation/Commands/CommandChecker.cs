@@ -113,6 +113,7 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
         (bool IsBroken, string Text)[] rules =
         [
             (!run.Machine.AllowsCommands, "without run_signers"),
+            (!run.Machine.ListsRunSigner, "although its signer is not listed"),
             (expires && Math.Abs(age) > signature.ExpiresAt - signature.SignedAt, $"{age} ms after its signing"),
             (expires && age > (agent.Now - agent.StartedAt).TotalMilliseconds + 1, "although it is older than the agent"),
             (_refused.Contains((agent, run.Event.Id)), "after it has refused it"),

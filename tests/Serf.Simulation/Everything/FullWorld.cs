@@ -58,6 +58,19 @@ internal sealed class FullWorld(
         };
     }
 
+    // The new node may have the records by then, or fetch their files, or wait to try again.
+    private static void RemoveSignerForAWhile(Machine machine)
+    {
+        SimCluster cluster = machine.Cluster;
+        cluster.See("deploy: signer removed");
+        cluster.Run(cluster.Random.Below(3) * cluster.Random.Between(0, 0.2));
+        machine.ListsRunSigner = false;
+        machine.Agent?.Reload();
+        cluster.Run(12);
+        machine.ListsRunSigner = true;
+        machine.Agent?.Reload();
+    }
+
     private void Play()
     {
         SimRandom random = new(seed);
@@ -173,11 +186,21 @@ internal sealed class FullWorld(
         {
             kept[^1].FailAndRollBack(AwaitRollouts);
         }
+        else if (random.Below(3) == 0)
+        {
+            kept[^1].Repair(cluster.AnyAgent()!);
+            AwaitRollouts();
+        }
 
         if (subjects.Exists(static name => name.IsDeploy)
             && cluster.Machines.Find(static machine => machine.LifeCount == 0) is { } spare)
         {
             cluster.Start(spare);
+            if (random.Below(3) == 0)
+            {
+                RemoveSignerForAWhile(spare);
+            }
+
             AwaitRollouts();
         }
 

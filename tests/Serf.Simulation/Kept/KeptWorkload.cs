@@ -56,7 +56,7 @@ internal sealed class KeptWorkload : Workload
     {
         Cluster.Repeat(pace * Share * 0.3, Send);
         Cluster.Repeat(pace * Share * 0.1, RollBack);
-        Cluster.Repeat(_subject.IsDeploy ? pace * Share * 0.05 : 0, Repair);
+        Cluster.Repeat(pace * Share * 0.05, Repair);
         Cluster.Repeat(_subject.IsDeploy ? 0 : Random.Swarm(0.1, 0.3), SendPlain);
         Cluster.Repeat(0.15, _forger.Send);
         Cluster.Repeat(0.05, agent =>
@@ -85,6 +85,22 @@ internal sealed class KeptWorkload : Workload
 
         KeptRelease again = earlier[Random.Below(earlier.Count)];
         return new Plan(again.Version, again.Files, details with { IsForced = Random.Below(3) == 0 });
+    });
+
+    /// <summary>Runs the kept version of a deploy again on one node, as <c>-force -node</c> does.</summary>
+    public void Repair(SimAgent agent) => Start(agent, details =>
+    {
+        if (!_subject.IsDeploy || _subject.Find(_subject.SerialOn(agent.Machine)) is not { } kept
+            || Cluster.AnyAgent() is not { Machine.ChangesName: false } node || !MayRunOn(node.Machine))
+        {
+            return null;
+        }
+
+        return new Plan(kept.Version, kept.Files, details with { IsForced = true })
+        {
+            Remembered = kept,
+            Nodes = [node.Host.Name],
+        };
     });
 
     /// <summary>In calm: a rollout fails, a rollback restores the kept version, and a second one does nothing.</summary>
@@ -177,22 +193,6 @@ internal sealed class KeptWorkload : Workload
 
         agent.Send(name, payload, coalesce: false, static (_, _) => { });
     }
-
-    // As with -force -node.
-    private void Repair(SimAgent agent) => Start(agent, details =>
-    {
-        if (_subject.Find(_subject.SerialOn(agent.Machine)) is not { } kept
-            || Cluster.AnyAgent() is not { Machine.ChangesName: false } node)
-        {
-            return null;
-        }
-
-        return new Plan(kept.Version, kept.Files, details with { IsForced = true })
-        {
-            Remembered = kept,
-            Nodes = [node.Host.Name],
-        };
-    });
 
     /// <param name="choose">Gets the details that each version has; returns null to send nothing.</param>
     private void Start(SimAgent agent, Func<KeptDetails, Plan?> choose)
