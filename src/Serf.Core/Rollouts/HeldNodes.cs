@@ -8,6 +8,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Rollouts;
 
@@ -52,10 +53,11 @@ internal sealed class HeldNodes(
             return false;
         }
 
-        bool keepsRecords = ProgramRelease.Parse(release).RecordsRollouts;
+        // An agent that has restarted does not know the release of a member that is down. Its return will tell.
+        bool isEarlier = ProgramRelease.Parse(release) is { IsKnown: true, RecordsRollouts: false };
         _held.Add(new HeldNode(node, batch, report, release)
         {
-            IsCheckedByClient = !keepsRecords || (report.IsSuccess && !hasVerdict),
+            IsCheckedByClient = isEarlier || (report.IsSuccess && !hasVerdict),
         });
         outcome.Add(node, new(RunState.Waiting, []));
         return true;
@@ -177,7 +179,7 @@ internal sealed class HeldNodes(
             return;
         }
 
-        if (!node.HasLeft && survey.Find(node.Name)!.Value.Release == node.Release)
+        if (!node.HasLeft && !HasChangedRelease(node))
         {
             node.Explain(health.NotReturned, $"release {node.Release} shows that only by a leave or an upgrade");
             return;
@@ -202,6 +204,14 @@ internal sealed class HeldNodes(
         {
             Succeed(node, now);
         }
+    }
+
+    // A node whose release was unknown, and that keeps records now, is only here if its run has had no verdict.
+    private bool HasChangedRelease(HeldNode node)
+    {
+        RpcMember member = survey.Find(node.Name)!.Value;
+        return member.Release != node.Release
+            && (ProgramRelease.Parse(node.Release).IsKnown || FleetSurvey.KeepsRecords(member));
     }
 
     private void TakeTry(HeldNode node, EventReport? report, Instant now)
