@@ -303,6 +303,12 @@ internal sealed class JobClassifier(
             if (known.Event.Position == EventStore.NoPosition)
             {
                 known.Event = userEvent;
+
+                // The signature is recorded under that position. Without it, the next agent would see a replay.
+                if (userEvent.Position != EventStore.NoPosition)
+                {
+                    table.Journal?.Write(known);
+                }
             }
 
             return known;
