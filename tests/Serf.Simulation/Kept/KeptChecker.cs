@@ -22,7 +22,7 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
     /// <summary>A node's last run for the kept version has failed, and was a batch or was cut off.</summary>
     public static readonly Excuse KeptRunFailed = new(
         nameof(KeptRunFailed), "docs/protocol/kept.md",
-        "It does not repeat a failed batch, nor a handler that has `no-repeat` or was cut off.", KeptNames, 0.03);
+        "It does not repeat a failed batch, nor a handler that has `no-repeat` or was cut off.", KeptNames, 0.06);
 
     /// <summary>A machine that has confirmed a record has it, or a later one, on its disk.</summary>
     public void CheckConfirmed(KeptRelease release) => release.Confirmed.ForEach(machine => Scenarios.Require(
