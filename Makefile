@@ -33,7 +33,7 @@ PROGRAM := -r linux-$(PROCESSOR) -p:CppCompilerAndLinker=$(LINKER) -p:ProgramVer
 QUIET := --nologo -v quiet
 
 # Includes directories, whose modification time changes when a file is added or removed.
-SOURCES := $(shell find src dist/serf.service rd.xml build/static-link.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
+SOURCES := $(shell find src dist/serf.service rd.xml build/static-link.targets build/substitutions.xml build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
 .PHONY: all help run demo build test test-long lint aot order blackbox image deb model check clean install uninstall \
   dist packages install-test tool-package texts prerequisites-aot prerequisites-test prerequisites-partition \

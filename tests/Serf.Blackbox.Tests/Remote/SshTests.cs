@@ -76,7 +76,7 @@ public sealed class SshTests : BlackboxTest
         string options = Regex.Match(page, @"^restrict\S* \S*", RegexOptions.Multiline).Value;
         string job = Write("job.sh", Regex.Match(page, "```bash\n(set -e[^`]*)").Groups[1].Value);
 
-        Expect(@"web2 \| deployed\n2 of 2 nodes succeeded\n(?!.*status)", $"""
+        Expect(@"(?s)web2 \| deployed\n.*2 of 2 nodes succeeded\nKept app v2(?!.*status)", $"""
             sed -i 's/^/{options} /' admin/.ssh/authorized_keys
             key=$(cat anna/.ssh/id_ed25519) host=$(cat anna/.ssh/known_hosts)
             rm anna/.ssh/id_ed25519* anna/.ssh/known_hosts

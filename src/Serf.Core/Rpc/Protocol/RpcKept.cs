@@ -71,7 +71,8 @@ internal record struct RpcKept : IRecord
         _before = RpcKeptVersion.Of(status.Versions.ElementAtOrDefault(1));
         _isBeforeVerified = _before.Signer.Length > 0;
         _goesBack = status.UndoSerial == (status.Before?.Keep!.Serial ?? 0);
-        _versions = [.. status.Versions.Append(status.Attempt).OfType<RememberedVersion>().Select(RpcKeptVersion.Of)];
+        List<RememberedVersion> all = status.Attempt is { } attempt ? [.. status.Versions, attempt] : status.Versions;
+        _versions = all.ConvertAll(RpcKeptVersion.Of);
         List<string> texts = [];
         status.Nodes.ForEach(node => texts.AddRange([node.Name, node.State, node.Version]));
         _nodes = texts.ConvertAll(ByteString.FromText);

@@ -1,0 +1,9 @@
+<linker>
+  <!-- The program compresses only at LZ4's default level. The code for the high levels would take 60 kB. -->
+  <assembly fullname="K4os.Compression.LZ4">
+    <type fullname="K4os.Compression.LZ4.Engine.LLxx">
+      <method signature="System.Int32 LZ4_compress_HC(System.Byte*,System.Byte*,System.Int32,System.Int32,System.Int32)"
+              body="remove" />
+    </type>
+  </assembly>
+</linker>
