@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
@@ -44,12 +43,11 @@ internal sealed partial class SerfNode
     {
         List<KeptNode> nodes =
             KeptNode.Of(entry, MembersOfCluster(now), member => _workQueue.MayHandle(member.Name, entry.Name));
-        bool isNeverKept = entry.LastDeploy is { } last && entry.Find(KeptVersion.ContentOf(last)) is null;
         return new KeptStatus(
             entry.Name, entry.NewestSerial, entry.IsUnfinished, entry.Versions.ConvertAll(Remembered),
             AdmissionOf(entry.Record)?.Rejection ?? "", nodes)
         {
-            Attempt = isNeverKept ? Remembered(entry.LastDeploy!) : null,
+            Attempt = entry.NeverKept is { } attempt ? Remembered(attempt) : null,
             UndoSerial = KeptStatus.UndoTargetOf(entry, nodes)?.Keep!.Serial ?? 0,
             LacksFiles = entry.Record?.Files is { } files && !Kept.Copies.HasSource(files.Id)
                 && !nodes.Exists(static node => node.State == KeptNode.Current),

@@ -16,7 +16,7 @@ internal sealed class KeptDeploys(RunRecorder records)
 
     public KeptState StateOf(KeptName name)
     {
-        if (LastRunOf(name.Name) is not { Batch: { Keep: { } mark } deploy } run)
+        if (LastRunOf(name.Name) is not { Batch: { Keep: { } mark } deploy } run || mark.Serial < name.DeletedAt)
         {
             return new(name, 0, KeptVersion.Running);
         }

@@ -91,6 +91,11 @@ internal sealed class KeptRuns
             return Replaced;
         }
 
+        if (version?.Serial < Find(userEvent.Name)?.DeletedAt)
+        {
+            return null;
+        }
+
         if (version is null)
         {
             return mark.Step == KeepStep.Record ? CheckErased(queue, userEvent) : null;
@@ -267,7 +272,7 @@ internal sealed class KeptRuns
         [
             .. _table.Queues
                 .Where(queue => queue.Stored is not null && queue.Filters.Exists(filter => filter.Names(plain)))
-                .Select(queue => VersionOf(queue, name.Name) ?? new(0)),
+                .Select(queue => VersionOf(queue, name.Name) is { } one && one.Serial >= name.DeletedAt ? one : new(0)),
         ];
         if (versions.Count == 0)
         {

@@ -55,6 +55,9 @@ internal sealed class KeptEntry(ByteString name)
     /// <summary>The latest attempt, if no record has followed it; otherwise null.</summary>
     public UserEvent? OpenAttempt => LastAttempt?.Keep!.Serial > Serial ? LastAttempt : null;
 
+    /// <summary><see cref="LastDeploy"/>, if no version has its content; otherwise null.</summary>
+    public UserEvent? NeverKept => LastDeploy is { } last && Find(KeptVersion.ContentOf(last)) is null ? last : null;
+
     /// <summary>The latest rollout that has begun with another content than the kept one.</summary>
     public ulong BegunSerial { get; set; }
 

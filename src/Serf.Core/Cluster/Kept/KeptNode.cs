@@ -38,9 +38,14 @@ internal sealed record KeptNode(string Name, string State, string Version)
         {
             string version = member.Tags[tag.Span].ToString();
             bool canRun = entry.IsDeploy == true || mayHandle(member);
+            bool hasRun = version.Length > 0 || Lists(member, KeptEntry.FailedTag, entry);
             bool isSelected = entry.Record switch
             {
-                null => version.Length > 0 || Lists(member, KeptEntry.FailedTag, entry),
+                null => hasRun,
+
+                // A rollout with a wider filter has changed it.
+                _ when hasRun && entry is { IsUnfinished: true, OpenAttempt: { } attempt }
+                    && attempt.Target?.Selects(member.Name, member.Tags) != false => true,
                 { Target: { } target } => target.Selects(member.Name, member.Tags),
 
                 // Without a filter, an event is for the nodes that have its handler.

@@ -167,6 +167,7 @@ internal sealed class KeptRequests(
     private KeptName NameOf(KeptEntry entry) => new(entry.Name, entry.Serial, entry.IsDeleted)
     {
         Newest = entry.NewestSerial,
+        DeletedAt = entry.Deletion?.Keep!.Serial ?? 0,
         IsDeploy = entry.IsDeploy,
         Cutoff = entry.Record is { IsDeploy: false, Details: { } details } record && Selects(record)
             ? details.LamportTime
@@ -179,6 +180,13 @@ internal sealed class KeptRequests(
     /// <returns>Whether the node must run its record.</returns>
     private bool Review(KeptEntry entry, KeptState state, KeptTagList tags)
     {
+        // A rollout with a wider filter has reached this node, and was given up. No rollback will come here.
+        if (entry is { Record: { } kept, OpenAttempt: null, NeverKept: { } attempt } && !Selects(kept)
+            && state.Serial == attempt.Keep!.Serial)
+        {
+            return false;
+        }
+
         tags.Show(entry, state.Shown);
         bool isBehind = IsBehind(entry, state);
         if (isBehind && !MayRun(entry.Record!))

@@ -78,10 +78,16 @@ internal sealed record KeptStatus(
             return null;
         }
 
-        // A rollback that has stopped halfway is resumed. Any other rollout that has stopped is undone.
-        if (entry.OpenAttempt is { } attempt && attempt.Keep!.Serial >= entry.BegunSerial)
+        // A rollback that has stopped halfway is resumed. One that has reached no node may be impossible.
+        if (entry is { IsUnfinished: true, LastRollback: { } back } && back.Keep!.Serial >= entry.NewestSerial)
         {
-            return attempt.Details is { IsRollback: true } ? entry.Find(KeptVersion.ContentOf(attempt)) ?? kept : kept;
+            return entry.Find(KeptVersion.ContentOf(back)) ?? kept;
+        }
+
+        ulong lastDeploy = entry.LastDeploy?.Keep!.Serial ?? 0;
+        if (lastDeploy > entry.Serial && lastDeploy >= entry.BegunSerial)
+        {
+            return kept;
         }
 
         // A canary, or a rollout from an earlier release. Of that, only the content tells whether it is a rollback.

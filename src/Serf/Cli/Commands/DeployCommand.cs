@@ -99,13 +99,25 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         using FileUpload? upload = _files.IsSet ? new(_files.Value, context, client, isCommand: true) : null;
         VersionRollout rollout = NewRollout(context, client, _patience);
         WantedVersion version = HasCommand ? NewVersion(context, name, target, upload) : Again(kept, target, key);
-        int status = rollout.Run(kept, version);
-        if (status != 0 && _autoRollback.Value && !client.IsInterrupted)
+        bool hasVerdict = false;
+        try
         {
-            Undo(context, new KeptRollout(context, client, VersionFlags.Sign, name), rollout, key);
-        }
+            int status = rollout.Run(kept, version);
+            hasVerdict = !client.IsInterrupted;
+            if (status != 0 && _autoRollback.Value && hasVerdict)
+            {
+                Undo(context, new KeptRollout(context, client, VersionFlags.Sign, name), rollout, key);
+            }
 
-        return status;
+            return status;
+        }
+        finally
+        {
+            if (_autoRollback.Value && !hasVerdict && rollout.Serial != 0)
+            {
+                context.Error.Write("No rollback: the deploy has ended without a verdict. See 'serf kept'\n");
+            }
+        }
     }
 
     private KeptStatus FindKept(KeptRollout kept) => kept.Status is { Record: not null } status

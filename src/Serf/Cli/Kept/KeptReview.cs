@@ -34,7 +34,17 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
             text += $" {string.Join("; ", groups)}.";
         }
 
-        if (status.Record is not { } kept || version.Details is { IsRollback: true })
+        if (status.Serial > version.Keep!.Serial)
+        {
+            return [text, "Somebody has begun a later rollout; see 'serf kept'"];
+        }
+
+        if (version.Details is { IsRollback: true })
+        {
+            return [text, "To go on in spite of a broken node, repeat the command with -expect, such as -expect=80%"];
+        }
+
+        if (status.Record is not { } kept)
         {
             return [text];
         }
@@ -78,7 +88,7 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
         List<string> has = SelectedBy(after);
         List<string> lost = had.FindAll(node => !has.Contains(node));
         string change = $"'{status.Name}' is kept for {Describe(before)}";
-        if (lost.Count > 0 && lost.Count == had.Count)
+        if (lost.Count > 0 && lost.Count == had.Count && target.Details is not { IsRollback: true })
         {
             throw new CommandException(VisibleText.Of(
                 $"Error: {change}, and {Describe(after)} selects none of those nodes. Use another name for other "
@@ -106,6 +116,38 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
         Hint.Write(context, VisibleText.Of(
             $"{label} is kept with other files or another command, so this build is a version of its own, and a "
             + $"rollback leads to the earlier build{other}"));
+    }
+
+    public void MentionDroppedCheck(UserEvent version)
+    {
+        if (status?.Record?.Details?.Health is { Check.Length: > 0 } earlier
+            && version.Details is { IsRollback: false, Health: null or { Check: "" } })
+        {
+            Hint.Write(context, VisibleText.Of($"this deploy has no -check. The kept version has: {earlier.Check}"));
+        }
+    }
+
+    /// <summary>A load balancer that selects by the tag would have no node.</summary>
+    public void WarnOfOutage(UserEvent version, List<RpcMember> selected)
+    {
+        if (status?.Record is not { } kept || version.Details is not { } details)
+        {
+            return;
+        }
+
+        List<string> alive = selected.FindAll(ClusterSelection.IsAlive).ConvertAll(MemberSelection.NameOf);
+        List<KeptNode> serving =
+            status.Nodes.FindAll(static node => node.Version.Length > 0 && node.State != KeptNode.Down);
+        bool isAllAtOnce = serving.Count > 1 && serving.TrueForAll(node => alive.Contains(node.Name))
+            && NodeCount.Parse(details.Batch)?.Of(alive.Count) >= serving.Count;
+        bool mayLoseTag = details is { IsForced: true } or { Health: not null }
+            || KeptVersion.ContentOf(kept) != KeptVersion.ContentOf(version);
+        if (isAllAtOnce && mayLoseTag)
+        {
+            context.Error.Write(VisibleText.Of(
+                $"Warning: all {serving.Count} nodes may lose the tag {KeptEntry.TagPrefix}{status.Name} at once. To "
+                + "keep some in service, use a smaller -batch") + "\n");
+        }
     }
 
     private static string NamesOf(List<string> nodes) => nodes.Count == 0 ? "no node" : NameList.Of(nodes);

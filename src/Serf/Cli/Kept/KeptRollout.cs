@@ -57,7 +57,7 @@ internal sealed class KeptRollout
 
     /// <summary>A forgotten <c>-tag</c> must not install the version on all nodes.</summary>
     public EventTarget WithKeptFilters(EventTarget given) =>
-        given.Filters.Count == 0 && Status?.Record?.Target is { } kept
+        given.Filters.Count == 0 && (Status?.Record ?? Status?.Attempt?.Record)?.Target is { } kept
             ? EventTarget.Of([.. given.Nodes], kept.Filters)
             : given;
 
@@ -110,6 +110,8 @@ internal sealed class KeptRollout
             KeptReview review = new(_context, Status, members);
             review.CheckFilters(request.Target!);
             review.MentionRebuild(version);
+            review.MentionDroppedCheck(version);
+            review.WarnOfOutage(version, members.FindAll(selection.Matches));
         }
     }
 
@@ -119,7 +121,7 @@ internal sealed class KeptRollout
     {
         if (request.Target!.Details is not null && !IsForSomeNodes(request))
         {
-            _ = _client.Publish(_sign.Sign(StepOf(request, KeepStep.Attempt)));
+            Announce(_sign.Sign(StepOf(request, KeepStep.Attempt)), request.Target.IsDeploy);
         }
     }
 
@@ -187,6 +189,20 @@ internal sealed class KeptRollout
         Coalesce = false,
         Lifetime = 0,
     };
+
+    private void Announce(EventRequest attempt, bool isDeploy)
+    {
+        try
+        {
+            _ = _client.Publish(attempt);
+        }
+        catch (RpcClientException exception) when (isDeploy && exception.Kind == RpcErrorKind.TooLarge)
+        {
+            throw new CommandException(
+                $"Error: the command is too long ({exception.Message}). Put it into a script, and send that along: "
+                + "serf deploy -file=script.sh NAME VERSION -- sh script.sh");
+        }
+    }
 
     private bool IsKept(UserEvent version) =>
         Status?.Record is { } kept && KeptVersion.ContentOf(kept) == KeptVersion.ContentOf(version);

@@ -1,7 +1,11 @@
+using System.Collections.Generic;
+using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
 using Serf.Primitives.Text;
+using Serf.Rollouts;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Kept;
 
@@ -23,9 +27,31 @@ internal sealed class Rollback(CliContext context, VersionFlags flags, VersionRo
             return 0;
         }
 
-        WantedVersion wanted = choice.Prepare(version, kept.WithKeptFilters(EventTarget.Of([], [])), flags, key);
+        EventTarget target = EventTarget.Of([], version.Record.Target?.Filters ?? []);
+        WantedVersion wanted = choice.Prepare(version, target, flags, key);
         Print($"Rolling {status.Name} back to {status.NameOf(version)}");
-        return rollout.Run(kept, wanted with { Details = wanted.Details with { IsRollback = true } });
+        MentionStranded(status, target, rollout.Members);
+        if (version.Record.Files is not null && status.Versions.IndexOf(version) > 1)
+        {
+            Hint.Write(context, "the files of this version stay only while there is room. If they are gone, the fetch "
+                + "fails before any node changes");
+        }
+
+        // To name the kept version undoes nothing, unless a later rollout has failed.
+        bool undoes = version.Record != status.Record || version.Serial == status.UndoSerial;
+        return rollout.Run(kept, wanted with { Details = wanted.Details with { IsRollback = undoes } });
+    }
+
+    private void MentionStranded(KeptStatus status, EventTarget target, List<RpcMember> members)
+    {
+        List<string> stranded = members
+            .FindAll(member => !target.IsEverybody && !target.Selects(member.Name, member.Tags))
+            .ConvertAll(MemberSelection.NameOf)
+            .FindAll(name => status.Nodes.Exists(node => node.Name == name && node.State != KeptNode.Pending));
+        if (stranded.Count > 0)
+        {
+            Print($"Warning: this version is not for {NameList.Of(stranded)}, so what was installed there stays");
+        }
     }
 
     private void Print(string text) => context.Error.Write(VisibleText.Of(text) + "\n");

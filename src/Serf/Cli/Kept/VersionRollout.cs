@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Results;
@@ -36,6 +37,8 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
 
     /// <summary>The serial of the last rollout that has begun; 0 for none.</summary>
     public ulong Serial { get; private set; }
+
+    public List<RpcMember> Members => client.MembersOfCluster();
 
     private NextCommands Next => new(flags.All, command[1..^flags.All.Arguments.Length]);
 

@@ -31,7 +31,8 @@ public sealed class KeptVersionTests
     [InlineData("v1 v2 v3! <v2", null)]
     [InlineData("v1 v2 v3 <v2", null)]
     [InlineData("v1 v2 v3 <v2!", "v2")]
-    [InlineData("v1 v2 v3 <v1!", "v1")]
+    [InlineData("v1 v2 v3 <v1!", "v2")]
+    [InlineData("v1 v2 v3! <v1!", "v2")]
     [InlineData("v1 v2 v3 <v2 v4", "v2")]
     [InlineData("v1 v2 - v3", null)]
     public void A_rollback_undoes_the_last_deploy_once(string history, string? expected)
@@ -39,6 +40,15 @@ public sealed class KeptVersionTests
         UserEvent? target = KeptStatus.UndoTargetOf(EntryOf(StepsOf(history)), []);
 
         Assert.Equal(expected, target is null ? null : KeptEntry.LabelOf(target));
+    }
+
+    [Fact]
+    public void A_rollback_that_has_reached_a_node_is_resumed()
+    {
+        KeptEntry entry = EntryOf(StepsOf("v1 v2 v3 <v1!"));
+        (entry.BegunSerial, entry.BegunContent) = (4, KeptVersion.ContentOf(entry.Versions[2]));
+
+        Assert.Same(entry.Versions[2], KeptStatus.UndoTargetOf(entry, []));
     }
 
     [Fact]

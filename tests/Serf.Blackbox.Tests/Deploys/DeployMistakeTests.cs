@@ -1,0 +1,47 @@
+using Serf.Blackbox.Invites;
+using Xunit;
+
+namespace Serf.Blackbox.Deploys;
+
+/// <summary>Filters that were forgotten, too wide or too narrow, and commands that undo less than they seem to.</summary>
+public sealed class DeployMistakeTests : DeployCluster
+{
+    [Fact]
+    public void A_rollback_restores_the_filter_and_names_the_nodes_that_it_leaves_alone()
+    {
+        Machine web1 = Server("web1", Web, "-tag=zone=a");
+        Server("web2", Web);
+        Server("db", "-tag=role=db");
+        Write("fail-web1-v0", "");
+        AssertEnds(1, "v0 has failed on web1", Try(web1, "v0"));
+        AssertEnds(0, "2 of 2 nodes succeeded", Anna(web1, Words("v1", [])));
+
+        AssertEnds(0, "gains no node and loses web2", Anna(web1, Words("v2", ["-tag=zone=a"])));
+        AssertEnds(0, "(?s)gains web2 and loses no node.*Kept app v1", Anna(web1, "rollback", "app"));
+
+        Write("fail-web2-v3", "");
+        AssertEnds(
+            1, "(?s)v3 has failed on web2. db, web1 run v3.*this version is not for db.*Kept app v1",
+            Anna(web1, Words("v3", ["-tag=role=web|db", "-auto-rollback"])));
+        AwaitRow(web1, 0, "app v1 v2 2 of 2");
+        AwaitMatch(web1, 0, "(?m)^db .* role=db$", "members", "-name=db");
+        Assert.Equal("v3", Runs("db"));
+    }
+
+    [Fact]
+    public void A_rollback_to_the_kept_version_undoes_nothing_and_a_deletion_forgets_what_was_installed()
+    {
+        Machine web1 = Server("web1", Web);
+        Server("web2", Web);
+        Ship(web1, "v1", Check);
+        AssertEnds(
+            0, "(?s)has no -check.*all 2 nodes may lose the tag kept.app at once", Try(web1, "v2", "-batch=100%"));
+
+        AssertEnds(0, "Kept app v2", Anna(web1, "rollback", "app", "v2"));
+        AssertEnds(0, "Kept app v1", Anna(web1, "rollback", "app"));
+        AssertEnds(0, "no longer kept", Anna(web1, "kept", "-delete", "app"));
+        Ship(web1, "v1");
+
+        Assert.Equal("v1 v2 v1 v1", Runs("web2"));
+    }
+}
