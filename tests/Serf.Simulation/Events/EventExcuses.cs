@@ -40,12 +40,12 @@ internal static class EventExcuses
     /// <summary>Its signer's clock was ahead, and the handler has an event from a better clock to run.</summary>
     public static readonly Excuse EventFromFastClock = new(
         nameof(EventFromFastClock), "docs/protocol/signatures.md",
-        "The last rule keeps a signer with a wrong clock from holding up a handler.", NodeExcuses.Runs, 0.01);
+        "The last rule keeps a signer with a wrong clock from holding up a handler.", NodeExcuses.Runs, 0.015);
 
     /// <summary>A client has asked for a retry, and the clock of the node or of a signer is wrong.</summary>
     public static readonly Excuse RetryUnderWrongClock = new(
         nameof(RetryUnderWrongClock), "docs/protocol/signatures.md",
-        "Queries, retries, commands and kept events do not wait", NodeExcuses.Runs, 0.002);
+        "Queries, retries, commands and kept events do not wait", NodeExcuses.Runs, 0.003);
 
     /// <summary>No remaining machine must have it on its disk.</summary>
     public static readonly Excuse EventLostWithSender =

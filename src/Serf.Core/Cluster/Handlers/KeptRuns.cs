@@ -70,8 +70,7 @@ internal sealed class KeptRuns
 
         if (userEvent.Keep is not { } mark)
         {
-            bool isReplaced = queue.Stored is not null && userEvent.LamportTime < Find(userEvent.Name)?.Cutoff;
-            return isReplaced ? Replaced : null;
+            return queue.Stored is not null && IsReplaced(userEvent) ? Replaced : null;
         }
 
         if (queue.Stored is null)
@@ -217,6 +216,10 @@ internal sealed class KeptRuns
         _table.Save(queue.Stored.Checkpoint);
         return Erased;
     }
+
+    // Between its batch and the record, only the node's last run shows that it has a later version.
+    private bool IsReplaced(UserEvent plain) => Find(plain.Name) is { } name
+        && (plain.LamportTime < name.Cutoff || plain.LamportTime < _records.KeptRunOf(plain.Name)?.Batch!.Rollout.Time);
 
     // The record must not undo a plain event that was sent after it.
     private ulong SerialPassedBy(UserEvent plain)
