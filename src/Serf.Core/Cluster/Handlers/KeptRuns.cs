@@ -199,6 +199,18 @@ internal sealed class KeptRuns
     private static KeptVersion? VersionOf(HandlerQueue queue, ByteString name) =>
         queue.Stored?.Checkpoint.Progress.Kept.Find(name);
 
+    private static KeptVersion ProgressOf(HandlerQueue queue, KeptName name) =>
+        VersionOf(queue, name.Name) is { } version && version.Serial >= name.DeletedAt ? version : new(0);
+
+    // The handler has no version, and is about to get the kept one.
+    private static bool IsCatchingUp(HandlerQueue queue, KeptName name)
+    {
+        KeptVersion version = ProgressOf(queue, name);
+        bool runsRecord =
+            queue.Running is UserEvent { Keep.Step: KeepStep.Record } request && request.Name == name.Name;
+        return version.Content <= KeptVersion.Failed && (version.Serial < name.Latest || runsRecord);
+    }
+
     private KeptVersion Add(HandlerQueue queue, ByteString name) => queue.Stored!.Checkpoint.Progress.Kept.Add(
         name, _names.FindAll(static one => !one.IsDeleted).ConvertAll(static one => one.Name));
 
@@ -271,12 +283,9 @@ internal sealed class KeptRuns
     private KeptState StateOfHandlers(KeptName name)
     {
         UserEvent plain = new(0, name.Name, null, coalesce: false);
-        List<KeptVersion> versions =
-        [
-            .. _table.Queues
-                .Where(queue => queue.Stored is not null && queue.Filters.Exists(filter => filter.Names(plain)))
-                .Select(queue => VersionOf(queue, name.Name) is { } one && one.Serial >= name.DeletedAt ? one : new(0)),
-        ];
+        List<HandlerQueue> queues = _table.Queues.FindAll(
+            queue => queue.Stored is not null && queue.Filters.Exists(filter => filter.Names(plain)));
+        List<KeptVersion> versions = queues.ConvertAll(queue => ProgressOf(queue, name));
         if (versions.Count == 0)
         {
             return new(name, ulong.MaxValue, KeptVersion.Running);
@@ -297,8 +306,9 @@ internal sealed class KeptRuns
         KeptState state = new(name, serial, hasFailed ? KeptVersion.Failed : KeptVersion.Running);
 
         // A handler that was added to all nodes must not take them all out of service while it catches up.
-        bool stillServes = name.LastContent != 0 && versions.TrueForAll(one => one.Serial <= name.Latest)
-            && versions.Exists(one => one.Content == name.LastContent && one.Serial == name.Latest);
+        List<HandlerQueue> others = queues.FindAll(queue => !IsCatchingUp(queue, name));
+        bool stillServes = name.LastContent != 0 && others.Count > 0
+            && others.TrueForAll(queue => ProgressOf(queue, name).Content == name.LastContent);
         return stillServes ? state with { Shown = name.LastContent } : state;
     }
 
