@@ -185,6 +185,13 @@ internal sealed partial class RolloutPlanner
             yield return new ReadStep(id, ReadPurpose.Internal, waits: false, Note);
             List<RpcMember> open = _rest.FindAll(member => reports.ContainsKey(NameOf(member))
                 && !_rivals.MarksOf(NameOf(member)).Any(mark => mark.Event.Time > id.Time));
+
+            // An agent that has never got the batch reports all members that are down, whomever the batch has named.
+            if (reports.GetValueOrDefault(_options.EntryNode) is { State: RunState.Unknown })
+            {
+                open.RemoveAll(member => reports[NameOf(member)].State == RunState.Down);
+            }
+
             List<string> running = open.ConvertAll(NameOf).FindAll(node => reports[node].State == RunState.Waiting);
             if (running.Count > 0 && !_options.IsDryRun)
             {
