@@ -154,13 +154,13 @@ internal sealed class EventTarget
         return new(isLong ? [] : nodes, Tags.From(plain));
     }
 
-    /// <summary>Strips the target from a name in wire format.</summary>
+    /// <summary>Strips the target from a name without a signature, whose bytes may contain the separator.</summary>
     public static ByteString NameIn(ByteString wireName) =>
         wireName.Span.IndexOf(Separator) is >= 0 and int end
             ? ByteString.Copy(wireName.Span[..end])
             : wireName;
 
-    /// <summary>Reads the target of a name that has one.</summary>
+    /// <summary>Reads the target of a name that has one, and no signature.</summary>
     public static EventTarget In(ByteString wireName) =>
         Read(wireName.Span[(wireName.Span.IndexOf(Separator) + Separator.Length)..]);
 

@@ -235,6 +235,10 @@ internal sealed class UserEvent : SerfEvent
         && (Command is not null || (Files?.Id ?? default) != (other.Files?.Id ?? default)
             || !Payload.AsSpan().SequenceEqual(other.Payload));
 
+    /// <summary>The name in wire format under which a node sends this kept record to itself.</summary>
+    public ByteString WireNameFor(ByteString node) =>
+        new EventTarget([node], EventTarget.In(WholeTarget).WireTags).AddTo(Signature?.AddTo(Name) ?? Name);
+
     /// <summary>An early event as other nodes receive it.</summary>
     internal UserEvent At(ulong time) => new(time, WireName, Payload, Coalesce)
     {

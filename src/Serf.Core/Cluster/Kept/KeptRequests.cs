@@ -321,8 +321,7 @@ internal sealed class KeptRequests(
     {
         request.RepeatAt = now + _timeout;
         Node.Log.Write(LogLevel.Info, $"serf: Running the kept event {record.Name} {KeptEntry.LabelOf(record)}");
-        ByteString name = new EventTarget([Node.Name], EventTarget.In(record.WireName).WireTags)
-            .AddTo(EventTarget.NameIn(record.WireName));
+        ByteString name = record.WireNameFor(Node.Name);
         Node.Later(at => send(name, record.Payload is [] ? null : record.Payload, Sent, at));
 
         void Sent(string? error)

@@ -6,6 +6,7 @@ using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Xunit;
@@ -98,6 +99,20 @@ public sealed class KeptVersionTests
 
         Assert.All([record, StepOf(KeepStep.Attempt, 1, "v1")], static step => Assert.Null(step.Command));
         Assert.NotNull(new UserEvent(0, request.AddTo(_app), record.Payload, coalesce: false).Command);
+    }
+
+    [Fact]
+    public void A_node_asks_itself_for_a_record_whose_signature_contains_the_separator_of_targets()
+    {
+        UserEvent unsigned = StepOf(KeepStep.Record, 1, "v1");
+        byte[] proof = [.. Enumerable.Repeat<byte[]>([0x00, 0xC1], 32).SelectMany(static pair => pair)];
+        Signature signature = Signature.Make(unsigned.Content, 1, TimeSpan.FromHours(1), new byte[32], _ => proof);
+        UserEvent record = new(0, EventTarget.In(unsigned.WireName).AddTo(signature.AddTo(_app)), unsigned.Payload, false);
+
+        UserEvent request = new(0, record.WireNameFor(ByteString.FromText("web1")), record.Payload, coalesce: false);
+
+        Assert.Equal((_app, "web1", true), (request.Name, request.Target!.ToString(), request.IsDeploy));
+        Assert.Equal(signature.Message(record.Content), request.Signature!.Message(request.Content));
     }
 
     [Fact]
