@@ -172,7 +172,9 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     private string? ExaminePlain(SimRun run)
     {
         cluster.See("kept: plain event ran");
-        ulong serial = _floors[run.Agent];
+
+        // A user has just sent it through this node, which may not have met a member yet.
+        ulong serial = run.Event.IsOwn ? 0 : _floors[run.Agent];
         if (LastKeptRunOf(run) is { } last && IsCatchUp(last))
         {
             serial = Math.Max(serial, ReleaseOf(last).Serial);

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Signing;
 using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Rollouts;
@@ -14,7 +15,8 @@ internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker
 
     /// <summary>A run is about to restart its agent. A handler may be retried, and do so after its client has ended.</summary>
     public bool IsRestartPending => _pendingCount > 0
-        || _restartingHandlers.Exists(static run => run.Machine.Agent?.Handlers.IsPending(run.Event) == true);
+        || _restartingHandlers.Exists(static run => run.Machine.Agent?.Handlers.IsPending(run.Event) == true)
+        || cluster.Agents.Any(HasRestartingBatch);
 
     private SimRandom Random => cluster.Random;
 
@@ -95,4 +97,9 @@ internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker
 
         cluster.After(Random.Between(0, 2), () => cluster.Start(machine));
     }
+
+    // Its client has given up, while it waits behind an event from a fast clock. One from such a clock never runs.
+    private static bool HasRestartingBatch(SimAgent agent) => agent.Handlers.Waiting().Any(
+        batch => batch.Health is { AwaitsReturn: true }
+            && !(batch.Signature?.SignedAt > agent.WallTime + SignatureGate.LeadMillisecondsMax));
 }
