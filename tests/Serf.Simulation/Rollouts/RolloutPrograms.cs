@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
+using Serf.Primitives;
 using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Rollouts;
@@ -75,6 +76,13 @@ internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker
             // Of two handlers, the one that ends last restarts the agent. A single one does not wait for the sync.
             bool isSyncing = run is { IsCommand: false, HasSucceeded: true, Agent.Handlers.IsSyncingDisks: true };
             if (isSyncing && run.Agent.IsAvailable && run.Machine.HandlersOf(run.Event.Name.ToString()).Count > 1)
+            {
+                RestartSoon(run, reboots);
+                return;
+            }
+
+            // The run itself is pending until the agent has seen its end.
+            if (run is { IsCommand: false, Agent.IsAvailable: true } && run.SeenAt == Instant.Never && !isSyncing)
             {
                 RestartSoon(run, reboots);
                 return;
