@@ -24,6 +24,9 @@ internal sealed class KeptVersion(uint name)
     /// <summary>From <see cref="ContentOf"/>, if the last run has succeeded.</summary>
     public ulong Content { get; set; }
 
+    /// <summary>What stands if the run in progress is skipped after all; null without such a run.</summary>
+    public (ulong Serial, ulong Content)? Before { get; set; }
+
     /// <summary>A hash of the payload, the files, and the label of a deploy.</summary>
     public static ulong ContentOf(UserEvent userEvent)
     {

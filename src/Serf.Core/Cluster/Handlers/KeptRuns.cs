@@ -127,6 +127,7 @@ internal sealed class KeptRuns
     public void Begin(HandlerQueue queue, UserEvent userEvent)
     {
         KeptVersion version = VersionOf(queue, userEvent.Name) ?? Add(queue, userEvent.Name);
+        version.Before = (version.Serial, version.Content);
         version.Serial = userEvent.Keep?.Serial ?? Math.Max(version.Serial, SerialPassedBy(userEvent));
         version.Content = KeptVersion.Running;
         Report(end: null);
@@ -144,6 +145,16 @@ internal sealed class KeptRuns
             || outcome.Failure == Erased.Failure
             || (userEvent.Keep?.Serial ?? version.Serial) != version.Serial)
         {
+            return;
+        }
+
+        (ulong Serial, ulong Content)? before = version.Before;
+        version.Before = null;
+
+        // A later record has arrived while the run waited for the disk, so no program has changed anything.
+        if (before is not null && outcome.Failure == Replaced.Failure)
+        {
+            (version.Serial, version.Content) = before.Value;
             return;
         }
 
