@@ -140,7 +140,8 @@ public sealed partial class RecipeTests : BlackboxTest
     {
         Require.Isolation();
         Install("/usr/local/bin/backup", "#!/bin/sh\necho done >> backups\n");
-        string line = Relocated(_page["/etc/cron.d/backup"]).TrimEnd().Split('\n')[^1];
+        Runbook guide = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "guide.md"));
+        string line = Relocated(guide["backup.cron"]).TrimEnd().Split('\n')[^1];
         string command = string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[6..]);
         for (int node = 1; node <= 3; node++)
         {

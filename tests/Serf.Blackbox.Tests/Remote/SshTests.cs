@@ -72,7 +72,7 @@ public sealed class SshTests : BlackboxTest
     [Fact]
     public void The_CI_job_of_the_manual_deploys_with_a_restricted_key()
     {
-        string page = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "remote.md"));
+        string page = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "guide.md"));
         string options = Regex.Match(page, @"^restrict\S* \S*", RegexOptions.Multiline).Value;
         string job = Write("job.sh", Regex.Match(page, "```bash\n(set -e[^`]*)").Groups[1].Value);
 
@@ -81,7 +81,8 @@ public sealed class SshTests : BlackboxTest
             key=$(cat anna/.ssh/id_ed25519) host=$(cat anna/.ssh/known_hosts)
             rm anna/.ssh/id_ed25519* anna/.ssh/known_hosts
             echo 'echo deployed' >anna/deploy.sh
-            anna env -u SSH_AUTH_SOCK DEPLOY_KEY="$key" HOST_KEY="$host" sh -c "$(cat {job})"
+            echo 'serf deploy -file=deploy.sh app "$1" -- sh deploy.sh' >anna/release.sh
+            anna env -u SSH_AUTH_SOCK DEPLOY_KEY="$key" HOST_KEY="$host" VERSION=v2 sh -c "$(cat {job})"
             """);
         Expect(@"\Aserf-dial-stdio 1 \S+\n\z", "anna ssh web1 id </dev/null");
         Expect(

@@ -22,7 +22,7 @@ join_bare web5
 deploy slow
 before=$(boot_ids $members)
 begin_load web1:8080 web2:8080 web3:8080 web4:8080 web5:8080
-locally 'two reboot at a time, and the entry node' "$(block docs/recipes.md patch | sed s/-batch=1/-batch=2/)"
+locally 'two reboot at a time, and the entry node' "$(block docs/guide.md patch | sed s/-batch=1/-batch=2/)"
 cat "$directory/out"
 have_rebooted "$before" $members
 end_load
