@@ -17,6 +17,7 @@ COUNT ?= 500
 FILTER ?= *
 PEER ?= /usr/bin/serf
 PEERS ?= 100
+RELEASE ?= artifacts/releases/1.19.0
 
 # Runs a Python scenario in its own namespaces, where it finds harness.py.
 SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
@@ -152,9 +153,12 @@ bench: prerequisites-test ## run the microbenchmarks in a few minutes: FILTER='*
 
 compare: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## compare with another program: PEER=/usr/bin/serf ROUNDS=3 FILTER='latency*,broker'
 	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
+	@# The report names a broker that is missing, and has the other figures.
+	@case '$(FILTER)' in '*' | *broker*) sh build/prerequisites.sh brokers || : ;; esac
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
-	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
+	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -release='$(RELEASE)' \
+	  -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
 
 crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cluster of real agents: NODES=1000, compared with PEERS=100 of PEER=/usr/bin/serf
 	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer

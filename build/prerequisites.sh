@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|model|deb|dist
+# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|brokers|model|deb|dist
 #
 #   aot        the C compiler that links the program (LINKER), and the static C library, OpenSSL and libsodium
 #   test       what the tests need besides the SDK
@@ -10,6 +10,7 @@
 #   shells     the shells besides bash that the program writes completion for, and Ruby and curl for the manual
 #   recipes    HAProxy, dnsmasq, Prometheus, promtool, dig, jq and curl, for the tests of docs/recipes.md
 #   tools      the other programs that single tests need, such as strace, nginx and Node.js
+#   brokers    NATS, and Valkey or Redis, for the benchmark
 #   model      spin and gcc, for the model of `serf once`
 #   deb        what builds the Debian package
 #   dist       what `aot` needs for both architectures, and `deb`
@@ -232,12 +233,14 @@ install() {
         ;;
     esac
     # shellcheck disable=SC2086
-    if [ "$step" = peer ] || [ "$step" = recipes ] || [ "$step" = tools ]; then
+    if [ "$step" = peer ] || [ "$step" = recipes ] || [ "$step" = tools ] || [ "$step" = brokers ]; then
         without_services apt_install $packages
         # These packages enable a service at boot. The tests only need the programs.
         for package in $packages; do
             case $package in
-            serf | haproxy | prometheus) as_root systemctl disable "$package.service" >/dev/null 2>&1 || : ;;
+            serf | haproxy | prometheus | nats-server | redis-server)
+                as_root systemctl disable "$package.service" >/dev/null 2>&1 || :
+                ;;
             openssh-server) as_root systemctl disable ssh.service ssh.socket >/dev/null 2>&1 || : ;;
             nginx-light) as_root systemctl disable nginx.service >/dev/null 2>&1 || : ;;
             esac
@@ -304,6 +307,10 @@ check() {
             ssh-agent:openssh-client systemd-analyze:systemd deb-systemd-helper:init-system-helpers \
             sshd:openssh-server sudo:sudo ps:procps
         ;;
+    brokers)
+        need_commands nats-server:nats-server
+        command -v valkey-server >/dev/null 2>&1 || need_commands redis-server:redis-server
+        ;;
     model)
         need_commands spin:spin gcc:gcc
         ;;
@@ -320,7 +327,7 @@ check() {
         check_linker
         ;;
     *)
-        echo "usage: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|model|deb|dist" >&2
+        echo "usage: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|brokers|model|deb|dist" >&2
         exit 2
         ;;
     esac

@@ -8,6 +8,8 @@ namespace Serf.Compare;
 /// <summary>The command line, in the form `-NAME=VALUE`.</summary>
 internal sealed class Options
 {
+    public const string DefaultRelease = "artifacts/releases/1.19.0";
+
     public Options(string[] words)
     {
         foreach (string word in words)
@@ -21,6 +23,9 @@ internal sealed class Options
                     break;
                 case "-peer":
                     Peer = value;
+                    break;
+                case "-release":
+                    Release = value;
                     break;
                 case "-rounds":
                     Rounds = int.Parse(value, CultureInfo.InvariantCulture);
@@ -41,7 +46,8 @@ internal sealed class Options
                     Report = value;
                     break;
                 default:
-                    throw new ArgumentException($"{word}: there are -binary, -peer, -rounds, -filter, -nodes, -peers, -targets and -report.");
+                    throw new ArgumentException(
+                        $"{word}: there are -binary, -peer, -release, -rounds, -filter, -nodes, -peers, -targets and -report.");
             }
         }
     }
@@ -51,6 +57,9 @@ internal sealed class Options
 
     /// <summary>The program that sets the goals.</summary>
     public string Peer { get; } = "/usr/bin/serf";
+
+    /// <summary>Release 1.19, with whose rate of jobs the first program is compared.</summary>
+    public string Release { get; } = DefaultRelease;
 
     public int Rounds { get; } = 3;
 
@@ -70,5 +79,6 @@ internal sealed class Options
 
     /// <summary>A pattern such as <c>files</c> also selects <c>files-small</c>.</summary>
     public bool Wants(string measure) => Filter.Split(',').Any(pattern =>
-        FileSystemName.MatchesSimpleExpression(pattern.Trim(), measure) || pattern.Trim() == measure.Split('-')[0]);
+        FileSystemName.MatchesSimpleExpression(pattern.Trim(), measure)
+        || measure.StartsWith($"{pattern.Trim()}-", StringComparison.Ordinal));
 }

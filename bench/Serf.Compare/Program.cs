@@ -18,7 +18,7 @@ namespace Serf.Compare;
 /// </summary>
 internal static class Program
 {
-    private static readonly Measure[] _measures =
+    private static Measure[] MeasuresOf(Options options) =>
     [
         new EventLatency(30), new EventLatency(10), new EventRate(), new EventCost(), new EventBurst(), new Handlers(),
         new IdleAgent(), new FortyAgents(), new Start(), new Formation(), new Query(), new Deaths(), new Pauses(),
@@ -27,7 +27,8 @@ internal static class Program
         new EventLatency(30, isProduction: true), new EventRate(isProduction: true), new ProductionAgents(),
         new LibraryRate(),
         new FileSpread(7, megabits: 40), new FileSpread(30, megabits: 40), new SmallFile(), new LargeFile(),
-        new AwaitedEvent(), new ThirtyNodes(), new FiveNodes(), new DistantWorkers(), new ShellEvents(),
+        new EventSpeed(), new SteadyDelay(), new JobSpeed(options.Release), new UnhandledEvents(),
+        new AwaitedEvent(), new ThirtyNodes(), new DistantWorkers(), new ShellEvents(),
         new RolloutWithFullStore(), new RolloutThroughSsh(),
     ];
 
@@ -44,11 +45,12 @@ internal static class Program
                 return CompareWithSsh(options) ? 0 : 1;
             }
 
+            Measure[] measures = MeasuresOf(options);
             Measure[] wanted = options.NodeCount > 0 ? [new Crowd(options.NodeCount, options.PeerCount)]
-                : [.. _measures.Where(measure => options.Wants(measure.Name))];
+                : [.. measures.Where(measure => options.Wants(measure.Name))];
             if (wanted.Length == 0)
             {
-                throw new ArgumentException($"No such measure. There are: {string.Join(' ', _measures.Select(m => m.Name))}");
+                throw new ArgumentException($"No such measure. There are: {string.Join(' ', measures.Select(m => m.Name))}");
             }
 
             return Compare(options, wanted) ? 0 : 1;

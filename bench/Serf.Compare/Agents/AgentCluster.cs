@@ -70,6 +70,8 @@ internal sealed class AgentCluster : IDisposable
 
     public IReadOnlyList<Node> Nodes => _nodes;
 
+    public IReadOnlyList<ChildProcess> Processes => _nodes.ConvertAll(node => node.Process);
+
     /// <summary>The time from the start of the last agent until all saw each other alive.</summary>
     public TimeSpan FormedAfter { get; }
 

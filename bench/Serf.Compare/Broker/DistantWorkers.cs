@@ -44,8 +44,6 @@ internal sealed class DistantWorkers : Measure
         using AgentCluster cluster =
             setup.Init(binary, workerCount + 1, AgentItems.Install(pipe), DelayedNetwork.AddressesOf).Settled(1);
         using AgentItems jobs = new(cluster.Nodes[0], pipe, scrambles: true);
-        Loads.WarmUp(jobs);
-        Loads.Finish(jobs);
-        return Loads.Burst(jobs, jobCount);
+        return Loads.Sustained(jobs, jobCount, []).PerSecond;
     }
 }

@@ -27,6 +27,7 @@ internal sealed class JetStreamCluster : IDisposable
 
     private readonly ProductionSetup _files = new();
     private readonly List<ChildProcess> _servers = [];
+    private readonly Dictionary<string, int> _leaders = [];
 
     public JetStreamCluster()
     {
@@ -77,11 +78,17 @@ internal sealed class JetStreamCluster : IDisposable
             {"name":"{{name}}","subjects":["{{name}}"],"storage":"file",
             "retention":"{{retention}}","num_replicas":{{ServerCount}}}
             """.ReplaceLineEndings(""))["cluster"];
-        return cluster?["replicas"] is JsonArray { Count: ServerCount - 1 }
-            && (string?)cluster["leader"] is ['s', char leader]
-            ? new JetStreamPublisher(Open(leader - '0'), name)
-            : throw new InvalidOperationException($"The stream {name} lacks replicas: {cluster?.ToJsonString()}");
+        if (cluster?["replicas"] is not JsonArray { Count: ServerCount - 1 } || (string?)cluster["leader"] is not ['s', char leader])
+        {
+            throw new InvalidOperationException($"The stream {name} lacks replicas: {cluster?.ToJsonString()}");
+        }
+
+        _leaders[name] = leader - '0';
+        return new JetStreamPublisher(Open(_leaders[name]), name);
     }
+
+    /// <summary>The leader of the stream is first.</summary>
+    public ChildProcess[] ServersOf(string stream) => [.. _servers[_leaders[stream]..], .. _servers[.._leaders[stream]]];
 
     /// <summary>Repeats a request of the JetStream API until it succeeds.</summary>
     /// <param name="patience">How long each attempt may take.</param>

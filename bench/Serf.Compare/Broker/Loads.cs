@@ -1,11 +1,14 @@
 using System;
+using System.Collections.Generic;
+using System.Linq;
 using Serf.Compare.Links;
+using Serf.Compare.Posix;
 using Serf.Compare.Report;
 using Serf.Compare.Rpc;
 
 namespace Serf.Compare.Broker;
 
-/// <summary>The ways to send, the same for agents and for JetStream. Each fails unless everything arrives once.</summary>
+/// <summary>The ways to send, the same for agents and for brokers. Each fails unless everything arrives once.</summary>
 internal static class Loads
 {
     public const int SteadyCount = 300;
@@ -29,15 +32,27 @@ internal static class Loads
 
     public static void Steady(CountedLoad load) => Evenly(load, SteadyCount);
 
-    /// <returns>Messages a second, until the last one is acknowledged and has arrived everywhere.</returns>
-    public static double Burst(CountedLoad load, int count)
+    /// <summary>Warms up, and measures a burst of at least two seconds.</summary>
+    /// <param name="trialCount">The size of the first burst, whose rate gives the size of the next.</param>
+    /// <param name="servers">The processes whose CPU time is wanted.</param>
+    public static Burst Sustained(CountedLoad load, int trialCount, IReadOnlyList<ChildProcess> servers)
+    {
+        WarmUp(load);
+        Finish(load);
+        return Burst.LongEnough(trialCount, count => AllAtOnce(load, count, servers));
+    }
+
+    /// <param name="servers">The processes whose CPU time is wanted. It includes the aftermath.</param>
+    public static Burst AllAtOnce(CountedLoad load, int count, IReadOnlyList<ChildProcess> servers)
     {
         load.Begin(count);
+        TimeSpan[] before = [.. servers.Select(server => server.ProcessorTime)];
         TimeSpan taken = load.SendAll(_limit);
         load.RequireOnce();
         LimitedNetwork.Await("the sender knows that all jobs are done", () => load.CountOpenJobs() == 0);
         Finish(load);
-        return count / taken.TotalSeconds;
+        return new Burst(
+            count, taken, [.. servers.Zip(before, (server, spent) => (server.ProcessorTime - spent).TotalMicroseconds / count)]);
     }
 
     /// <summary>Milliseconds from sending to the arrival, over all messages and receivers.</summary>

@@ -14,13 +14,13 @@ namespace Serf.Compare.Broker;
 /// <summary>Lines that a shell sends as events to three nodes: with one command for each, and through a pipe.</summary>
 internal sealed class ShellEvents : Measure
 {
-    private const int NodeCount = 3;
-
     // The arguments of both scripts are the program, its agent, and the file with the lines.
+    public const string Pipe = """cat "$2" | "$0" event -rpc-addr="$1" -stdin line""";
+
     private const string Loop =
         """while read -r line; do "$0" event -rpc-addr="$1" -coalesce=false line "$line"; done <"$2" """;
 
-    private const string Pipe = """cat "$2" | "$0" event -rpc-addr="$1" -stdin line""";
+    private const int NodeCount = 3;
     private const int LoopCount = 200;
     private const int PipeCount = 20_000;
 
@@ -37,7 +37,7 @@ internal sealed class ShellEvents : Measure
     public override void Run(Binary binary, Round round)
     {
         using ProductionSetup setup = new();
-        using AgentCluster cluster = setup.Init(binary, NodeCount).Settled(NodeCount - 1);
+        using AgentCluster cluster = setup.Init(binary, NodeCount, _ => GossipRates.Lifted(binary)).Settled(NodeCount - 1);
         using EventLoad load = new(cluster.Nodes);
         double loop = RateOf(Loop, LoopCount, cluster.Nodes[0], load, setup);
         round.Add(_loop, loop);
@@ -52,12 +52,12 @@ internal sealed class ShellEvents : Measure
         round.Add(BrokerFigures.Shell, pipe / loop);
     }
 
-    /// <returns>Events a second, until the script has ended and all nodes have all events.</returns>
-    private static double RateOf(string script, int count, Node sender, EventLoad load, ProductionSetup setup)
+    /// <summary>Runs a script with that many lines, until it has ended and all nodes have all events.</summary>
+    public static Burst Send(string script, int count, int lineSize, Node sender, EventLoad load, ProductionSetup setup)
     {
         (string lines, string output) = (setup.PathOf("lines"), setup.PathOf("output"));
         load.Begin(count);
-        File.WriteAllLines(lines, Enumerable.Range(0, count).Select(number => Parcel.Text(load.Mark, number)));
+        File.WriteAllLines(lines, Enumerable.Range(0, count).Select(number => Parcel.Text(load.Mark, number, lineSize)));
         long start = Stopwatch.GetTimestamp();
         using ChildProcess shell = ChildProcess.Start(["sh", "-ec", script, sender.Binary.Path, sender.Rpc, lines], output);
         while (!(shell.Look() && (load.IsComplete || shell.ExitCode != 0)) && Stopwatch.GetElapsedTime(start) < _limit)
@@ -73,6 +73,9 @@ internal sealed class ShellEvents : Measure
 
         load.RequireOnce();
         Loads.Finish(load);
-        return count / taken.TotalSeconds;
+        return new Burst(count, taken, []);
     }
+
+    private static double RateOf(string script, int trialCount, Node sender, EventLoad load, ProductionSetup setup) =>
+        Burst.LongEnough(trialCount, count => Send(script, count, Parcel.Size, sender, load, setup)).PerSecond;
 }

@@ -9,17 +9,16 @@ namespace Serf.Compare.Broker;
 
 /// <summary>
 /// One sender, and 29 nodes with a subscriber or a worker: the traffic for events and jobs, and beside JetStream the
-/// delay of events and the rate of jobs.
+/// rate of jobs.
 /// </summary>
 internal sealed class ThirtyNodes : Measure
 {
     private const int ReceiverCount = 29;
     private const int SingleCount = 5;
-    private const int JobCount = 2000;
+    private const int TrialCount = 1000;
 
-    private static readonly Figure _delay = BrokerFigures.Detail("median delay of steady events, 30 nodes", "ms");
-    private static readonly Figure _peerDelay = BrokerFigures.OfJetStream(_delay);
-    private static readonly Figure _peerJobs = BrokerFigures.OfJetStream(BrokerFigures.LargeJobRate);
+    private static readonly BurstFigures _jobs = BurstFigures.OfAgents("jobs, 30 nodes");
+    private static readonly BurstFigures _peerJobs = BurstFigures.OfJetStream("jobs, 30 nodes");
 
     public override string Name => "broker-30";
 
@@ -27,14 +26,13 @@ internal sealed class ThirtyNodes : Measure
 
     public override IReadOnlyList<Figure> Figures =>
     [
-        BrokerFigures.EventPackets, BrokerFigures.EventBytes, BrokerFigures.Delay, BrokerFigures.JobPackets,
-        BrokerFigures.JobBytes, BrokerFigures.LargeJobRate, _delay, _peerDelay, _peerJobs,
+        BrokerFigures.EventPackets, BrokerFigures.EventBytes, BrokerFigures.JobPackets, BrokerFigures.JobBytes,
+        .. _jobs.All, .. _peerJobs.All,
     ];
 
     public override void Run(Binary binary, Round round)
     {
-        // JetStream is first, so that the delays have their ratio even if the jobs fail.
-        double? peerDelay = MeasureJetStream(round);
+        MeasureJetStream(round);
         using TrafficMeter meter = new();
         using ProductionSetup setup = new();
         string pipe = setup.PathOf("starts");
@@ -46,18 +44,12 @@ internal sealed class ThirtyNodes : Measure
             _ = cluster.Settled();
             meter.Calibrate();
             MeasureTraffic(events, meter, BrokerFigures.EventPackets, BrokerFigures.EventBytes, round);
-            double delay = Loads.MedianDelayOf(events.Tally);
-            round.Add(_delay, delay);
-            if (peerDelay is { } yardstick)
-            {
-                round.Add(BrokerFigures.Delay, delay / yardstick);
-            }
         }
 
         Loads.WarmUp(jobs);
         Loads.Finish(jobs);
         MeasureTraffic(jobs, meter, BrokerFigures.JobPackets, BrokerFigures.JobBytes, round);
-        round.Add(BrokerFigures.LargeJobRate, Loads.Burst(jobs, JobCount));
+        _ = _jobs.Add(round, Loads.Sustained(jobs, TrialCount, cluster.Processes));
     }
 
     /// <summary>Divides by the arrivals: an event has one at each receiver, a job one in the whole cluster.</summary>
@@ -73,25 +65,16 @@ internal sealed class ThirtyNodes : Measure
         round.Add(bytes, meter.During(() => Loads.Steady(load)).Bytes / load.Tally.ArrivedCount);
     }
 
-    /// <returns>The median delay; null if NATS is not installed.</returns>
-    private static double? MeasureJetStream(Round round)
+    private static void MeasureJetStream(Round round)
     {
         if (!JetStreamCluster.IsInstalled)
         {
             round.Remark(JetStreamCluster.Missing);
-            return null;
+            return;
         }
 
         using JetStreamCluster cluster = new();
-        using JetStreamEvents events = new(cluster, ReceiverCount);
-        Loads.WarmUp(events);
-        Loads.Steady(events);
-        double delay = Loads.MedianDelayOf(events.Tally);
-        round.Add(_peerDelay, delay);
-
         using JetStreamJobs jobs = new(cluster, ReceiverCount);
-        Loads.WarmUp(jobs);
-        round.Add(_peerJobs, Loads.Burst(jobs, JobCount));
-        return delay;
+        _ = _peerJobs.Add(round, Loads.Sustained(jobs, TrialCount, cluster.ServersOf("job")));
     }
 }

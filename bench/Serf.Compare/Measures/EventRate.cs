@@ -17,7 +17,10 @@ internal sealed class EventRate(bool isProduction = false) : Measure
     private const double Slowest = 25;
     private const double FirstRateOfNative = 51_200;
     private const double Seconds = 4;
-    private const int EventCountMax = 200_000;
+    private const double SecondsMin = 2;
+
+    /// <summary>An attempt with more events is shortened, but not below <see cref="SecondsMin"/>.</summary>
+    private const int LargeCount = 200_000;
 
     /// <summary>The search ends when the rate is known to a tenth.</summary>
     private const double Precision = 1.1;
@@ -47,7 +50,8 @@ internal sealed class EventRate(bool isProduction = false) : Measure
     private void Search(Binary binary, Round round)
     {
         using ProductionSetup? setup = isProduction ? new() : null;
-        using AgentCluster cluster = setup?.Init(binary, NodeCount) ?? AgentCluster.Of(binary, NodeCount);
+        string[] flags = GossipRates.Lifted(binary);
+        using AgentCluster cluster = setup?.Init(binary, NodeCount, _ => flags) ?? AgentCluster.Of(binary, NodeCount, flags);
 
         // A member gets the full rate only when it has answered a ping.
         using EventLoad load = new(cluster.Settled(NodeCount).Nodes);
@@ -88,7 +92,7 @@ internal sealed class EventRate(bool isProduction = false) : Measure
     /// <returns>The rate of accepted and delivered events; 0 if an event was lost or came twice.</returns>
     private static double Try(EventLoad load, double rate)
     {
-        int count = (int)Math.Min(EventCountMax, rate * Seconds);
+        int count = (int)Math.Clamp(LargeCount, rate * SecondsMin, rate * Seconds);
         load.Begin(count);
         (TimeSpan taken, int accepted) = load.Offer(rate, TimeSpan.FromSeconds(3 * Seconds));
         bool isWhole = load.Await(count * NodeCount, _timeout) && accepted == count;

@@ -17,7 +17,7 @@ namespace Serf.Compare.Measures;
 /// </summary>
 internal sealed class LibraryRate : Measure
 {
-    private const int EventCount = 200_000;
+    private const int EventCount = 600_000;
     private const double Offered = 1_000_000;
 
     private static readonly TimeSpan _sendLimit = TimeSpan.FromSeconds(30);
@@ -46,7 +46,7 @@ internal sealed class LibraryRate : Measure
 
     private static double MeasureAgent(Binary binary, Round round)
     {
-        using AgentCluster cluster = AgentCluster.Of(binary, 2);
+        using AgentCluster cluster = AgentCluster.Of(binary, 2, GossipRates.Lifted(binary));
         using EventLoad load = new(cluster.Settled().Nodes);
         Send(load);
         return Rate("agent", load.Tally.CountAt(1, EventCount), load.SinceBegin(load.Tally.LastArrivalAt), round);
@@ -54,7 +54,7 @@ internal sealed class LibraryRate : Measure
 
     private static async Task<double> MeasureEmbeddedAsync(Binary binary, Round round)
     {
-        using AgentCluster cluster = AgentCluster.Of(binary, 1);
+        using AgentCluster cluster = AgentCluster.Of(binary, 1, GossipRates.Lifted(binary));
         await using ISerfCluster node = await SerfCluster.StartAsync(new() { Name = "library", Bind = "127.20.0.2:0" });
         await node.JoinAsync([cluster.Nodes[0].Gossip]);
         await using IEventSubscription events = await node.SubscribeAsync();

@@ -15,7 +15,7 @@ namespace Serf.Compare.Measures;
 /// </summary>
 internal sealed class StoredEvents : Measure
 {
-    private const int PublishedCount = 200_000;
+    private const int PublishedCount = 500_000;
     private const int HandledCount = 100_000;
     private const int MissedCount = 1_000_000;
 

@@ -10,6 +10,7 @@ internal static unsafe partial class Libc
     public const int SignalInterrupt = 2;
     public const int SignalHangup = 1;
     public const int SignalKill = 9;
+    public const int SignalUser1 = 10;
     public const int SignalContinue = 18;
     public const int SignalStop = 19;
 

@@ -32,12 +32,14 @@ internal sealed class AgentItems(Node sender, string pipePath, bool scrambles = 
     protected override bool CanSend => _sender.CanSend;
 
     /// <summary>Creates the named pipe, and the worker's script beside it.</summary>
+    /// <param name="options">What follows the queue among the worker's filters, with its comma.</param>
     /// <returns>The flags for the agent of each number: all but the first have a worker.</returns>
-    public static Func<int, string[]> Install(string pipePath, int jobMilliseconds = 0)
+    public static Func<int, string[]> Install(string pipePath, int jobMilliseconds = 0, string options = "")
     {
         _ = Command.Run(TimeSpan.FromSeconds(10), "mkfifo", pipePath);
         File.WriteAllText($"{pipePath}.pl", Worker);
-        return number => number == 0 ? [] : [$"-event-worker=one:{Queue}=perl {pipePath}.pl {pipePath} {jobMilliseconds}"];
+        string worker = $"-event-worker=one:{Queue}{options}=perl {pipePath}.pl {pipePath} {jobMilliseconds}";
+        return number => number == 0 ? [] : [worker];
     }
 
     public override int CountOpenJobs()

@@ -26,12 +26,12 @@ internal static class Parcel
     public static void Scramble(Span<byte> payload) => Random.Shared.NextBytes(payload[HeadSize..]);
 
     /// <summary>The form for a shell: mark, number and random filling in hexadecimal digits.</summary>
-    public static string Text(uint mark, int number) =>
-        $"{mark:X8}{number:X8}{RandomNumberGenerator.GetHexString(Size - (2 * HeadSize))}";
+    public static string Text(uint mark, int number, int size = Size) =>
+        $"{mark:X8}{number:X8}{RandomNumberGenerator.GetHexString(size - (2 * HeadSize))}";
 
     /// <returns>The number; -1 for an event of another run.</returns>
     public static int NumberIn(ReadOnlySpan<byte> payload, uint mark) =>
-        payload.Length != Size ? -1
+        payload.Length < Size ? -1
             : BinaryPrimitives.ReadUInt32BigEndian(payload) == mark
                 ? BinaryPrimitives.ReadInt32BigEndian(payload[NumberOffset..])
             : ulong.TryParse(payload[..(2 * HeadSize)], NumberStyles.AllowHexSpecifier, null, out ulong head)
