@@ -27,7 +27,7 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvot
     public bool HoldsJob(UserEvent job, JobLease lease)
     {
         Validity validity = ValidityOf(job);
-        if (validity.IsLongOverAt(wallTime))
+        if (validity.IsEndInDoubtAt(wallTime))
         {
             return lease.Age.TotalMilliseconds < validity.Until - job.SentAt;
         }
@@ -98,9 +98,10 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvot
             return Validity.Always;
         }
 
-        Validity validity = (userEvent.Admission?.Validity ?? Validity.Always).EndingBy(userEvent.ExpiresAt);
-        return ageMax > TimeSpan.Zero && userEvent.SentAt != 0
-            ? validity.EndingBy(userEvent.SentAt + (long)ageMax.TotalMilliseconds)
+        long sentAt = userEvent.SentAt;
+        Validity validity = (userEvent.Admission?.Validity ?? Validity.Always).EndingBy(userEvent.ExpiresAt, sentAt);
+        return ageMax > TimeSpan.Zero && sentAt != 0
+            ? validity.EndingBy(sentAt + (long)ageMax.TotalMilliseconds, sentAt)
             : validity;
     }
 }

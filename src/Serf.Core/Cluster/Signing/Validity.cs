@@ -1,24 +1,24 @@
-using System;
-
 namespace Serf.Cluster.Signing;
 
 /// <summary>
 /// When a run may begin, in milliseconds since 1970. If this node's clock is far outside, that clock may be what is
 /// wrong, so the event is <i>in doubt</i> (<c>docs/protocol/signatures.md#wrong-clocks</c>).
 /// </summary>
-internal readonly record struct Validity(long From, long Until)
+/// <param name="SentAt">When the time that ends at <paramref name="Until"/> has begun, by the sender's clock.</param>
+internal readonly record struct Validity(long From, long Until, long SentAt)
 {
-    public static Validity Always => new(long.MinValue, long.MaxValue);
+    public static Validity Always => new(long.MinValue, long.MaxValue, long.MaxValue);
 
     public static Validity Of(Signature signature) =>
-        new(signature.SignedAt - SignatureGate.LeadMillisecondsMax, signature.ExpiresAt);
+        new(signature.SignedAt - SignatureGate.LeadMillisecondsMax, signature.ExpiresAt, signature.SignedAt);
 
-    public Validity EndingBy(long until) => this with { Until = Math.Min(Until, until) };
+    public Validity EndingBy(long until, long sentAt) => until < Until ? new(From, until, sentAt) : this;
 
     public bool IsEarlyAt(long wallTime) => wallTime < From;
 
-    /// <summary>It has ended longer ago than clocks may differ.</summary>
-    public bool IsLongOverAt(long wallTime) => wallTime - SignatureGate.LeadMillisecondsMax > Until;
+    /// <summary>It has ended, and the event seems older than clocks may differ, as it would to a fast clock.</summary>
+    public bool IsEndInDoubtAt(long wallTime) =>
+        wallTime > Until && wallTime - SignatureGate.LeadMillisecondsMax > SentAt;
 
-    public bool IsInDoubtAt(long wallTime) => IsEarlyAt(wallTime) || IsLongOverAt(wallTime);
+    public bool IsInDoubtAt(long wallTime) => IsEarlyAt(wallTime) || IsEndInDoubtAt(wallTime);
 }

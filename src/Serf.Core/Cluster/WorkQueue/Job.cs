@@ -38,7 +38,7 @@ internal sealed class Job(EventId id, UserEvent userEvent, JobQueue queue)
     /// <summary>When it reached this node's table, which after a partition is much later.</summary>
     public Instant AddedAt { get; init; } = Instant.LongAgo;
 
-    /// <summary>Since when the wall clock says that it has expired long ago. See <see cref="JobDoubt"/>.</summary>
+    /// <summary>Since when its expiry is in doubt. See <see cref="JobDoubt"/>.</summary>
     public Instant LateSince { get; set; } = Instant.Never;
 
     /// <summary>It was sent when its name had a <c>one:</c> handler, so it is a job in any case.</summary>

@@ -21,7 +21,7 @@ internal static class JobDoubt
         }
 
         long wallTime = node.WallTime;
-        Validity validity = Validity.Always.EndingBy(job.ExpiresAt);
+        Validity validity = Validity.Always.EndingBy(job.ExpiresAt, job.Event.SentAt);
         TimeSpan lifetime = TimeSpan.FromSeconds(job.Event.Origin.Lifetime);
         if (job.Event.Signature is { } signature && node.Effects.Gate?.Signers.Of(job.Event.Name) is not null)
         {
@@ -33,7 +33,7 @@ internal static class JobDoubt
             }
         }
 
-        if (!validity.IsLongOverAt(wallTime))
+        if (!validity.IsEndInDoubtAt(wallTime))
         {
             job.LateSince = Instant.Never;
             return validity.IsEarlyAt(wallTime);

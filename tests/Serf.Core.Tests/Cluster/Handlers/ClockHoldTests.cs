@@ -35,6 +35,8 @@ public sealed class ClockHoldTests
     [InlineData("deploy", -2, 60, true)]
     [InlineData("deploy", 48, 300, false)]
     [InlineData("deploy", 48, 60, true)]
+    [InlineData("deploy", 24, 60, true)]
+    [InlineData("mail", 24, 60, false)]
     [InlineData("mail", -2, 300, false)]
     [InlineData("mail", 48, 300, false)]
     [InlineData("mail", 48, 60, true)]
