@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.Once;
 
@@ -47,6 +48,14 @@ internal sealed class VoterHandover(
     {
         if (now >= _until + (RoundTripCount * peers.RoundTripTo(store.Set)) || !IsNeeded(now))
         {
+            if (store.Set is { } set && TakesLastMajority(set, now))
+            {
+                Node.Log.Write(
+                    LogLevel.Warn,
+                    $"serf: Once: this node retires while too many of the voters {set} are down to replace it. "
+                    + "When they are back, 'serf once -reset-voters' is needed");
+            }
+
             DueAt = Instant.Never;
             _leaves.ForEach(Node.Later);
             _leaves.Clear();
@@ -89,7 +98,7 @@ internal sealed class VoterHandover(
 
         if (!VoterRoster.HasMajority(set, MayAnswer))
         {
-            return false;
+            return TakesLastMajority(set, now);
         }
 
         if (Node.Options.Lifetime != NodeLifetime.Lasting)
@@ -106,6 +115,16 @@ internal sealed class VoterHandover(
         }
 
         return roster.Improvements(candidates, now).Exists(one => VoterRoster.HasMajority(set.Next(one), MayAnswer));
+    }
+
+    // Without this node the set needs a reset, so the voters that are expected back get all the time that there is.
+    private bool TakesLastMajority(VoterSet set, Instant now)
+    {
+        List<Voter> departing = roster.Departing(now);
+        return departing.Remove(gossip.Self)
+            && roster.With(VoterStanding.Expected, now).Count > 0
+            && VoterRoster.HasMajority(set, voter => !departing.Contains(voter))
+            && !VoterRoster.HasMajority(set, voter => !departing.Contains(voter) && voter != gossip.Self);
     }
 
     // Each majority of the set has a ready voter, from which its others can fetch, or waiting would not help.

@@ -64,6 +64,24 @@ public sealed class VoterLifetimeTests
     }
 
     [Fact]
+    public void A_voter_that_retires_waits_for_one_that_restarts_if_the_set_would_need_a_reset()
+    {
+        Machine[] servers = Form(4);
+        Stop(servers[2], servers[3]);
+        servers[0].Retire();
+        _cluster.Run(10);
+        Assert.Equal("n0, n1, n2, n3", $"{servers[1].Set}");
+        Start(servers[2]);
+
+        servers[1].Retire();
+        _cluster.Run(2);
+        Start(servers[3]);
+        _cluster.Run(10);
+
+        Assert.Equal(OnceOutcome.Won, Call(servers[2], "key").Outcome);
+    }
+
+    [Fact]
     public void No_replacement_leaves_the_majority_to_voters_that_retire()
     {
         Machine[] servers = Form(7);
