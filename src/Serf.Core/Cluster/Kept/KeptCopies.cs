@@ -44,7 +44,7 @@ internal sealed class KeptCopies(
     public void Probe(UserEvent record, Instant now)
     {
         Copy copy = Use(record);
-        if (copy.Claim is null && now >= copy.FailedAt + _backoff.DelayAfter(0))
+        if (!copy.Fetch.IsRunning && now >= copy.FailedAt + _backoff.DelayAfter(0))
         {
             Fetch(copy, now);
         }
@@ -52,11 +52,11 @@ internal sealed class KeptCopies(
 
     /// <summary>A fetch has just begun, and no member has answered yet. A client waits for that.</summary>
     public bool IsSearching(Instant now) => _copies.Exists(
-        one => one.Claim is not null && now < one.BegunAt + _searchTime && files.ManifestOf(one.Id) is null);
+        one => one.Fetch.IsRunning && now < one.BegunAt + _searchTime && files.ManifestOf(one.Id) is null);
 
     /// <summary>This node has the files, or is getting them from a member.</summary>
     public bool HasSource(ByteString id) => files.Has(id)
-        || (files.ManifestOf(id) is not null && _copies.Exists(one => one.Id == id && one.Claim is not null));
+        || (files.ManifestOf(id) is not null && _copies.Exists(one => one.Id == id && one.Fetch.IsRunning));
 
     public override void Advance(Instant now)
     {
@@ -66,7 +66,7 @@ internal sealed class KeptCopies(
         foreach (Copy outdated in _copies.FindAll(copy => !versions.Exists(one => one.Files!.Id == copy.Id)))
         {
             _copies.Remove(outdated);
-            Release(outdated);
+            outdated.Fetch.Cancel();
         }
 
         foreach (UserEvent version in versions)
@@ -78,11 +78,11 @@ internal sealed class KeptCopies(
 
             Copy copy = Use(version);
             Instant retryAt = copy.FailedAt + _backoff.DelayAfter(Math.Max(copy.FailureCount - 1, 0));
-            if (copy.Claim is null && retryAt <= now)
+            if (!copy.Fetch.IsRunning && retryAt <= now)
             {
                 Fetch(copy, now);
             }
-            else if (copy.Claim is null)
+            else if (!copy.Fetch.IsRunning)
             {
                 DueAt = Instant.Min(DueAt, retryAt);
             }
@@ -117,7 +117,7 @@ internal sealed class KeptCopies(
     {
         if (_copies.Find(one => one.Id == record.Files!.Id) is not { } copy)
         {
-            copy = new Copy(record);
+            copy = new Copy(record, new KeptFetch(Node, files));
             _copies.Add(copy);
         }
 
@@ -126,24 +126,13 @@ internal sealed class KeptCopies(
 
     private void Fetch(Copy copy, Instant now)
     {
-        FileClaim claim = new(copy.Record, isReplaceable: false, ended => Node.Later(at => Fetched(copy, ended, at)))
-        {
-            IsForProgram = false,
-        };
-        copy.Claim = claim;
         copy.BegunAt = now;
-        Node.Later(at => files.Claim(claim, at));
+        copy.Fetch.Begin(copy.Record, (error, at) => Fetched(copy, error, at));
     }
 
-    private void Fetched(Copy copy, FileClaim claim, Instant now)
+    private void Fetched(Copy copy, string? error, Instant now)
     {
-        if (copy.Claim != claim)
-        {
-            return;
-        }
-
-        Release(copy);
-        if (claim.Error is { } error)
+        if (error is not null)
         {
             string version = $"{copy.Record.Name} {KeptEntry.LabelOf(copy.Record)}";
             Node.Log.Write(LogLevel.Warn, $"serf: Cannot hold a copy of the files of {version}: {error}");
@@ -153,23 +142,13 @@ internal sealed class KeptCopies(
         }
     }
 
-    private void Release(Copy copy)
-    {
-        if (copy.Claim is { } claim)
-        {
-            copy.Claim = null;
-            Node.Later(at => files.Release(claim, at));
-        }
-    }
-
-    private sealed class Copy(UserEvent record)
+    private sealed class Copy(UserEvent record, KeptFetch fetch)
     {
         public UserEvent Record => record;
 
         public ByteString Id => record.Files!.Id;
 
-        /// <summary>Null unless the files are being fetched.</summary>
-        public FileClaim? Claim { get; set; }
+        public KeptFetch Fetch => fetch;
 
         public Instant BegunAt { get; set; }
 

@@ -73,7 +73,7 @@ internal sealed class KeptRequests(
 
         // The run may belong to a request of an earlier agent, while this one still fetches.
         if (end.Event.Keep is { Step: KeepStep.Record } mark && !IsImitation(end.Event, entry)
-            && RequestOf(entry) is { Claim: null } request && request.Serial == mark.Serial)
+            && RequestOf(entry) is { Fetch.IsRunning: false } request && request.Serial == mark.Serial)
         {
             request.HasTurn = false;
             if (end.IsOver)
@@ -89,7 +89,7 @@ internal sealed class KeptRequests(
         foreach (Request outdated in _requests.FindAll(static one => one.Entry.Serial != one.Serial))
         {
             _requests.Remove(outdated);
-            Release(outdated);
+            outdated.Fetch.Cancel();
         }
 
         // The handlers have not answered the latest table, or what it says has changed with this node's tags.
@@ -134,7 +134,7 @@ internal sealed class KeptRequests(
     {
         foreach (Request request in _requests)
         {
-            Invariant.Holds(request.Claim is null || request.RepeatAt == Instant.Never, "a request has one fetch");
+            Invariant.Holds(!request.Fetch.IsRunning || request.RepeatAt == Instant.Never, "a request has one fetch");
             Invariant.Holds(request.Serial <= request.Entry.Serial, "the serial of a name never falls");
             Invariant.Holds(_requests.Find(one => one.Entry == request.Entry) == request, "a name has one request");
         }
@@ -245,7 +245,7 @@ internal sealed class KeptRequests(
         {
             if (RequestOf(entry) is not { } request)
             {
-                request = new Request(entry, entry.Serial) { RepeatAt = now };
+                request = new Request(entry, entry.Serial, new KeptFetch(Node, files)) { RepeatAt = now };
                 _requests.Add(request);
             }
 
@@ -278,43 +278,22 @@ internal sealed class KeptRequests(
     // or the repeated requests would keep the handler from all other events.
     private void Fetch(Request request, UserEvent record)
     {
-        FileClaim claim = new(record, isReplaceable: false, ended => Node.Later(at => Fetched(request, ended, at)))
-        {
-            IsForProgram = false,
-        };
         Node.Log.Write(
             LogLevel.Info, $"serf: Fetching the files of the kept event {record.Name} {KeptEntry.LabelOf(record)}");
-        request.Claim = claim;
         request.RepeatAt = Instant.Never;
-        Node.Later(at => files.Claim(claim, at));
+        request.Fetch.Begin(record, (error, at) => Fetched(request, record, error, at));
     }
 
-    private void Fetched(Request request, FileClaim claim, Instant now)
+    private void Fetched(Request request, UserEvent record, string? error, Instant now)
     {
-        // A later record has replaced the request.
-        if (request.Claim != claim)
-        {
-            return;
-        }
-
-        Release(request);
-        if (claim.Error is { } error)
+        if (error is not null)
         {
             Fail(request, error, now);
             return;
         }
 
-        Send(request, claim.Event, now);
+        Send(request, record, now);
         Wake(now);
-    }
-
-    private void Release(Request request)
-    {
-        if (request.Claim is { } claim)
-        {
-            request.Claim = null;
-            Node.Later(at => files.Release(claim, at));
-        }
     }
 
     private void Send(Request request, UserEvent record, Instant now)
@@ -340,7 +319,7 @@ internal sealed class KeptRequests(
         Wake(now);
     }
 
-    private sealed class Request(KeptEntry entry, ulong serial)
+    private sealed class Request(KeptEntry entry, ulong serial, KeptFetch fetch)
     {
         public KeptEntry Entry => entry;
 
@@ -348,8 +327,7 @@ internal sealed class KeptRequests(
 
         public int Count { get; set; }
 
-        /// <summary>Null unless the files are being fetched.</summary>
-        public FileClaim? Claim { get; set; }
+        public KeptFetch Fetch => fetch;
 
         public Instant RepeatAt { get; set; }
 
