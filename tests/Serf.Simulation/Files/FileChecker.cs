@@ -5,7 +5,6 @@ using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
-using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Reports;
@@ -33,6 +32,7 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
     private readonly HashSet<SentFiles> _needed = [];
     private readonly HashSet<SentFiles> _withoutSource = [];
     private readonly List<Claim> _claims = [];
+    private readonly KeptFetches _kept = new(cluster);
 
     public List<FileSend> Sends { get; } = [];
 
@@ -81,21 +81,10 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
         Machine machine = agent.Machine;
         bool isWanted = machine.Files.Uploaded.Contains(id)
             || _claims.Exists(claim => claim.Machine == machine && claim.Request.Event.Files!.Id == id)
-            || IsKeptFor(agent, id);
+            || _kept.MayFetch(agent, id);
         agent.Host.Require(isWanted ? null : "it fetches files for which no handler waits");
         agent.Host.Require(
             machine.Files.Size > machine.FileStoreSize + 4096 ? $"it stores {machine.Files.Size} bytes" : null);
-    }
-
-    // A node fetches the files of a kept version before it runs that. A lasting one may also be a holder.
-    private static bool IsKeptFor(SimAgent agent, ByteString id)
-    {
-        Machine machine = agent.Machine;
-        return agent.Host.Serf.Kept.Table.Entries.SelectMany(static entry => entry.Versions).Any(
-            record => record.Files?.Id == id && (machine.Lifetime != NodeLifetime.Ephemeral || MayRun(record)));
-
-        bool MayRun(UserEvent record) => record.Target?.Selects(agent.Host.Serf.Name, machine.Tags) != false
-            && (record.IsDeploy || machine.HandlersOf(record.Name.ToString()).Count > 0);
     }
 
     public override void OnRunStarted(SimRun run)

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
+using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
 using Serf.Simulation.Reports;
@@ -119,11 +120,10 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
     // A node stays where a person's rollout has left it, if that is the kept one or later.
     private bool IsCurrent(SimRun run, KeptRelease kept)
     {
-        // The record does not undo a plain event that is later, or has followed the kept version.
+        // The record does not undo a plain event that is later.
         if (KeptRunChecker.IsPlain(run))
         {
-            return run.Event.LamportTime >= kept.LamportTime
-                || (runs.LastKeptRunOf(run) is { } before && IsCurrent(before, kept));
+            return run.Event.LamportTime >= kept.LamportTime;
         }
 
         KeptRelease last = runs.ReleaseOf(run);
@@ -132,9 +132,13 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
             return subject.Releases.Exists(one => one.Version == last.Version && one.Serial >= kept.Serial);
         }
 
-        bool mayBeCutOff = !subject.IsDeploy && run.Agent != run.Machine.Agent;
-        return last.Serial >= kept.Serial && (!KeptRunChecker.IsCatchUp(run) || mayBeCutOff);
+        return last.Serial >= kept.Serial && (!KeptRunChecker.IsCatchUp(run) || (!subject.IsDeploy && IsCutOff(run)));
     }
+
+    // Its agent has ended during the run, or before the end of the run was certain to be on the disk.
+    private static bool IsCutOff(SimRun run) => run.Agent != run.Machine.Agent
+        && (run.IsStopped || run.SeenAt == Instant.Never || run.Agent.EndedAt <= run.SeenAt + SimAgent.SyncTime
+            || run.Agent.WasFrozenSince(run.SeenAt));
 
     // The agent's end may have kept a success from its disk, but then a deploy that catches up is repeated.
     private bool MustShow(SimRun run, KeptRelease kept)

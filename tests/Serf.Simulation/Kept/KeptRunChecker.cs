@@ -28,6 +28,9 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     private readonly Dictionary<Machine, (UserEvent Batch, SimAgent Agent)> _skipped = [];
     private readonly Dictionary<SimAgent, string> _tags = [];
 
+    // The machines that have failed at the name, or have refused it, perhaps without a process.
+    private readonly HashSet<Machine> _givenUp = [];
+
     public static bool IsCatchUp(SimRun run) => run.Event.Keep is { Step: KeepStep.Record };
 
     /// <summary>An event with the kept name, but without the mark.</summary>
@@ -45,7 +48,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     }
 
     /// <returns>The machine's last run of this installer for a rollout; null for none.</returns>
-    public SimRun? LastKeptRunOf(SimRun run) =>
+    private SimRun? LastKeptRunOf(SimRun run) =>
         subject.RunsOf(run.Machine, subject.InstallerOf(run.Handler)).FindLast(static one => !IsPlain(one));
 
     public KeptRelease ReleaseOf(SimRun run) => subject.Find(run.Event.Keep!.Serial)!;
@@ -144,6 +147,12 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
 
     public override void OnKeptTags(SimAgent agent)
     {
+        string names = $"{agent.KeptTags["kept-failed"u8]},{agent.KeptTags["kept-refused"u8]}";
+        if (names.Split(',').Contains(subject.Name.ToString()))
+        {
+            _givenUp.Add(agent.Machine);
+        }
+
         string tag = subject.TagOf(agent);
         if (tag.Length > 0 && tag != _tags.GetValueOrDefault(agent))
         {
@@ -226,7 +235,33 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             return "and is not selected";
         }
 
-        return subject.IsDeploy && IsCatchUp(run) ? ExamineTurn(run) : null;
+        return subject.IsDeploy && IsCatchUp(run) ? ExamineOrder(run) ?? ExamineTurn(run) : null;
+    }
+
+    // All members have had the earlier name since this agent's start, and the node has neither tried nor refused it.
+    private string? ExamineOrder(SimRun run)
+    {
+        foreach (KeptRunChecker other in cluster.Observers.OfType<KeptRunChecker>().Where(one => one != this))
+        {
+            if (other.AwaitedOn(run) is { } awaited && awaited.Details.FirstSerial < ReleaseOf(run).Details.FirstSerial)
+            {
+                return $"before it has tried {awaited}";
+            }
+        }
+
+        return null;
+    }
+
+    private KeptRelease? AwaitedOn(SimRun run)
+    {
+        if (!subject.IsDeploy || _floors[run.Agent] == 0)
+        {
+            return null;
+        }
+
+        cluster.See("deploy: order of names judged");
+        bool isTried = run.Machine.Runs.Exists(one => one.Event.Name == subject.Name) || _givenUp.Contains(run.Machine);
+        return isTried ? null : subject.Find(subject.SerialOn(run.Machine));
     }
 
     // A check pauses between its tries, so the other name's run is open until one has passed, or another follows.
