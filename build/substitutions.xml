@@ -6,4 +6,10 @@
               body="remove" />
     </type>
   </assembly>
+  <!-- Sockets and name lookups would start an activity for a listener, and the program has none. -->
+  <assembly fullname="System.Diagnostics.DiagnosticSource">
+    <type fullname="System.Diagnostics.Activity">
+      <method name="Create" body="remove" />
+    </type>
+  </assembly>
 </linker>

@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -76,7 +75,7 @@ internal record struct QueueList(
     IReadOnlyList<RpcQueue> Queues, bool IsDraining, int HeldCount, string Pause, string NotReadyReason) : IRecord
 {
     public readonly List<QueueSummary> Summaries =>
-        (Queues ?? []).Select(static queue => queue.Summary).ToList();
+        (Queues ?? []).Map(static queue => queue.Summary);
 
     /// <summary>The agent knows <see cref="EventRequest.IsJob"/>. Earlier releases skip that key.</summary>
     public bool Declares { get; set; }
@@ -112,8 +111,7 @@ internal record struct RpcQueue(QueueSummary Summary) : IRecord
             RunningCount = fields.Number(3, "Running"u8, queue.RunningCount),
             SucceededCount = fields.Number(6, "Succeeded"u8, queue.SucceededCount),
             WaitingCount = fields.Number(2, "Waiting"u8, queue.WaitingCount),
-            Workers = fields.Records(8, "Workers"u8, workers)
-                .Select(static worker => worker.Summary).ToList(),
+            Workers = fields.Records(8, "Workers"u8, workers).Map(static worker => worker.Summary),
         };
     }
 }

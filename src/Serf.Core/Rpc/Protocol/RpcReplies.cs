@@ -1,7 +1,6 @@
 using System;
 using System.Collections;
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Keys;
@@ -391,7 +390,7 @@ internal record struct RunsRecord(
             node,
             NameOf(report.State),
             report.KeepsEvents,
-            report.Results.Select(static result => new ResultRecord(result)).ToList(),
+            report.Results.Map(static result => new ResultRecord(result)),
             report.Nearest,
             report.Signer)
     {
@@ -444,7 +443,7 @@ internal record struct RunsRecord(
             ? null
             : new EventReport(
                 Array.Find(_states, entry => entry.Name == name).State,
-                Results.Select(static record => record.Result).ToList(),
+                Results.Map(static record => record.Result),
                 KeepsEvents)
             {
                 Nearest = Nearest ?? "",
