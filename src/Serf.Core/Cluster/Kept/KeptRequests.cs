@@ -62,6 +62,12 @@ internal sealed class KeptRequests(
             {
                 RememberLabel(recorded, now);
             }
+
+            // A full disk may have kept the label of the last run from the file, which has the attempt from before.
+            if (table.Find(state.Asked.Name)?.OpenAttempt is { } attempt)
+            {
+                RememberLabel(attempt, now);
+            }
         }
 
         if (end is null || table.Find(end.Event.Name) is not { } entry)
