@@ -72,7 +72,11 @@ internal sealed class RemoteRuns(
         _events.RemoveLast();
         foreach (HandlerResult result in _report is { ReplacedBy: null } ? _report.Results : [])
         {
-            _runs.Add(HistoryEntry.Of(serfEvent.Id, result, serfEvent.Name) with { SenderName = member });
+            // A result without a time is no run, but says why a node has not taken a record.
+            if (HistoryEntry.Of(serfEvent.Id, result, serfEvent.Name) is { At: > 0 } run)
+            {
+                _runs.Add(run with { SenderName = member });
+            }
         }
 
         post(AskNext);
