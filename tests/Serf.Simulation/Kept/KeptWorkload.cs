@@ -108,7 +108,9 @@ internal sealed class KeptWorkload : Workload
     public void FailAndRollBack(Action finish)
     {
         Machine entry = Cluster.AnyAgent()!.Machine;
-        if (_subject.Find(_subject.SerialOn(entry)) is not { } kept)
+
+        // Without a node that handles it, neither the rollout nor the rollback starts.
+        if (_subject.Find(_subject.SerialOn(entry)) is not { } kept || !Cluster.Present.Any(MayRunOn))
         {
             return;
         }
