@@ -18,6 +18,7 @@ public sealed class RpcResumeTests
     private FakeOutput _output = new();
     private RpcSession? _session;
     private byte[]? _position;
+    private bool _resumes;
 
     [Fact]
     public void Missed_events_come_in_order_before_those_that_arrive_meanwhile()
@@ -48,6 +49,25 @@ public sealed class RpcResumeTests
         _output.PendingSize = 0;
         Assert.True(_session.SendLate(default));
         Disconnect("a", "b", "c");
+    }
+
+    [Theory]
+    [InlineData(0, "b c d e")]
+    [InlineData(3, "d e")]
+    public void A_plain_stream_that_runs_out_of_room_goes_on_from_the_store(int start, string expected)
+    {
+        Connect(resumes: false);
+        Add("a");
+        Assert.Equal(["a"], Received());
+        _output.PendingSize = Limits.RpcPendingSizeMax + 1;
+        Add("b", "c", "d");
+        Assert.Empty(Received());
+
+        _store.Start = start;
+        _output.PendingSize = 0;
+        Assert.True(_session!.SendLate(default));
+        Add("e");
+        Disconnect(expected.Split(' '));
     }
 
     [Fact]
@@ -162,13 +182,14 @@ public sealed class RpcResumeTests
         }
     }
 
-    private void Connect()
+    private void Connect(bool resumes = true)
     {
+        _resumes = resumes;
         _output = new FakeOutput();
         _session = new(new FakeAgent { StoredEvents = _store }, _output, new TokenGuard());
         using RpcClientProtocol client = new();
         client.Send(RpcCommands.Handshake, new(1));
-        client.Send(RpcCommands.Stream, new(ByteString.FromText("user"), Resumes: true, Position: _position));
+        client.Send(RpcCommands.Stream, new(ByteString.FromText("user"), Resumes: resumes, Position: _position));
         _session.Receive(client.Outgoing, default);
         _output.Units.RemoveRange(0, 2);
     }
@@ -191,7 +212,8 @@ public sealed class RpcResumeTests
         foreach (byte[] unit in _output.Units)
         {
             Assert.Equal(ReadStatus.Ok, WireCodec.Read(unit.AsSpan(Values.SizeOfFirst(unit)), out ReceivedEvent one));
-            _position = Assert.IsType<byte[]>(one.Position);
+            Assert.Equal(_resumes, one.Position is not null);
+            _position = one.Position;
             names.Add(one.Kind == "user" ? one.Name.ToString() : one.Kind);
         }
 

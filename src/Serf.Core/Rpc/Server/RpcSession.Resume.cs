@@ -23,7 +23,8 @@ internal sealed partial class RpcSession
     /// The user events of one stream. They are sent as they happen, or read from the store while the client is behind.
     /// The client has had all events before <c>_next</c>, except those in <c>_held</c> or <c>_owed</c>.
     /// </summary>
-    private sealed class StoredStream(RpcSession session, EventStream stream, IStoredEvents store)
+    /// <param name="isPlain">The client has not asked to resume, so it gets no positions.</param>
+    private sealed class StoredStream(RpcSession session, EventStream stream, IStoredEvents store, bool isPlain)
     {
         // Each position lists them. Further events are sent without coalescing.
         private const int HeldCountMax = 64;
@@ -39,17 +40,27 @@ internal sealed partial class RpcSession
         private readonly List<UserEvent> _held = [];
         private readonly List<ulong> _owed = [];
         private readonly ulong _firstEnd = store.End;
-        private ulong _epoch = store.Epoch;
+        private ulong _epoch = isPlain ? 0 : store.Epoch;
         private ulong _next = store.End;
         private ulong _lastHash = store.LastHash;
+        private ulong _firstCovered;
         private int _skipCount;
+        private bool _isResuming;
         private bool _isBehind;
         private bool _isReading;
 
         // A store that was restored, or has lost its end in a power failure, has other events at the same positions.
         private bool _isUnchecked;
 
+        public bool IsPlain => isPlain;
+
         private ulong Wanted => _owed.Count > 0 ? _owed[0] : _next;
+
+        /// <param name="first">The position of the first event that the client has not had.</param>
+        public static StoredStream ForPlain(RpcSession session, EventStream stream, IStoredEvents store, ulong first) =>
+            new(session, stream, store, isPlain: true) { _next = first, _firstCovered = first };
+
+        public bool Covers(UserEvent stored) => stored.Position >= _firstCovered;
 
         /// <param name="position">The last one that the client has received; empty to begin with new events.</param>
         public void Start(ReadOnlySpan<byte> position)
@@ -145,6 +156,7 @@ internal sealed partial class RpcSession
             }
 
             (_epoch, _next, _lastHash, _isUnchecked, _isBehind) = (epoch, next, hash, canCheck, true);
+            _isResuming = true;
             return true;
         }
 
@@ -224,8 +236,9 @@ internal sealed partial class RpcSession
             }
 
             PassDropped(Math.Min(next, store.End));
-            if (stream.Handlers.Count > 0)
+            if (_isResuming && stream.Handlers.Count > 0 && first != ulong.MaxValue)
             {
+                _isResuming = false;
                 session._agent.OnHandlersResumed(stream.Handlers, first);
             }
         }
@@ -255,7 +268,7 @@ internal sealed partial class RpcSession
 
         private void ReportLosses()
         {
-            if (_epoch != store.Epoch)
+            if (!isPlain && _epoch != store.Epoch)
             {
                 _epoch = store.Epoch;
                 SendPosition(isGap: true);
@@ -270,7 +283,7 @@ internal sealed partial class RpcSession
             if (stream.Matches(userEvent))
             {
                 _skipCount = 0;
-                StreamRecord record = new(userEvent, 0, position: Position(), isLate: _isBehind);
+                StreamRecord record = isPlain ? new(userEvent, 0) : new(userEvent, 0, default, Position(), _isBehind);
                 session.Send("", stream.Sequence, record, isRecord: true);
             }
             else if (isLost || ++_skipCount == SkipCountMax)
@@ -282,7 +295,15 @@ internal sealed partial class RpcSession
         private void SendPosition(bool isGap)
         {
             _skipCount = 0;
-            session.Send("", stream.Sequence, new MarkRecord(isGap, Position()), isRecord: true);
+            if (!isPlain)
+            {
+                session.Send("", stream.Sequence, new MarkRecord(isGap, Position()), isRecord: true);
+            }
+            else if (isGap)
+            {
+                session.KeepGap(stream);
+                session.ReportDropped("agent.ipc: Dropping event to ipc.client: ");
+            }
         }
 
         private byte[] Position()

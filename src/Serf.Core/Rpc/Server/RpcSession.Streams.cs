@@ -67,7 +67,7 @@ internal sealed partial class RpcSession
         ReplyOnce("");
         foreach (EventStream stream in _streams.FindAll(static stream => stream.HasUserEvents))
         {
-            if (stream.Stored is { } stored)
+            if (stream.Stored is { IsPlain: false } stored)
             {
                 stored.Continue();
             }
@@ -148,9 +148,8 @@ internal sealed partial class RpcSession
         // By index: writing a log line may end this session.
         for (int index = 0; index < _streams.Count; index++)
         {
-            if (_streams[index].Stored is { } stored && serfEvent is UserEvent { IsStored: true } userEvent)
+            if (serfEvent is UserEvent { IsStored: true } userEvent && TryOffer(_streams[index], userEvent))
             {
-                stored.Offer(userEvent, isMerging: false);
                 continue;
             }
 
@@ -177,6 +176,26 @@ internal sealed partial class RpcSession
         }
 
         return isSent;
+    }
+
+    /// <returns>Whether a <see cref="StoredStream"/> sends the event, now or later.</returns>
+    private bool TryOffer(EventStream stream, UserEvent stored)
+    {
+        // A plain stream that runs out of room goes on from the store. An event that coalescing has held back cannot
+        // be its first, because the client has had later ones.
+        if (stream.Stored is null && !HasRoom() && stream.Matches(stored)
+            && _agent.StoredEvents is { } store && stored.Position + 1 == store.End)
+        {
+            stream.Stored = StoredStream.ForPlain(this, stream, store, stored.Position);
+        }
+
+        if (stream.Stored?.Covers(stored) != true)
+        {
+            return false;
+        }
+
+        stream.Stored.Offer(stored, isMerging: false);
+        return true;
     }
 
     // Without the change, the client would have the member in the wrong state permanently.
@@ -253,7 +272,7 @@ internal sealed partial class RpcSession
 
             if (request.Resumes && stream.HasUserEvents && _agent.StoredEvents is { } store)
             {
-                stream.Stored = new StoredStream(this, stream, store);
+                stream.Stored = new StoredStream(this, stream, store, isPlain: false);
                 stream.Stored.Start(request.Position);
             }
         }
@@ -440,7 +459,7 @@ internal sealed partial class RpcSession
         /// <summary>The events that the client passes to handlers. It only observes the others.</summary>
         public List<EventFilter> Handlers { get; } = [];
 
-        /// <summary>Sends the user events if the stream can be resumed. Null once the stream has ended.</summary>
+        /// <summary>Sends the user events if the stream can be resumed, or has once run out of room.</summary>
         public StoredStream? Stored { get; set; }
 
         public bool HasUserEvents => Filters.Exists(static filter => filter.Type is "*" or "user");
