@@ -26,6 +26,9 @@ internal sealed class WorkerThread<T>(string name, Func<List<T>, Instant> handle
     private int _isGathering;
     private volatile bool _isStopping;
 
+    // The last batch had items. The thread then gathers the next one at once, so a steady flow need not wake it.
+    private bool _expectsMore;
+
     /// <summary>Further items are dropped.</summary>
     public int CountMax { get; init; } = int.MaxValue;
 
@@ -49,11 +52,14 @@ internal sealed class WorkerThread<T>(string name, Func<List<T>, Instant> handle
         StartThread();
     }
 
-    public void Add(T item)
+    public void Add(T item) => TryAdd(item);
+
+    /// <returns>False if the item is dropped.</returns>
+    public bool TryAdd(T item)
     {
         if (_isStopping)
         {
-            return;
+            return false;
         }
 
         int count = Interlocked.Increment(ref _waitingCount);
@@ -61,7 +67,7 @@ internal sealed class WorkerThread<T>(string name, Func<List<T>, Instant> handle
         {
             Interlocked.Decrement(ref _waitingCount);
             Interlocked.Increment(ref _lostCount);
-            return;
+            return false;
         }
 
         _entries.Add(new Entry(item, null), canWait: true);
@@ -71,6 +77,7 @@ internal sealed class WorkerThread<T>(string name, Func<List<T>, Instant> handle
         }
 
         StartOnDemand();
+        return true;
     }
 
     /// <summary>Returns how many items were dropped since the last call, once there is room again.</summary>
@@ -134,7 +141,8 @@ internal sealed class WorkerThread<T>(string name, Func<List<T>, Instant> handle
         Instant dueAt = HandleBatch();
         while (!IsLastBatch)
         {
-            if (AwaitEntry(idleTimeout is { } timeout ? MonotonicClock.Now + timeout : dueAt) || idleTimeout is null)
+            if (_expectsMore || AwaitEntry(idleTimeout is { } timeout ? MonotonicClock.Now + timeout : dueAt)
+                || idleTimeout is null)
             {
                 dueAt = HandleBatch();
             }
@@ -167,7 +175,8 @@ internal sealed class WorkerThread<T>(string name, Func<List<T>, Instant> handle
     private Instant HandleBatch()
     {
         TakeEntries();
-        if (GatherTime > TimeSpan.Zero && _batch.Count > 0 && _batch.Count < CountMax / 2 && _flushes.Count == 0)
+        bool gathers = GatherTime > TimeSpan.Zero && (_batch.Count > 0 || _expectsMore) && !IsLastBatch;
+        if (gathers && _batch.Count < CountMax / 2 && _flushes.Count == 0)
         {
             Interlocked.Exchange(ref _isGathering, 1);
             TakeEntries();
@@ -177,6 +186,7 @@ internal sealed class WorkerThread<T>(string name, Func<List<T>, Instant> handle
         }
 
         Interlocked.Add(ref _waitingCount, -_batch.Count);
+        _expectsMore = GatherTime > TimeSpan.Zero && _batch.Count > 0;
         Instant dueAt = handle(_batch);
         _batch.Clear();
         if (IsLastBatch)

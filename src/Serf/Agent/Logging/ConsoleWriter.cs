@@ -23,7 +23,7 @@ internal sealed class ConsoleWriter : IDisposable
     private const int BatchSizeMax = 64 * 1024;
 
     // Pause before a write, to batch more lines. One wake-up of the thread costs more than writing a line.
-    private const int GatherMilliseconds = 25;
+    private const int GatherMilliseconds = 50;
     private const string OutputPrefix = "==> ";
     private const string InformationPrefix = "    ";
 
@@ -33,10 +33,14 @@ internal sealed class ConsoleWriter : IDisposable
     private readonly Action<long>? _reportLoss;
     private readonly Func<DateTime> _localTime;
     private readonly ByteBuffer _batch = new();
+    private readonly ByteBuffer _line = new();
 
     // Log lines buffered until startup is complete; null from then on.
     private List<string>? _held = [];
     private long _unkeptCount;
+
+    // Equal lines in a row, such as those of a burst of events, take one place in the queue.
+    private Line? _lastLogged;
 
     // Used by the thread only.
     private bool _isOpen = true;
@@ -87,7 +91,11 @@ internal sealed class ConsoleWriter : IDisposable
         {
             if (_held is null)
             {
-                _lines.Add(LineOf(line));
+                if (!ReferenceEquals(_lastLogged?.Text, line) || !_lastLogged!.TryRepeat())
+                {
+                    Line next = LineOf(line);
+                    _lastLogged = _lines.TryAdd(next) ? next : null;
+                }
             }
             else if (_held.Count < LineCountMax / 2)
             {
@@ -156,9 +164,13 @@ internal sealed class ConsoleWriter : IDisposable
 
     private void Enqueue(string prefix, LogLevel level, string text)
     {
-        if (LineOf(prefix, level, text) is { } line)
+        lock (_lock)
         {
-            _lines.Add(line);
+            if (LineOf(prefix, level, text) is { } line)
+            {
+                _lastLogged = null;
+                _lines.Add(line);
+            }
         }
     }
 
@@ -181,12 +193,17 @@ internal sealed class ConsoleWriter : IDisposable
         {
             foreach (Line line in lines)
             {
+                _line.Clear();
                 Encode(line.Prefix);
                 Encode(line.Text);
-                _batch.WriteByte((byte)'\n');
-                if (_batch.Length >= BatchSizeMax)
+                _line.WriteByte((byte)'\n');
+                for (int count = line.TakeCount(); count > 0; count--)
                 {
-                    WriteBatch();
+                    _batch.Write(_line.Written);
+                    if (_batch.Length >= BatchSizeMax)
+                    {
+                        WriteBatch();
+                    }
                 }
             }
 
@@ -202,6 +219,7 @@ internal sealed class ConsoleWriter : IDisposable
         finally
         {
             _batch.Dispose();
+            _line.Dispose();
         }
     }
 
@@ -215,18 +233,29 @@ internal sealed class ConsoleWriter : IDisposable
     {
         if (ByteText.HoldsBytes(text))
         {
-            _batch.Write(ByteText.ToBytes(text));
+            _line.Write(ByteText.ToBytes(text));
         }
         else
         {
-            Span<byte> room = _batch.GetSpan(Encoding.UTF8.GetMaxByteCount(text.Length));
-            _batch.Advance(Encoding.UTF8.GetBytes(text, room));
+            Span<byte> room = _line.GetSpan(Encoding.UTF8.GetMaxByteCount(text.Length));
+            _line.Advance(Encoding.UTF8.GetBytes(text, room));
         }
     }
 
     // One line without its newline.
-    private readonly record struct Line(string Prefix, string Text)
+    private sealed class Line(string prefix, string text)
     {
-        public override string ToString() => Prefix + Text;
+        // Negative once the thread has taken the line.
+        private int _count = 1;
+
+        public string Prefix => prefix;
+
+        public string Text => text;
+
+        public bool TryRepeat() => Interlocked.Increment(ref _count) > 0;
+
+        public int TakeCount() => Interlocked.Exchange(ref _count, int.MinValue);
+
+        public override string ToString() => prefix + text;
     }
 }

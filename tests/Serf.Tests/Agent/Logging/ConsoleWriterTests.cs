@@ -68,6 +68,31 @@ public sealed class ConsoleWriterTests
     }
 
     [Fact]
+    public void Equal_log_lines_in_a_row_take_one_place_and_are_all_written()
+    {
+        const string Line = "Received event";
+        GatedStream stream = new(open: false);
+        using ConsoleWriter console = new(stream, null, 4);
+        console.ReleaseLog();
+        console.Log(Line);
+        Assert.True(stream.Tried.Wait(_soon));
+
+        for (int index = 0; index < 100; index++)
+        {
+            console.Log(Line);
+        }
+
+        console.Information("other");
+        console.Log(Line);
+        stream.Open();
+
+        Assert.True(console.Flush(_soon));
+        Assert.Equal(
+            [.. Enumerable.Repeat(Line, 101), "other", Line],
+            stream.Text().Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
+    }
+
+    [Fact]
     public void The_end_does_not_wait_for_a_stuck_terminal_longer_than_its_limit()
     {
         GatedStream stream = new(open: false);
