@@ -19,9 +19,13 @@ internal sealed class MemoryTrim : ILoopTimer
     /// </summary>
     public const long HeapSizeKept = 4 * 1024 * 1024;
 
+    // Objects that were still in use, such as the events of a burst, may be garbage at the next collection. The
+    // runtime's pool lets go of an array only after it has been unused for 30 seconds, which needs a third.
+    private const int FollowUpCount = 2;
+
     // Streams end in bursts, and a full collection stops the node for some milliseconds.
     private static readonly TimeSpan _delay = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(31);
 
     // Maximum further delay while the machine is overloaded.
     private static readonly TimeSpan _lagDelayMax = TimeSpan.FromMinutes(2);
@@ -34,7 +38,7 @@ internal sealed class MemoryTrim : ILoopTimer
     private readonly Action _collect;
     private int _runsSeen;
     private bool _hasRun;
-    private bool _needsSecondRun;
+    private int _dueCount;
     private Instant _earliest;
     private Instant _latest;
     private Instant _liveSizeEnd;
@@ -97,7 +101,7 @@ internal sealed class MemoryTrim : ILoopTimer
 
         NextDeadline = Instant.Never;
         bool isLarge = IsLarge(now);
-        if (isLarge || _needsSecondRun || (_hasRun && _heapSize() <= HeapSizeKept))
+        if (isLarge || _dueCount > 0 || (_hasRun && _heapSize() <= HeapSizeKept))
         {
             _collect();
             _runsSeen = _runCount();
@@ -105,11 +109,10 @@ internal sealed class MemoryTrim : ILoopTimer
             _earliest = now + _interval;
             _liveSizeEnd = now + _liveSizeLifetime;
 
-            // Objects that were still in use, such as the events of a burst, may be garbage by then.
-            _needsSecondRun = isLarge || !_needsSecondRun;
+            _dueCount = isLarge || _dueCount == 0 ? FollowUpCount : _dueCount - 1;
             _hasRun = false;
             _latest = _earliest;
-            NextDeadline = _needsSecondRun ? _earliest : Instant.Never;
+            NextDeadline = _dueCount > 0 ? _earliest : Instant.Never;
         }
     }
 

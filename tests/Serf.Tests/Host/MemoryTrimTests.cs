@@ -44,15 +44,16 @@ public sealed class MemoryTrimTests
 
     // Objects that were in use at the first collection may be garbage later, and no event reports that.
     [Fact]
-    public void After_a_collection_there_is_one_more_and_then_rest()
+    public void After_a_collection_there_are_two_more_and_then_rest()
     {
         MemoryTrim trim = TrimThatLeftALargeHeap();
         Assert.NotEqual(Instant.Never, trim.NextDeadline);
         _liveSize = Small;
 
         trim.Advance(trim.NextDeadline);
+        trim.Advance(trim.NextDeadline);
 
-        Assert.Equal(2, _collectCount);
+        Assert.Equal(3, _collectCount);
         Assert.Equal(Instant.Never, trim.NextDeadline);
         Assert.Equal(Small, _heapSize);
     }
@@ -81,7 +82,7 @@ public sealed class MemoryTrimTests
     {
         MemoryTrim trim = Trim();
         Instant now = _start;
-        for (int second = 0; second < 95; second++)
+        for (int second = 0; second < 98; second++)
         {
             _runCount++;
             trim.Advance(now);
@@ -126,6 +127,7 @@ public sealed class MemoryTrimTests
         MemoryTrim trim = TrimThatLeftALargeHeap();
         Assert.Equal(1, _collectCount);
 
+        trim.Advance(trim.NextDeadline);
         trim.Advance(trim.NextDeadline);
         _heapSize = Large + (Large / 2);
         trim.StreamEnded(_start + TimeSpan.FromMinutes(2));
