@@ -22,7 +22,9 @@ internal sealed partial class EventStore
     /// <param name="now">
     /// From a monotonic clock. A file is considered too old only after some time has passed on this clock.
     /// </param>
-    public void Tidy(long wallTime, Instant now = default)
+    /// <param name="isBusy">Many events arrive, so a file is packed only if the store needs the room.</param>
+    /// <returns>Whether a finished file may still wait to be packed.</returns>
+    public bool Tidy(long wallTime, Instant now = default, bool isBusy = false)
     {
         bool isNoteDue = _ages.Update(_segments, wallTime, now);
         if (isNoteDue && _segments[^1].Size < _options.FileSize)
@@ -32,8 +34,16 @@ internal sealed partial class EventStore
             _ = WriteOutput();
         }
 
+        if (!isBusy)
+        {
+            // A burst has made them large.
+            _output.Dispose();
+            _written.TrimExcess();
+        }
+
         _hasFinished = false;
-        if (!PackNext())
+        bool mayPackMore = isBusy || PackNext();
+        if (!mayPackMore)
         {
             IndexNext();
         }
@@ -54,6 +64,8 @@ internal sealed partial class EventStore
                 break;
             }
         }
+
+        return mayPackMore;
     }
 
     /// <summary>

@@ -27,6 +27,9 @@ internal sealed partial class EventStore
     private readonly ByteBuffer _output = new();
     private readonly ChunkReader _chunks;
 
+    // The new events in the output buffer, so that their records need not be read again.
+    private readonly Queue<WrittenEvent> _written = new();
+
     private readonly KnownEvents _known;
     private readonly AgeRetention _ages;
     private readonly StoreIndex _index;
@@ -384,6 +387,7 @@ internal sealed partial class EventStore
             return false;
         }
 
+        _written.Enqueue(new WrittenEvent(start, _output.Length, userEvent.Id, acceptedAt));
         ExcludeOriginal(userEvent);
         return true;
     }
@@ -454,32 +458,60 @@ internal sealed partial class EventStore
         if (AppendToFile(_output.Written, syncs) is { } error)
         {
             _known.Forget();
+            _written.Clear();
             return error;
         }
 
-        ReadOnlySpan<byte> records = _output.Written;
-        while (StoreRecord.TryRead(ref records, out StoreRecord record))
+        int end = 0;
+        while (_written.TryDequeue(out WrittenEvent written))
         {
-            RecordContent? content = RecordContent.Of(record);
-            last.Add(record.Whole.Length, content, record.Kind);
-            if (content is { IsKnown: true } known)
-            {
-                Sums.Add(known.Id);
-                TimeMax = Math.Max(TimeMax, known.Id.Time);
-                if (known.IsEvent)
-                {
-                    _index.Add(known.Id);
-                }
-            }
-            else if (content is { IsWithdrawn: true } withdrawn)
-            {
-                Sums.Add(BlockChecksums.BlockOf(withdrawn.Id.Time), withdrawn.Sum);
-            }
+            AddRecords(last, _output.Written[end..written.Start]);
+            AddEvent(last, written);
+            end = written.End;
         }
 
+        AddRecords(last, _output.Written[end..]);
         _known.EndBatch();
         _index.Write(last.First);
         return null;
+    }
+
+    // The records after the first are those of EventRecord.WriteDetails.
+    private void AddEvent(StoreSegment segment, WrittenEvent written)
+    {
+        RecordContent? content = new RecordContent(written.Id, written.AcceptedAt, IsEvent: true);
+        for (ReadOnlySpan<byte> rest = _output.Written[written.Start..written.End]; !rest.IsEmpty; content = null)
+        {
+            int size = StoreRecord.SizeOfFirst(rest);
+            AddRecord(segment, size, content, rest[StoreRecord.HeaderSize]);
+            rest = rest[size..];
+        }
+    }
+
+    private void AddRecords(StoreSegment segment, ReadOnlySpan<byte> records)
+    {
+        while (StoreRecord.TryRead(ref records, out StoreRecord record))
+        {
+            AddRecord(segment, record.Whole.Length, RecordContent.Of(record), record.Kind);
+        }
+    }
+
+    private void AddRecord(StoreSegment segment, int size, in RecordContent? content, byte kind)
+    {
+        segment.Add(size, content, kind);
+        if (content is { IsKnown: true } known)
+        {
+            Sums.Add(known.Id);
+            TimeMax = Math.Max(TimeMax, known.Id.Time);
+            if (known.IsEvent)
+            {
+                _index.Add(known.Id);
+            }
+        }
+        else if (content is { IsWithdrawn: true } withdrawn)
+        {
+            Sums.Add(BlockChecksums.BlockOf(withdrawn.Id.Time), withdrawn.Sum);
+        }
     }
 
     private bool IsFinished(StoreSegment segment)
@@ -498,4 +530,7 @@ internal sealed partial class EventStore
 
     private bool IsInRange(UserEvent userEvent) =>
         userEvent.LamportTime >= Floor && userEvent.LamportTime < Limits.LamportTimeMax;
+
+    /// <param name="Start">The offset of its records in the output buffer.</param>
+    private readonly record struct WrittenEvent(int Start, int End, EventId Id, long AcceptedAt);
 }

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Replication;
@@ -17,6 +18,9 @@ internal sealed class KnownEvents(ChunkReader chunks)
     // these blocks can be read again before that.
     private readonly Dictionary<ulong, HashSet<ulong>> _blocks = [];
 
+    private HashSet<ulong>? _spare;
+    private ulong _lastUsed;
+
     /// <returns>False if the event is known already.</returns>
     public bool TryAdd(EventId id) => BlockOf(id).Add(id.Mixed);
 
@@ -25,9 +29,19 @@ internal sealed class KnownEvents(ChunkReader chunks)
     /// <summary>Call this when all events that were added are in the files.</summary>
     public void EndBatch()
     {
-        if (_blocks.Count > KeptCountMax)
+        // New events are usually in the latest blocks.
+        while (_blocks.Count > KeptCountMax)
         {
-            Forget();
+            ulong oldest = ulong.MaxValue;
+            foreach (ulong block in _blocks.Keys)
+            {
+                if (block != _lastUsed)
+                {
+                    oldest = Math.Min(oldest, block);
+                }
+            }
+
+            _blocks.Remove(oldest, out _spare);
         }
     }
 
@@ -39,6 +53,7 @@ internal sealed class KnownEvents(ChunkReader chunks)
     private HashSet<ulong> BlockOf(EventId id)
     {
         ulong block = BlockChecksums.BlockOf(id.Time);
+        _lastUsed = block;
         if (!_blocks.TryGetValue(block, out HashSet<ulong>? events))
         {
             events = Read(block);
@@ -50,7 +65,9 @@ internal sealed class KnownEvents(ChunkReader chunks)
 
     private HashSet<ulong> Read(ulong block)
     {
-        HashSet<ulong> events = [];
+        HashSet<ulong> events = _spare ?? [];
+        _spare = null;
+        events.Clear();
         chunks.VisitWithDamaged(block, (in StoreRecord record, ulong _) =>
         {
             if (RecordContent.Of(record) is { IsKnown: true } content

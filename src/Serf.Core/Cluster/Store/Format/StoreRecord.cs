@@ -106,6 +106,10 @@ internal readonly ref struct StoreRecord
         return true;
     }
 
+    /// <summary>The size of the first record with its header. Only for records that this process has written.</summary>
+    public static int SizeOfFirst(ReadOnlySpan<byte> records) =>
+        HeaderSize + BinaryPrimitives.ReadInt32LittleEndian(records);
+
     /// <summary>Writes the record with another kind.</summary>
     public void CopyAs(byte kind, ByteBuffer output)
     {
