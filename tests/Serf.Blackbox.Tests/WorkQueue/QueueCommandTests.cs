@@ -101,13 +101,13 @@ public sealed class QueueCommandTests : QueueTest
         Agent second = Life("n1", first);
         AwaitWhole(first, second);
         string id = Submit(first, "a");
-        AwaitState(second, id, "waiting");
+        AwaitState(first, id, "waiting");
 
         first.Run("queue", "-delete", "queue");
 
         AwaitState(second, id, "cancelled");
-        AwaitState(second, Submit(first, "b"), "waiting");
-        Assert.Contains("not a queue yet", second.Run("queue"), StringComparison.Ordinal);
+        AwaitState(first, Submit(first, "b"), "waiting");
+        Assert.Contains("not a queue yet", first.Run("queue"), StringComparison.Ordinal);
     }
 
     [Fact]

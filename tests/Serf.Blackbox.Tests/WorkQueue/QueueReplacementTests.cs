@@ -118,7 +118,7 @@ public sealed class QueueReplacementTests : QueueTest
         AwaitWhole(other, web);
         Reload(web);
         Eventually.True("an event is unhandled", Patience, () => other.Run("event", "-coalesce=false", "queue", "old") is not null && other.Run("queue").Contains("not a queue yet", StringComparison.Ordinal));
-        AwaitOutput(web, "not a queue yet", "queue");
+        AwaitOutput(web, "queue old", "history");
 
         Reload(web, $"user:queue={Recorder("handled")}");
 

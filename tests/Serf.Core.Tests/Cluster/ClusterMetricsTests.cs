@@ -94,6 +94,7 @@ public sealed class ClusterMetricsTests
         ClusterWorld world = new(7);
         SerfHost first = world.Add("n0");
         first.SendEvent("early");
+        world.Run(0.001);
         Assert.Equal([1.0], first.Metrics["serf.events.early"]);
         world.Add("n1").Join([first]);
         world.Run(5);

@@ -36,7 +36,7 @@ public sealed class JobStopTests
         Assert.Equal(HelloTraits.Stopping, hellos.Last!.Traits & (HelloTraits.Stopping | HelloTraits.Stopped));
     }
 
-    // The agent goes on running, as it does while it waits for a command.
+    // The agent goes on running, as it does during its leave.
     private static Hellos FinishJobs(JobScript script, int slot)
     {
         Hellos hellos = new();

@@ -2,7 +2,6 @@ using System;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.Delivery;
 
@@ -18,12 +17,18 @@ internal sealed class EventDispatcher : NodePart
     private readonly MemberCoalescer? _members;
     private readonly UserCoalescer? _users;
 
+    // The metrics get the events of one name together, at the end of a batch.
+    private readonly Action<Instant> _addToMetrics;
+    private ByteString _uncountedName;
+    private int _uncountedCount;
+
     /// <param name="memberClock">The snapshot stores this clock's time along with the members.</param>
     public EventDispatcher(NodeContext node, IMemberView members, LamportClock memberClock, UserEventState eventState)
         : base(node)
     {
         (CutOff, _memberClock, _eventState) = (new CutOffDetector(node, members), memberClock, eventState);
         _refusals = new UnrecordedRefusals(node);
+        _addToMetrics = _ => AddToMetrics();
         SerfOptions options = node.Options;
         if (options.CoalescePeriod > TimeSpan.Zero && options.QuiescentPeriod > TimeSpan.Zero)
         {
@@ -80,9 +85,8 @@ internal sealed class EventDispatcher : NodePart
 
     public void Emit(UserEvent userEvent, Instant now)
     {
-        Node.Metrics.Add(Metric.UserEvents, 1);
-        Node.Metrics.Add(Metric.UserEventsByName, userEvent.Name.Span, 1);
-        Node.Snapshot?.RecordUserEvent(userEvent.LamportTime, now);
+        Count(userEvent);
+        Node.Snapshot?.RecordUserEvent(userEvent.LamportTime, now, userEvent.IsStored);
         Decide(userEvent, AdmitArrival(userEvent, now));
         Node.Observer.OnEventAccepted(userEvent, now);
 
@@ -195,6 +199,27 @@ internal sealed class EventDispatcher : NodePart
         _members?.ReleaseJoins();
         _users?.Flush();
         _members?.Flush();
+    }
+
+    private void Count(UserEvent userEvent)
+    {
+        if (_uncountedCount == 0)
+        {
+            Node.Later(_addToMetrics);
+        }
+        else if (userEvent.Name != _uncountedName)
+        {
+            AddToMetrics();
+        }
+
+        _uncountedName = userEvent.Name;
+        _uncountedCount++;
+    }
+
+    private void AddToMetrics()
+    {
+        Node.Metrics.AddUserEvents(_uncountedName.Span, _uncountedCount);
+        _uncountedCount = 0;
     }
 
     private Admission? AdmitArrival(UserEvent userEvent, Instant now) => Node.Effects.Gate switch

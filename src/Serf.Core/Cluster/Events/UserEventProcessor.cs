@@ -32,6 +32,7 @@ internal sealed class UserEventProcessor(
     // Senders put the newest event first into a packet. The events of one packet wait here, to be delivered
     // in the order of their times.
     private readonly List<Arrival> _arrivals = [];
+    private readonly List<ArrivedEvent> _decoded = [];
     private readonly ByteBuffer _arrivalBytes = new();
 
     // Events that have come in a state exchange and not yet by gossip, and the time after the latest of them.
@@ -199,8 +200,8 @@ internal sealed class UserEventProcessor(
 
         if (node.IsEventSize(message.Length, now))
         {
-            _arrivals.Add(new Arrival(serfEvent.LamportTime, _arrivalBytes.Length, message.Length));
-            _arrivalBytes.Write(message);
+            _arrivals.Add(new Arrival(serfEvent.LamportTime, _decoded.Count, message.Length));
+            _decoded.Add(new ArrivedEvent(serfEvent, message, _arrivalBytes));
         }
 
         return true;
@@ -215,13 +216,13 @@ internal sealed class UserEventProcessor(
 
         foreach (Arrival arrival in _arrivals)
         {
-            ReadOnlySpan<byte> message = _arrivalBytes.Written.Slice(arrival.Start, arrival.Size);
-            ReadStatus status = WireCodec.Read(message[1..], out UserEventMessage serfEvent);
-            Invariant.Holds(status == ReadStatus.Ok);
+            ArrivedEvent arrived = _decoded[arrival.Start];
+            UserEventMessage serfEvent = arrived.In(_arrivalBytes.Written, out ReadOnlySpan<byte> message);
             broadcasts.PassOn(message, isNew: Accept(serfEvent, now) || RemoveReplayed(serfEvent));
         }
 
         _arrivals.Clear();
+        _decoded.Clear();
         _arrivalBytes.Clear();
     }
 
@@ -329,6 +330,7 @@ internal sealed class UserEventProcessor(
         else if (written is not null && stored is { Unsent.IsHolding: false })
         {
             eventState.Offer(written);
+            retention.Schedule(now);
             gaps.SkipComplete();
             broadcasts.AddEvent(written);
             node.Observer.OnEventSent(written, now);
@@ -424,7 +426,7 @@ internal sealed class UserEventProcessor(
 
 /// <summary>A message in a buffer, to be handled in the order of its Lamport time.</summary>
 /// <param name="Time">Lamport time.</param>
-/// <param name="Start">Its offset in the buffer.</param>
+/// <param name="Start">Its place in the buffer.</param>
 /// <param name="Size">Its size in bytes.</param>
 internal readonly record struct Arrival(ulong Time, int Start, int Size)
 {

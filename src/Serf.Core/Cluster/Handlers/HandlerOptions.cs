@@ -11,22 +11,25 @@ namespace Serf.Cluster.Handlers;
 /// <param name="Timeout">Null for <c>handler_timeout</c>; zero for no limit.</param>
 /// <param name="Retries">Null for <c>handler_retries</c>.</param>
 /// <param name="Concurrency">How many jobs run at once on this node; null for one.</param>
+/// <param name="Prefetch">How many jobs a persistent handler has on its stdin at once; null for one.</param>
 internal readonly record struct HandlerOptions(
-    TimeSpan? Timeout = null, int? Retries = null, int? Concurrency = null)
+    TimeSpan? Timeout = null, int? Retries = null, int? Concurrency = null, int? Prefetch = null)
 {
     public const string TimeoutWord = "timeout";
     public const string RetriesWord = "retries";
     public const string ConcurrencyWord = "concurrency";
+    public const string PrefetchWord = "prefetch";
 
     public const int RetryCountMax = 10_000;
 
     /// <summary>Whether a word among the filters is an option, valid or not.</summary>
     public static bool IsOption(string word) =>
-        word.Split(':')[0] is TimeoutWord or RetriesWord or ConcurrencyWord;
+        word.Split(':')[0] is TimeoutWord or RetriesWord or ConcurrencyWord or PrefetchWord;
 
     /// <summary>These options, completed by those of another rule for the same handler.</summary>
     public HandlerOptions Or(HandlerOptions other) =>
-        new(Timeout ?? other.Timeout, Retries ?? other.Retries, Concurrency ?? other.Concurrency);
+        new(Timeout ?? other.Timeout, Retries ?? other.Retries, Concurrency ?? other.Concurrency,
+            Prefetch ?? other.Prefetch);
 
     /// <summary>Adds an option.</summary>
     /// <exception cref="SerfException">Its value is not valid.</exception>
@@ -41,6 +44,7 @@ internal readonly record struct HandlerOptions(
                 this with { Timeout = timeout },
             TimeoutWord => throw Reject(word, "a duration, such as timeout:10m"),
             RetriesWord => this with { Retries = Count(word, value, 0, RetryCountMax) },
+            PrefetchWord => this with { Prefetch = Count(word, value, 1, JobSlot.BatchCountMax) },
             _ => this with { Concurrency = Count(word, value, 1, Limits.HandlerCountMax) },
         };
     }
@@ -49,7 +53,8 @@ internal readonly record struct HandlerOptions(
     public override string ToString() =>
         (Timeout is { } timeout ? $",{TimeoutWord}:{GoDuration.ToText(timeout)}" : "")
         + (Retries is { } retries ? $",{RetriesWord}:{retries}" : "")
-        + (Concurrency is { } concurrency ? $",{ConcurrencyWord}:{concurrency}" : "");
+        + (Concurrency is { } concurrency ? $",{ConcurrencyWord}:{concurrency}" : "")
+        + (Prefetch is { } prefetch ? $",{PrefetchWord}:{prefetch}" : "");
 
     private static int Count(string word, string value, int least, int most) =>
         int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int count)

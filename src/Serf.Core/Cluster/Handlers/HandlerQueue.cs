@@ -107,7 +107,8 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>An event can be taken out.</summary>
     /// <param name="takesStored">False to leave events to the store.</param>
     public bool IsReady(long now, bool takesStored) =>
-        (_waiting.Count > 0 && !WaitsForOrphan) || (takesStored && Source is not null && Source.IsReady(now));
+        (_waiting.Count > 0 && !WaitsForOrphan)
+        || ((takesStored || Slot is { HasPrefetched: true }) && Source is not null && Source.IsReady(now));
 
     /// <summary>The source whose checkpoint notes the process of a run for the next agent; null for none.</summary>
     public HandlerSource? RecorderOf(HandlerInvocation invocation) =>

@@ -69,6 +69,12 @@ internal sealed record HandlerRule(
                     : $"Invalid event script: '{filter}' cannot have concurrency: only one: handlers can");
             }
 
+            if (options.Prefetch is not null && !(filter.IsForJobs && isWorker))
+            {
+                throw new SerfException(
+                    $"Invalid event script: '{filter}' cannot have prefetch: only one: handlers in event_workers can");
+            }
+
             handlers.Add(new(filter, command, isWorker, isOnce) { Options = options });
         }
 

@@ -227,6 +227,13 @@ internal sealed class HandlerScheduler(
         BeginRun(queue, invocation);
     }
 
+    /// <summary>The jobs that a persistent handler gets together with the one that starts now.</summary>
+    /// <returns>Null for none.</returns>
+    public List<HandlerInvocation>? Prefetch(HandlerQueue queue, HandlerInvocation invocation) =>
+        invocation is { Options.Prefetch: int count, IsPrefetched: false, Source: JobSlot slot } && queue.Slot == slot
+            ? slot.Prefetch(count - 1, MayStartAtOnce)
+            : null;
+
     /// <summary>Notes the process of a run for a stored event. A restarted agent waits for its end.</summary>
     /// <param name="start">When it started, in the kernel's unit.</param>
     public void RecordProcess(HandlerSource source, int process, ulong start)
@@ -458,6 +465,11 @@ internal sealed class HandlerScheduler(
         invocation.Source?.End(invocation, new RunOutcome("", IsAttempt: false), Retries);
         Free(script);
     }
+
+    // Any other job gets its own turn, in which it waits, or ends with the reason.
+    private bool MayStartAtOnce(HandlerInvocation job) =>
+        job.Event is UserEvent { Files: null } userEvent && IsInTime(userEvent)
+        && Gate?.RejectionOf(job, Host.WallTime) is null && Gate?.IsUnsaved(job) != true;
 
     // A method of its own, so that other runs allocate no closure.
     private void LaunchWithCopies(HandlerQueue script, HandlerInvocation invocation) =>

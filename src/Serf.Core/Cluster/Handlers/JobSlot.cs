@@ -10,9 +10,10 @@ namespace Serf.Cluster.Handlers;
 /// </summary>
 internal sealed class JobSlot : HandlerSource, IJobHandler
 {
+    public const int BatchCountMax = 32;
+
     // A slot asks for as many jobs at once as it can finish in this time, to save round trips.
     private const int BatchMilliseconds = 20;
-    private const int BatchCountMax = 32;
 
     // Jobs that have not begun after this time go back to the other nodes.
     private const int HoldMilliseconds = 1000;
@@ -22,6 +23,13 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
 
     private readonly Action<Action<IWorkQueue, Instant>> _onWorkQueue;
     private readonly Queue<HandlerInvocation> _given = [];
+
+    // The jobs that the program has behind the running one. They come before the given ones, and cannot be released.
+    private readonly Queue<HandlerInvocation> _prefetched = [];
+
+    // Successes that go to the work queue together with those of the prefetched jobs.
+    private List<Success> _succeeded = [];
+    private long _reportAt = long.MaxValue;
 
     // The filters for which jobs are wanted; null if none are.
     private List<EventFilter>? _wanted;
@@ -50,10 +58,14 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
 
     public bool StartsProcesses { get; set; }
 
-    public override long ReadyAt => _given.Count == 0 || _isRunning || _isFlushing ? long.MaxValue : 0;
+    public override long ReadyAt => IsEmpty || _isRunning || _isFlushing ? long.MaxValue : 0;
+
+    public bool HasPrefetched => _prefetched.Count > 0;
 
     /// <summary>The names of its queues.</summary>
     public List<ByteString> Names => Filters.ConvertAll(static filter => filter.Name);
+
+    private bool IsEmpty => _given.Count == 0 && !HasPrefetched;
 
     private long ReleaseAt =>
         _given.Count == 0 ? long.MaxValue
@@ -84,7 +96,12 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
             ReleaseAll();
         }
 
-        bool isWanting = canStart && !isLeaving && !IsRemoved && !IsOpening && _given.Count == 0
+        if (now >= _reportAt)
+        {
+            ReportSuccesses();
+        }
+
+        bool isWanting = canStart && !isLeaving && !IsRemoved && !IsOpening && IsEmpty
             && !_isRunning && Orphan is null && now >= _retryAt;
         if ((isWanting ? Filters : null) != _wanted)
         {
@@ -93,19 +110,41 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
             _onWorkQueue((workQueue, at) => workQueue.Want(this, names, count, at));
         }
 
-        return Math.Min(ReleaseAt, _retryAt > now ? _retryAt : long.MaxValue);
+        return Math.Min(Math.Min(ReleaseAt, _reportAt), _retryAt > now ? _retryAt : long.MaxValue);
     }
 
     public override HandlerInvocation Begin()
     {
         (_isRunning, _begunAt) = (true, Host.Now);
-        return _given.Dequeue() with { Source = this };
+        return HasPrefetched
+            ? _prefetched.Dequeue() with { Source = this, IsPrefetched = true }
+            : _given.Dequeue() with { Source = this };
     }
+
+    /// <summary>Takes further jobs for a program that is about to get the running one.</summary>
+    /// <param name="mayStart">Whether a job could start at once.</param>
+    public List<HandlerInvocation> Prefetch(int countMax, Predicate<HandlerInvocation> mayStart)
+    {
+        while (_prefetched.Count < countMax && _given.TryPeek(out HandlerInvocation? next) && mayStart(next))
+        {
+            _prefetched.Enqueue(_given.Dequeue());
+        }
+
+        return [.. _prefetched];
+    }
+
+    /// <summary>The program has ended, so its prefetched jobs go back to all nodes.</summary>
+    public void ReleasePrefetched() => Release(_prefetched);
 
     public override bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetryPolicy retries)
     {
         JobLease lease = invocation.Lease!;
         _isRunning = false;
+        if (!outcome.IsSuccess)
+        {
+            ReportSuccesses();
+        }
+
         if (outcome.IsInterrupted || !outcome.IsAttempt)
         {
             // The failure is local to this node, so the job goes back to all nodes.
@@ -117,9 +156,10 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
 
         bool isOver = outcome.IsSuccess || outcome.IsFinal
             || (lease.FailureCount >= retries.Count && !outcome.IsDisconnected);
-        _onWorkQueue((workQueue, at) => workQueue.Finish(lease, outcome, isOver, at));
+        Report(lease, outcome, isOver);
         double fitting = BatchMilliseconds / Math.Max(outcome.Duration.TotalMilliseconds, 0.001);
-        _batchCount = (int)Math.Clamp(fitting, 1, Math.Min(2 * _batchCount, BatchCountMax));
+        _batchCount =
+            invocation.Options.Prefetch ?? (int)Math.Clamp(fitting, 1, Math.Min(2 * _batchCount, BatchCountMax));
         _startErrorCount = 0;
 
         // The work queue decides whether this node backs off. After a freeze, other nodes may have the jobs.
@@ -144,11 +184,7 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
     public void ReleaseAll()
     {
         _batchCount = _given.Count > 0 ? 1 : _batchCount;
-        while (_given.TryDequeue(out HandlerInvocation? run))
-        {
-            JobLease lease = run.Lease!;
-            _onWorkQueue((workQueue, at) => workQueue.Release(lease, at));
-        }
+        Release(_given);
     }
 
     /// <summary>The handler is gone permanently.</summary>
@@ -173,4 +209,42 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
     });
 
     void IJobHandler.Recall() => Host.Post(ReleaseAll);
+
+    private void Release(Queue<HandlerInvocation> runs)
+    {
+        while (runs.TryDequeue(out HandlerInvocation? run))
+        {
+            JobLease lease = run.Lease!;
+            _onWorkQueue((workQueue, at) => workQueue.Release(lease, at));
+        }
+    }
+
+    private void Report(JobLease lease, RunOutcome outcome, bool isOver)
+    {
+        if (!outcome.IsSuccess || (_succeeded.Count == 0 && !HasPrefetched))
+        {
+            _onWorkQueue((workQueue, at) => workQueue.Finish(lease, outcome, isOver, at));
+            return;
+        }
+
+        _succeeded.Add(new Success(lease, outcome));
+        _reportAt = Math.Min(_reportAt, Host.Now + BatchMilliseconds);
+        if (!HasPrefetched)
+        {
+            ReportSuccesses();
+        }
+    }
+
+    private void ReportSuccesses()
+    {
+        _reportAt = long.MaxValue;
+        if (_succeeded is [_, ..] all)
+        {
+            _succeeded = [];
+            _onWorkQueue((workQueue, at) => all.ForEach(
+                one => workQueue.Finish(one.Lease, one.Outcome, isOver: true, at)));
+        }
+    }
+
+    private sealed record Success(JobLease Lease, RunOutcome Outcome);
 }

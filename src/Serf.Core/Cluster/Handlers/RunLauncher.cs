@@ -117,6 +117,12 @@ internal abstract partial class RunLauncher<TScript>(
         ChangeCount++;
         ProcessCount += script.ProcessCount;
         (script.Owner, script.RunningInvocation) = (this, invocation);
+        if (invocation.IsPrefetched)
+        {
+            StartProgram(script, invocation);
+            return;
+        }
+
         if (TryHold(script, invocation))
         {
             return;
@@ -213,16 +219,17 @@ internal abstract partial class RunLauncher<TScript>(
         });
     }
 
-    private bool IsExpired(TScript script, HandlerInvocation invocation)
+    protected bool IsInTime(UserEvent userEvent)
     {
-        if (invocation.Event is not UserEvent userEvent || userEvent.SentAt == 0)
-        {
-            return false;
-        }
-
         long now = host.WallTime;
         double ageMax = AgeMax.TotalMilliseconds;
-        if (now <= userEvent.ExpiresAt && (ageMax <= 0 || now - userEvent.SentAt <= ageMax))
+        return userEvent.SentAt == 0
+            || (now <= userEvent.ExpiresAt && (ageMax <= 0 || now - userEvent.SentAt <= ageMax));
+    }
+
+    private bool IsExpired(TScript script, HandlerInvocation invocation)
+    {
+        if (invocation.Event is not UserEvent userEvent || IsInTime(userEvent))
         {
             return false;
         }

@@ -59,6 +59,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>The peer's acks carry its clock and the error of its disk, and it reads those of others.</summary>
     public bool ReportsHealth => IsAtLeast(20);
 
+    /// <summary>Of the events without a handler, it remembers its own until their name becomes a queue.</summary>
+    public bool KeepsOwnEvents => IsAtLeast(20);
+
     /// <param name="version">Such as <c>1.18.0.220617870</c>. Only the first three numbers count.</param>
     public static ProgramRelease Parse(string version)
     {

@@ -22,6 +22,9 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
     private readonly IHandlerLinkHost _host;
     private readonly IHandlerThread _thread;
     private readonly IStoredResults? _stored;
+    private readonly Action<Instant> _endSkipping;
+    private UserEvent? _lastSkipped;
+    private bool _isSkipping;
 
     /// <param name="stored">Null without an event store.</param>
     /// <param name="firstPosition">See <see cref="HandlerResultStore.FirstPosition"/>.</param>
@@ -33,6 +36,7 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
         _host = host;
         _thread = thread;
         _stored = stored;
+        _endSkipping = EndSkipping;
         Results = new HandlerResultStore(node, host, this, stored, gate) { FirstPosition = firstPosition };
         node.Kept.Requests.Tell = (names, isCurrent) => thread.Do(scheduler => scheduler.Kept.Update(
             names, isCurrent,
@@ -236,6 +240,11 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
             return 0;
         }
 
+        if (!isCommand && TrySkip(serfEvent))
+        {
+            return 0;
+        }
+
         HandlerInvocation invocation = InvocationOf(serfEvent);
         if (isCommand)
         {
@@ -244,6 +253,36 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
 
         int count = isCommand ? 1 : _thread.Matcher.Count(invocation);
         return _thread.TryPass(invocation, isMerging: false) ? count : 0;
+    }
+
+    // Of the stored events in a batch that start no run, the handlers need only the first and the last position.
+    private bool TrySkip(SerfEvent serfEvent)
+    {
+        if (serfEvent is not UserEvent { IsStored: true, Coalesce: false } stored || _thread.Matcher.StartsRun(stored))
+        {
+            return false;
+        }
+
+        if (_isSkipping)
+        {
+            _lastSkipped = stored;
+            return true;
+        }
+
+        _isSkipping = true;
+        _node.Later(_endSkipping);
+        return false;
+    }
+
+    private void EndSkipping(Instant now)
+    {
+        if (_lastSkipped is { } last)
+        {
+            _thread.TryPass(InvocationOf(last), isMerging: false);
+        }
+
+        _lastSkipped = null;
+        _isSkipping = false;
     }
 
     // Unlike an event, work is never dropped on its way to the handler thread.

@@ -45,6 +45,9 @@ internal sealed class SnapshotLog
     private readonly ByteBuffer _batch = new();
     private readonly ByteBuffer _content = new();
 
+    // The last line of the event clock in the batch.
+    private (Instant At, int Start, int End) _eventLine = (Instant.Never, 0, 0);
+
     private ulong _memberTimeAtLeave;
     private Coordinate? _own;
     private Coordinate? _ownWritten;
@@ -174,15 +177,23 @@ internal sealed class SnapshotLog
         RecordClock(memberClock, now);
     }
 
-    public void RecordUserEvent(ulong time, Instant now)
+    /// <param name="isStored">The store delivers events in batches, and only the last of each needs a line.</param>
+    public void RecordUserEvent(ulong time, Instant now, bool isStored = false)
     {
         if (time > _state.EventTime && !_isClosed)
         {
             _state.EventTime = time;
             _state.HasEventTime = true;
 
+            if (isStored && _eventLine.At == now && _eventLine.End == _batch.Length)
+            {
+                _batch.Truncate(_eventLine.Start);
+            }
+
             // After a leave, the original would mistake an event clock for that of the node's next stay.
+            int start = _batch.Length;
             RecordTime(_hasLeft ? SnapshotLines.HeardTime : SnapshotLines.EventTime, time, now);
+            _eventLine = (_batch.Length > start ? now : Instant.Never, start, _batch.Length);
         }
     }
 
@@ -476,6 +487,7 @@ internal sealed class SnapshotLog
             // The store would refuse the lines. The next full rewrite restores the same facts from memory.
             MissedLineCount += _batch.Written.Count((byte)'\n');
             _batch.Clear();
+            _eventLine.At = Instant.Never;
         }
         else if (_state.Size + _batch.Length
                 > Math.Max(_compactionSizeMin, _state.Peers.Count * (long)BytesPerPeer)
@@ -497,6 +509,7 @@ internal sealed class SnapshotLog
             bool isTaken = _store.Append(_batch.Written);
             _state.Size += _batch.Length;
             _batch.Clear();
+            _eventLine.At = Instant.Never;
             _flushFrom = now + _flushInterval;
             if (!isTaken)
             {

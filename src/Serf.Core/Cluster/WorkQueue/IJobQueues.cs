@@ -48,7 +48,7 @@ internal interface IJobQueues
     /// <summary>Whether a member has announced a <c>user:NAME</c> handler for exactly this name.</summary>
     bool HasEventHandler(ByteString name);
 
-    /// <summary>Lists jobs, oldest first.</summary>
+    /// <summary>Lists jobs, oldest first. Of the events without a handler, it knows only the newest.</summary>
     /// <param name="name">Empty for all queues.</param>
     /// <param name="phase">Null for all.</param>
     List<JobInfo> List(ByteString name, JobPhase? phase, int countMax);
@@ -109,7 +109,7 @@ internal sealed record QueueSummary(
     ByteString Name, bool IsQueue, int WaitingCount, int RunningCount, int FailedCount, long OldestAt,
     long SucceededCount, int SucceededInLastMinute, List<WorkerSummary> Workers)
 {
-    /// <summary>Older events that had no room in the table, and are in none of the other counts.</summary>
+    /// <summary>Only from an agent before release 1.20: older events that are in none of the other counts.</summary>
     public int OverflowCount { get; init; }
 }
 

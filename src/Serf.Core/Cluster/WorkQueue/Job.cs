@@ -41,9 +41,6 @@ internal sealed class Job(EventId id, UserEvent userEvent, JobQueue queue)
     /// <summary>Since when its expiry is in doubt. See <see cref="JobDoubt"/>.</summary>
     public Instant LateSince { get; set; } = Instant.Never;
 
-    /// <summary>It was sent when its name had a <c>one:</c> handler, so it is a job in any case.</summary>
-    public bool IsCertain { get; set; }
-
     /// <summary>See <see cref="EventOrigin.Sender"/>.</summary>
     public uint Sender => Event.Origin.Sender;
 

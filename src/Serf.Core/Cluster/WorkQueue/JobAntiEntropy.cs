@@ -6,6 +6,7 @@ using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.WorkQueue;
 
@@ -30,17 +31,9 @@ internal sealed class JobAntiEntropy(
     private static readonly TimeSpan _delay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _shortDelay = TimeSpan.FromMilliseconds(20);
 
-    // Unhandled events are fetched for this long after the first contact, from a node that joins with some,
-    // and from one that stops.
-    private static readonly TimeSpan _arrivalTime = TimeSpan.FromMinutes(1);
-
-    // A member that this node meets later than this after its first contact has joined on its own.
-    private static readonly TimeSpan _joinTime = TimeSpan.FromSeconds(5);
-
     // Members whose tables are still to be fetched. The first one is next.
     private readonly List<QueuePeer> _candidates = [];
     private Transfer? _transfer;
-    private int _unhandledFetchCount;
 
     // Until then this node's early events may get other IDs.
     private bool IsSettled => eventState.IsContacted && (unsent is null || unsent.HiddenFrom == ulong.MaxValue);
@@ -49,10 +42,17 @@ internal sealed class JobAntiEntropy(
     {
         bool handsOver = hello.Has(HelloTraits.HandsOver);
         bool differs = hello.Sum != table.Sum && hello.Sum != 0;
-        peer.BringsEvents ??= hello.UnhandledSum != 0 && peer.MetAt > peers.MetAt + _joinTime;
-        if (!handsOver && !differs && classifier.IsInformed && !WantsUnhandled(hello, peer, now))
+        if (!handsOver && !differs && classifier.IsInformed)
         {
             return;
+        }
+
+        if (handsOver && hello.UnhandledSum != 0)
+        {
+            Node.Log.Write(
+                LogLevel.Info,
+                $"serf: Work queue: {peer.Member.Name} stops with events that no handler has received, and this node "
+                + "does not take them over. If they are jobs, run 'serf queue -create' before that node retires");
         }
 
         // A fetch that began earlier may miss the last jobs of a node that stops.
@@ -101,12 +101,7 @@ internal sealed class JobAntiEntropy(
 
         request.Queues.ForEach(entry => classifier.Merge(entry, now));
         using ByteBuffer records = new();
-        if (request is { Section: TableSection.Unhandled, From.Time: 0 })
-        {
-            table.Queues.FindAll(static one => one.DroppedCount > 0).ForEach(queue => queue.Write(records));
-        }
-
-        EventId? next = Copy(request, call?.Header, records);
+        EventId? next = request.Section == TableSection.Unhandled ? null : Copy(request, call?.Header, records);
         List<QueueEntry> queues = request.Section == TableSection.Tombstones ? Entries() : [];
         JobTableResponse response = new(request.Token, next, queues, records.Written.ToArray());
         if (call is null)
@@ -128,14 +123,14 @@ internal sealed class JobAntiEntropy(
 
         transfers.Complete(transfer.Fetch!);
         piece.Queues.ForEach(entry => classifier.Merge(entry, now));
-        Add(piece.Records, transfer.IsHandover, now);
+        Add(piece.Records, now);
         if (piece.Next is { } next && EventId.Compare(next, transfer.From) > 0)
         {
             Ask(transfer with { From = next }, now);
         }
-        else if (transfer.Section < transfer.Last)
+        else if (transfer.Section == TableSection.Tombstones)
         {
-            Ask(transfer with { Section = transfer.Section + 1, From = default }, now);
+            Ask(transfer with { Section = TableSection.Jobs, From = default }, now);
         }
         else
         {
@@ -159,19 +154,11 @@ internal sealed class JobAntiEntropy(
         while (_transfer is null && _candidates is [{ Hello: { } hello } peer, ..])
         {
             _candidates.RemoveAt(0);
-            bool isWhole = peer.HandsOver || WantsUnhandled(hello, peer, now);
-            if (isWhole || hello.Sum != table.Sum || !classifier.IsInformed)
+            if (peer.HandsOver || hello.Sum != table.Sum || !classifier.IsInformed)
             {
-                if (isWhole && !peer.HandsOver)
-                {
-                    _unhandledFetchCount++;
-                }
-
                 EventId from = new(table.Completions.Floor * BlockChecksums.BlockSize, 0);
-                TableSection last = isWhole ? TableSection.Unhandled : TableSection.Jobs;
-                Ask(new Transfer(peer, TableSection.Tombstones, from, last, peer.HandsOver), now);
+                Ask(new Transfer(peer, TableSection.Tombstones, from, peer.HandsOver), now);
                 peer.HandsOver = false;
-                peer.BringsEvents = false;
             }
         }
     }
@@ -196,37 +183,12 @@ internal sealed class JobAntiEntropy(
         return !eventState.IsCatchingUp || peer.HandsOver;
     }
 
-    private bool WantsUnhandled(JobHello hello, QueuePeer peer, Instant now)
-    {
-        if (table.Journal is null)
-        {
-            return false;
-        }
-
-        // The member has no such events, or the same ones.
-        if (hello.UnhandledSum == 0 || hello.UnhandledSum == table.UnhandledSums.Total)
-        {
-            return false;
-        }
-
-        if (peer.BringsEvents == true)
-        {
-            return true;
-        }
-
-        return now < peers.MetAt + _arrivalTime && _unhandledFetchCount < CandidateCountMax;
-    }
-
     private List<QueueEntry> Entries() => table.Queues
         .FindAll(static queue => queue.Epoch > 0 || queue.HandledUntil > 0)
         .ConvertAll(static queue => queue.Entry);
 
-    private BlockChecksums SumsOf(TableSection section) => section switch
-    {
-        TableSection.Tombstones => table.Completions.Sums,
-        TableSection.Jobs => table.JobSums,
-        _ => table.UnhandledSums,
-    };
+    private BlockChecksums SumsOf(TableSection section) =>
+        section == TableSection.Tombstones ? table.Completions.Sums : table.JobSums;
 
     private void Ask(Transfer transfer, Instant now)
     {
@@ -234,8 +196,7 @@ internal sealed class JobAntiEntropy(
         {
             Known = transfer.Section == TableSection.Tombstones || transfer.From == default
                 ? []
-                : JobsFrom(transfer.From, BlockChecksums.BlockOf(transfer.From.Time), transfer.Section)
-                    .ConvertAll(HashOf),
+                : JobsFrom(transfer.From, BlockChecksums.BlockOf(transfer.From.Time)).ConvertAll(HashOf),
         };
         transfer = transfer with { Token = Node.Random.NextUInt64(), Fetch = fetch };
         _transfer = transfer;
@@ -261,7 +222,7 @@ internal sealed class JobAntiEntropy(
         {
             table.Journal?.Sync(at =>
             {
-                if (table.Journal.Error is null && table.JobSize + table.UnhandledSize < 2 * table.Room)
+                if (table.Journal.Error is null && table.JobSize < 2 * table.Room)
                 {
                     peers.Stream(transfer.Peer, new JobTableRequest(0, TableSection.Stored, default, [], []), at);
                 }
@@ -303,7 +264,7 @@ internal sealed class JobAntiEntropy(
                 return first;
             }
 
-            List<Job> jobs = JobsFrom(request.From, block, request.Section);
+            List<Job> jobs = JobsFrom(request.From, block);
             foreach (Job job in jobs.FindAll(job => !knownJobs.Contains(HashOf(job))))
             {
                 if (records.Length >= sizeMax)
@@ -320,11 +281,11 @@ internal sealed class JobAntiEntropy(
 
     private static ulong HashOf(Job job) => job.Id.Mixed ^ job.State.Mixed;
 
-    private List<Job> JobsFrom(EventId from, ulong block, TableSection section) => table
-        .JobsOf(block, queue => queue.IsDeclared == (section == TableSection.Jobs))
+    private List<Job> JobsFrom(EventId from, ulong block) => table
+        .JobsOf(block, static queue => queue.IsDeclared)
         .FindAll(job => EventId.Compare(job.Id, from) >= 0);
 
-    private void Add(ReadOnlySpan<byte> records, bool isHandover, Instant now)
+    private void Add(ReadOnlySpan<byte> records, Instant now)
     {
         UserEvent? before = null;
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
@@ -344,17 +305,10 @@ internal sealed class JobAntiEntropy(
                 before = job.Event;
                 classifier.Accept(job, now);
             }
-            else if (record.Kind == (byte)JobRecordKind.Queue && isHandover)
-            {
-                VarintReader parts = new(record.Body);
-                classifier.RecordDropped(QueueEntry.Read(ref parts), parts.Number(uint.MaxValue));
-            }
         }
     }
 
-    /// <param name="Last">The last section that is wanted.</param>
-    private sealed record Transfer(
-        QueuePeer Peer, TableSection Section, EventId From, TableSection Last, bool IsHandover)
+    private sealed record Transfer(QueuePeer Peer, TableSection Section, EventId From, bool IsHandover)
     {
         public ulong Token { get; init; }
 

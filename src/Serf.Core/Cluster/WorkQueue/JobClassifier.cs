@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Store;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -9,20 +8,21 @@ namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
 /// Decides which events are jobs, and adds them to the table (<c>docs/protocol/queue.md#queues</c>). An event
-/// is a job if its name is a queue. An event that no handler in the cluster receives becomes a job when its
-/// name becomes a queue, unless it has expired by then.
+/// is a job if its name is a queue. Of an event that no handler in the cluster receives, only the sender remembers
+/// that it may become one.
 /// </summary>
-/// <param name="expiry">Null without an event store.</param>
+/// <param name="unhandled">Null without an event store.</param>
 /// <param name="onAdded">Runs for each new job.</param>
 /// <param name="onEpochChanged">Runs when a queue has been declared or deleted.</param>
 internal sealed class JobClassifier(
     NodeContext node, UserEventState eventState, JobTable table, WorkerRegistry registry, JobUpdater updater,
-    UnhandledExpiry? expiry, Action<Job, Instant> onAdded, Action<JobQueue, Instant> onEpochChanged)
+    UnhandledEvents? unhandled, Action<Job, Instant> onAdded, Action<JobQueue, Instant> onEpochChanged)
 {
     // A member's handlers may be this much older than its first message about them.
     private static readonly TimeSpan _helloDelay = TimeSpan.FromMilliseconds(100);
 
     private Instant _fullLoggedAt = Instant.LongAgo;
+    private long _forgottenLoggedMinute;
 
     /// <summary>
     /// The node knows which events the cluster has handled, and may declare its own queues. Otherwise a
@@ -54,7 +54,6 @@ internal sealed class JobClassifier(
                 continue;
             }
 
-            table.Unpack(queue);
             queue.HasOwnHandler = true;
             queue.Backoff.Reset();
         }
@@ -137,29 +136,25 @@ internal sealed class JobClassifier(
         return queue;
     }
 
-    /// <summary>A member that stops has dropped events that no handler had received.</summary>
-    public void RecordDropped(QueueEntry entry, ulong count)
+    /// <summary>A handler of this node receives an event late, so its sender may know of no handler.</summary>
+    public void RecordCaughtUp(UserEvent userEvent, Instant now)
     {
-        if (entry.Name.Length <= Limits.UserEventSizeMax
-            && table.QueueOf(entry.Name) is { IsDeclared: false } queue)
+        if (CanBeJob(userEvent) && table.QueueOf(userEvent.Name) is { IsDeclared: false } queue
+            && userEvent.LamportTime > queue.HandledUntil)
         {
-            queue.DroppedCount = Math.Max(queue.DroppedCount, count);
-            queue.DroppedUntil = ulong.MaxValue;
-            table.OnChanged(queue);
+            table.RecordHandled(queue, userEvent.LamportTime);
+            DropHandled(queue, userEvent.LamportTime);
+            registry.Announce(queue, now);
         }
     }
 
-    /// <inheritdoc cref="IWorkQueue.OnHandlerResumed"/>
-    public void OnHandlerResumed(List<EventFilter> filters, ulong first, Instant now)
+    /// <summary>A member has announced a change of a name.</summary>
+    public void MergeAnnounced(QueueEntry entry, Instant now)
     {
-        foreach (JobQueue queue in table.Queues.FindAll(static one => !one.IsDeclared))
+        Merge(entry, now);
+        if (table.Find(entry.Name) is { } queue)
         {
-            if (queue.Newest is { Event: { Position: not EventStore.NoPosition } newest } job
-                && newest.Position >= first && filters.Exists(filter => filter.Names(newest)))
-            {
-                table.RecordHandled(queue, job.Id.Time);
-                registry.Announce(queue, now);
-            }
+            DropHandled(queue, entry.HandledUntil);
         }
     }
 
@@ -181,19 +176,9 @@ internal sealed class JobClassifier(
     public void SetEpoch(JobQueue queue, ulong epoch, Instant now)
     {
         Invariant.Holds(epoch >= queue.Epoch, "the epoch of a queue never falls");
-        expiry?.Expire(queue, now);
         if (queue.Role == QueueRole.Converted)
         {
             queue.Role = QueueRole.None;
-        }
-
-        if (epoch % 2 == 0)
-        {
-            queue.NeedsScan = false;
-        }
-        else if (!queue.IsDeclared)
-        {
-            queue.NeedsScan = true;
         }
 
         table.SetEpoch(queue, epoch);
@@ -212,39 +197,22 @@ internal sealed class JobClassifier(
 
     /// <summary>A member has told its handlers. They may have received the latest events already.</summary>
     /// <param name="since">When the member may have started with them.</param>
-    public void RecordHandlers(JobHello hello, Instant since)
-    {
-        foreach (JobQueue queue in table.Queues)
-        {
-            if (!queue.IsDeclared && hello.Handles(queue.Hash) && queue.Newest is { } newest
-                && since <= newest.CameAt + _helloDelay)
-            {
-                table.RecordHandled(queue, newest.Id.Time);
-            }
-        }
-    }
+    public void RecordHandlers(JobHello hello, Instant since) => unhandled?.DropHandledBy(hello, since + -_helloDelay);
 
     /// <summary>Takes an event that the node has accepted.</summary>
     public void Accept(UserEvent userEvent, Instant now)
     {
-        JobQueue? queue = table.Find(userEvent.Name);
-        bool hasStore = table.Journal is not null;
-
         // Without a store, the event gets another ID at the first contact, and nobody is told.
-        if (!hasStore && !eventState.IsContacted)
+        if (!CanBeJob(userEvent) || (unhandled is null && !eventState.IsContacted))
         {
             return;
         }
 
-        if (!CanBeJob(userEvent))
-        {
-            return;
-        }
-
+        JobQueue? queue = table.Find(userEvent.Name);
         bool isOwn = userEvent.Sender == node.Name && !userEvent.IsFetched;
-        if (queue is not null && IsCertain(queue, userEvent.LamportTime, isOwn))
+        if (queue is not null && IsJob(queue, userEvent.LamportTime, isOwn))
         {
-            Keep(queue, userEvent, isCertain: true, now);
+            Add(queue, userEvent, now);
             return;
         }
 
@@ -254,8 +222,7 @@ internal sealed class JobClassifier(
             return;
         }
 
-        // Only a node with a store keeps an event for a later worker.
-        if (!hasStore)
+        if (unhandled is null)
         {
             if (isOwn && !registry.HasLiveStore)
             {
@@ -265,9 +232,48 @@ internal sealed class JobClassifier(
             return;
         }
 
-        if (queue is null || userEvent.LamportTime > queue.HandledUntil)
+        // The handlers that this node knows now say nothing about the time when it was down.
+        if (userEvent.IsFetched && eventState.IsCatchingUp)
         {
-            Keep(queue ?? table.QueueOf(userEvent.Name), userEvent, isCertain: false, now);
+            UnhandledEvents.Interrupt(queue);
+            return;
+        }
+
+        if (isOwn || !registry.KeepsOwnEvents(userEvent.Sender))
+        {
+            Keep(queue, userEvent, now);
+        }
+    }
+
+    /// <summary>Takes a stored event that the journal may lack. The members' handlers are not known yet.</summary>
+    /// <param name="isDamaged">The journal may also lack the event's queue.</param>
+    public void Recover(UserEvent stored, bool isDamaged, Instant now)
+    {
+        if (!CanBeJob(stored))
+        {
+            return;
+        }
+
+        JobQueue? queue = table.Find(stored.Name);
+        if (queue is not null && IsJob(queue, stored.LamportTime, isOwn: false))
+        {
+            Add(queue, stored, now);
+            return;
+        }
+
+        // This node marks its events unless it knows of a handler, or cannot.
+        bool isOwn = stored.Sender == node.Name;
+        bool wasUnhandled = isOwn && SenderMark.IsIn(stored.WireName.Span);
+        if (!wasUnhandled && (registry.IsHandled(stored.Name, queue) || stored.LamportTime <= queue?.HandledUntil))
+        {
+            RecordHandled(queue ?? table.QueueOf(stored.Name), stored, now);
+            return;
+        }
+
+        bool mayBeUnhandled = isOwn && queue is not { HandledUntil: > 0 };
+        if (wasUnhandled || mayBeUnhandled || isDamaged || queue is { HasOwnHandler: true })
+        {
+            Keep(queue, stored, now);
         }
     }
 
@@ -280,8 +286,8 @@ internal sealed class JobClassifier(
             return;
         }
 
-        // A handler has received the event.
-        if (!queue.IsDeclared && record.Event.LamportTime <= queue.HandledUntil)
+        // The queue has been deleted meanwhile.
+        if (!queue.IsDeclared)
         {
             return;
         }
@@ -334,11 +340,6 @@ internal sealed class JobClassifier(
             return null;
         }
 
-        if (table.Find(id) is null)
-        {
-            return null;
-        }
-
         onAdded(job, now);
         updater.ApplyEarlierFailure(job, now);
         return job;
@@ -375,14 +376,22 @@ internal sealed class JobClassifier(
             + "have failed. See 'serf queue', or raise event_store_size");
     }
 
-    /// <inheritdoc cref="JobTable.OnOverflow"/>
-    public void ReportOverflow(JobQueue queue) => node.Log.Write(
-        LogLevel.Info,
-        $"serf: Work queue: too many events of '{queue.Name}' have no handler. 'serf queue' no longer shows "
-        + "the oldest, and only the event store keeps them. If they are jobs, run 'serf queue -create'");
+    /// <summary>See <see cref="JobTable.OnForgotten"/>. It logs once a minute.</summary>
+    public void ReportForgotten(JobQueue queue)
+    {
+        int count = queue.Open.Count + (queue.Waiting?.CountAt(node.WallTime) ?? 0);
+        if (count > 0 && node.WallTime / 60_000 != _forgottenLoggedMinute)
+        {
+            _forgottenLoggedMinute = node.WallTime / 60_000;
+            node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: {count} events of '{queue.Name}' do not become jobs, because too many names have "
+                + "no handler. Run 'serf queue -create' for those that are to be queues");
+        }
+    }
 
-    /// <summary>See <see cref="Job.IsCertain"/>.</summary>
-    private bool IsCertain(JobQueue queue, ulong time, bool isOwn)
+    /// <summary>The event was sent when its name had a <c>one:</c> handler or was a queue.</summary>
+    private bool IsJob(JobQueue queue, ulong time, bool isOwn)
     {
         if (queue.IsUnhandled)
         {
@@ -411,35 +420,30 @@ internal sealed class JobClassifier(
             return;
         }
 
-        // While this node was away, the others may have seen no handler for the event.
-        bool isLate = userEvent.IsFetched && eventState.IsCatchingUp && !queue.IsDeclared
-            && userEvent.LamportTime > queue.HandledUntil && registry.HandlesByName(queue);
-        table.RecordHandled(queue, userEvent.LamportTime);
-        if (isLate)
+        UnhandledEvents.Interrupt(queue);
+
+        // While this node was away, the sender may have seen no handler for the event.
+        if (userEvent.IsFetched && eventState.IsCatchingUp && registry.HandlesByName(queue))
         {
-            registry.Announce(queue, now);
+            RecordCaughtUp(userEvent, now);
         }
+
+        table.RecordHandled(queue, userEvent.LamportTime);
     }
 
-    /// <param name="queue">Null if there are too many names.</param>
-    private void Keep(JobQueue? queue, UserEvent userEvent, bool isCertain, Instant now)
+    private void DropHandled(JobQueue queue, ulong time) => unhandled?.Report(
+        LogLevel.Warn,
+        queue,
+        unhandled.DropUntil(queue, time),
+        "a handler has caught up on them or on a later one, or their name was deleted");
+
+    private void Keep(JobQueue? queue, UserEvent stored, Instant now)
     {
-        if (queue is null)
+        queue ??= table.QueueOf(stored.Name);
+        if (queue is { IsDeclared: false })
         {
-            return;
+            unhandled!.Add(queue, stored, now);
         }
-
-        if (eventState.IsCatchingUp)
-        {
-            ulong laterCount = eventState.Clock.Time - Math.Min(userEvent.LamportTime, eventState.Clock.Time);
-            if (table.TrySkip(queue, userEvent.LamportTime, laterCount))
-            {
-                return;
-            }
-        }
-
-        Job? job = Add(queue, userEvent, now);
-        job?.IsCertain = isCertain;
     }
 
     private void SetRole(JobQueue queue)

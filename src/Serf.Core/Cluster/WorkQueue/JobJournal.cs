@@ -4,7 +4,6 @@ using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
-using Serf.Cluster.Store.Repair;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -24,24 +23,15 @@ internal sealed class JobJournal(
 
     private const int BufferSizeMax = 64 * 1024;
     private const int WasteMin = 256 * 1024;
-    private const int SmallDiskWasteMin = 16 * 1024;
 
     private static readonly TimeSpan _syncInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(5);
-
-    // If only the journal lacks room, events still reach the handlers, so something else has time to free space.
-    private static readonly TimeSpan _roomTimeout = TimeSpan.FromMinutes(10);
 
     private readonly ByteBuffer _records = new();
     private Instant _dirtyAt = Instant.Never;
     private Instant _lastAt;
     private bool _isFlushQueued;
     private bool _needsSync;
-    private Instant _errorSince = Instant.Never;
-    private Instant _makeRoomAt = Instant.LongAgo;
-
-    // The disk is too small for the events that are not jobs yet. The table keeps them, and the file does not.
-    private bool _omitsUnhandled;
 
     // On the thread of the store: a write has failed, so later records would follow a gap.
     private bool _hasGap;
@@ -57,20 +47,13 @@ internal sealed class JobJournal(
     public override Instant Deadline => _dirtyAt;
 
     /// <summary>About the bytes that a compacted file needs.</summary>
-    private long NeededSize => JobsSize + (_omitsUnhandled ? 0 : table.UnhandledSize);
-
-    private long JobsSize => table.JobSize + (sizeof(ulong) * table.Completions.Count);
+    private long NeededSize => table.JobSize + (sizeof(ulong) * table.Completions.Count);
 
     /// <summary>Something has changed that need not be written at once.</summary>
     public void OnChanged() => _dirtyAt = Instant.Min(_dirtyAt, _lastAt + _syncInterval);
 
     public void Write(Job job)
     {
-        if (IsOmitted(job.Queue))
-        {
-            return;
-        }
-
         JobRecord.Of(job).Write(_records);
         _needsSync |= job.Queue.IsDeclared;
         OnChanged();
@@ -109,47 +92,7 @@ internal sealed class JobJournal(
     {
         Write(queue, _records);
         _needsSync = true;
-        if (_omitsUnhandled && queue is { IsDeclared: true, Size: > 0 })
-        {
-            // The file lacks the events that have now become jobs.
-            FileSize = null;
-            Node.Later(_ => Sync());
-        }
-
         FlushSoon();
-    }
-
-    /// <summary>
-    /// Frees space on a full disk by rewriting the file without the events that are not jobs yet. The next start
-    /// gets them from the event store and from other members.
-    /// </summary>
-    public void MakeRoom(Instant now)
-    {
-        if (now < _makeRoomAt)
-        {
-            return;
-        }
-
-        _makeRoomAt = now + _retryInterval;
-        writer.Run((store, _) =>
-        {
-            if (!store.Directory.IsFull)
-            {
-                return null;
-            }
-
-            long size = StoreSalvage.Find(store.Directory, File)?.Size ?? 0;
-            return _ =>
-            {
-                long sizeMax = JobsSize + SmallDiskWasteMin;
-                bool lacksRoomToRewrite = Error is not null && NeededSize > sizeMax;
-                if (size > sizeMax || lacksRoomToRewrite)
-                {
-                    // There may be no room for a second file. Without jobs, an empty one is like a damaged one.
-                    OmitUnhandled(mayTruncate: size > sizeMax && table.JobSize == 0);
-                }
-            };
-        });
     }
 
     /// <summary>Writes and syncs everything so far.</summary>
@@ -180,27 +123,6 @@ internal sealed class JobJournal(
         return start;
     }
 
-    private bool IsOmitted(JobQueue queue) => _omitsUnhandled && !queue.IsDeclared;
-
-    private void OmitUnhandled(bool mayTruncate)
-    {
-        bool hasOmitted = _omitsUnhandled;
-        _omitsUnhandled = true;
-        Compact(mayTruncate, _ =>
-        {
-            if (Error is not null)
-            {
-                _omitsUnhandled = hasOmitted;
-            }
-            else if (!hasOmitted)
-            {
-                Node.Log.Write(
-                    LogLevel.Warn,
-                    "serf: Event store: the disk is full. The jobs file no longer keeps events without a handler");
-            }
-        });
-    }
-
     private void End(int start)
     {
         StoreRecord.End(start, _records);
@@ -225,14 +147,14 @@ internal sealed class JobJournal(
 
     private void Save(Action<Instant>? onCompleted)
     {
-        if (FileSize is null || FileSize > (2 * NeededSize) + (_omitsUnhandled ? SmallDiskWasteMin : WasteMin))
+        if (FileSize is null || FileSize > (2 * NeededSize) + WasteMin)
         {
-            Compact(mayTruncate: false, onCompleted);
+            Compact(onCompleted);
         }
         else
         {
             table.Queues.FindAll(static queue => queue.IsUnsaved).ForEach(queue => Write(queue, _records));
-            progress.Write(table, _omitsUnhandled, _records);
+            progress.Write(table, _records);
             Append(_needsSync, onCompleted);
         }
 
@@ -268,24 +190,17 @@ internal sealed class JobJournal(
     }
 
     // The node's thread only copies references. The thread of the store encodes them.
-    private void Compact(bool mayTruncate, Action<Instant>? onCompleted)
+    private void Compact(Action<Instant>? onCompleted)
     {
         ByteBuffer output = new();
         int start = StoreRecord.Begin((byte)JobRecordKind.Head, output);
         output.WriteByte(Version);
         StoreRecord.End(start, output);
-        progress.Write(table, _omitsUnhandled, output);
+        progress.Write(table, output);
         List<JobRecord> jobs = [];
-        List<ReadOnlyMemory<byte>> packed = [];
         foreach (JobQueue queue in table.Queues)
         {
             Write(queue, output);
-            if (IsOmitted(queue))
-            {
-                continue;
-            }
-
-            queue.Packed.ForEach(one => packed.Add(one.Records));
             jobs.EnsureCapacity(jobs.Count + queue.Open.Count + queue.Failed.Count);
             jobs.AddRange(queue.Open.Select(JobRecord.Of));
             jobs.AddRange(queue.Failed.Select(JobRecord.Of));
@@ -308,14 +223,8 @@ internal sealed class JobJournal(
             // A buffer that doubles would take several times the size of the file.
             _ = output.GetSpan(neededSize);
             tombstones.ForEach(block => JobRecord.WriteTombstones(block.Block, block.Keys, output));
-            packed.ForEach(records => output.Write(records.Span));
             jobs.ForEach(job => job.Write(output));
             string? error = store.Directory.Replace(File, output.Written);
-            if (error is not null && mayTruncate && store.Directory.IsFull)
-            {
-                error = store.Directory.Truncate(File, 0) ?? store.Directory.Replace(File, output.Written);
-            }
-
             int size = output.Length;
             output.Dispose();
             _hasGap = error is not null;
@@ -339,13 +248,8 @@ internal sealed class JobJournal(
             FileSize = null;
             _lastAt = now + _retryInterval;
             _dirtyAt = now + _retryInterval;
-            if (Error is not null && now - _errorSince >= _roomTimeout)
-            {
-                MakeRoom(now);
-            }
         }
 
-        _errorSince = error is null ? Instant.Never : Instant.Min(_errorSince, now);
         Error = error;
         onCompleted?.Invoke(now);
     }
@@ -384,11 +288,10 @@ internal sealed class JournalProgress
         }
     }
 
-    /// <param name="omitsEvents">The file lacks events of the table, so the next start reads the whole store.</param>
-    public void Write(JobTable table, bool omitsEvents, ByteBuffer output)
+    public void Write(JobTable table, ByteBuffer output)
     {
         int start = StoreRecord.Begin((byte)JobRecordKind.Progress, output);
-        Varint.Write(omitsEvents ? 0 : Position, output);
+        Varint.Write(Position, output);
         Varint.Write(InheritedEnd, output);
         Varint.Write(table.UnknownUntil, output);
         Varint.Write(table.Completions.Floor, output);

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
@@ -11,7 +12,8 @@ namespace Serf.Cluster.WorkQueue;
 /// <summary>
 /// Fills a <see cref="JobTable"/> from the journal and the event store when the node is made.
 /// </summary>
-internal sealed class JobJournalReader(EventStore store, JobTable table, ILog log)
+/// <param name="unhandled">Null leaves the events without a handler as the journal has them.</param>
+internal sealed class JobJournalReader(EventStore store, JobTable table, UnhandledEvents? unhandled, ILog log)
 {
     /// <summary>The journal of a table that holds twice its room, just before it is compacted.</summary>
     private const int SizeMax = 8 * Limits.JobRoomMax;
@@ -19,6 +21,8 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
     /// <summary>The file may be much larger than its table, so it is read in pieces.</summary>
     private const int PieceSize = 192 * 1024;
 
+    // The number of waiting events in each name's last record.
+    private readonly Dictionary<JobQueue, ulong> _waitingCounts = [];
     private UserEvent? _lastEvent;
 
     public JournalProgress Progress { get; } = new() { Position = store.Start };
@@ -61,7 +65,43 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
                 table.End(completion);
             }
         });
-        return isAhead || lacksCompletions ? null : size;
+        bool isMigrated = false;
+        foreach (JobQueue queue in table.Queues)
+        {
+            isMigrated |= FinishWaiting(queue);
+        }
+
+        return isAhead || lacksCompletions || isMigrated ? null : size;
+    }
+
+    /// <returns>Whether the file has the events in the form of a release before 1.20.</returns>
+    private bool FinishWaiting(JobQueue queue)
+    {
+        queue.Waiting?.Ranges.RemoveAll(range => range.First >= store.End);
+        queue.Waiting?.Ranges.ForEach(range => range.Last = Math.Min(range.Last, store.End - 1));
+        if (unhandled is null)
+        {
+            return false;
+        }
+
+        ulong droppedCount = queue.Waiting is null ? _waitingCounts.GetValueOrDefault(queue) : 0;
+        DropHandledCopies(queue);
+        bool hadCopies = unhandled.TakeCopies(queue, store.Start);
+        if (droppedCount > 0)
+        {
+            unhandled.TakeDropped(queue, droppedCount, store.End);
+        }
+
+        return hadCopies || droppedCount > 0;
+    }
+
+    // A release before 1.20 drops them without a record of their own.
+    private void DropHandledCopies(JobQueue queue)
+    {
+        while (!queue.IsDeclared && queue.Open.Min is { } oldest && oldest.Id.Time <= queue.HandledUntil)
+        {
+            table.Unlink(oldest);
+        }
     }
 
     private long? Read(StoreFile file)
@@ -124,14 +164,21 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
                 if (table.QueueOf(entry.Name) is { } queue)
                 {
                     table.RecordHandled(queue, entry.HandledUntil);
+                    DropHandledCopies(queue);
                     table.SetEpoch(queue, entry.Epoch);
-                    queue.DroppedCount = parts.Number();
-                    ulong flags = parts.Number();
-                    queue.DroppedUntil = ulong.MaxValue;
-                    queue.NeedsScan = (flags & 1) != 0;
-                    queue.Role = (QueueRole)((flags >> 1) & 3);
+                    _waitingCounts[queue] = parts.Number(uint.MaxValue);
+                    queue.Role = (QueueRole)((parts.Number() >> 1) & 3);
                 }
 
+                break;
+            case JobRecordKind.Waiting when table.QueueOf(ByteString.Copy(parts.Text())) is { } named:
+                named.Waiting = new();
+                while (!parts.Rest.IsEmpty && named.Waiting.Ranges.Count < WaitingRanges.RangeCountMax)
+                {
+                    named.Waiting.Ranges.Add(EventRange.Read(ref parts));
+                }
+
+                named.Waiting.Ranges.RemoveAll(static range => range.First > range.Last);
                 break;
             case JobRecordKind.Job when JobRecord.Read(record.Body, _lastEvent) is { } job:
                 Load(job);
@@ -179,7 +226,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
         else if (JobClassifier.CanBeJob(userEvent) // Releases before 1.18 record a command like any other event.
             && !table.Completions.Contains(id) && table.QueueOf(userEvent.Name) is { } queue)
         {
-            table.Restore(new Job(id, userEvent, queue)
+            table.Link(new Job(id, userEvent, queue)
             {
                 State = record.State,
                 AcceptedAt = record.AcceptedAt,

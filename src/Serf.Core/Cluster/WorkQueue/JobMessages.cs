@@ -104,7 +104,7 @@ internal readonly record struct WorkerEntry(QueueEntry Queue, bool IsBackingOff)
 /// <param name="Version">Rises when the traits or the handlers change.</param>
 /// <param name="Seen">The <see cref="Stamp"/> of the receiver's latest hello; 0 for none.</param>
 /// <param name="Sum">See <see cref="JobTable.Sum"/>.</param>
-/// <param name="UnhandledSum">The total of <see cref="JobTable.UnhandledSums"/>.</param>
+/// <param name="UnhandledSum">Over the events without a handler that a release before 1.20 holds; otherwise 0.</param>
 /// <param name="Handled">The hashes of the names in its <c>user:NAME</c> handlers.</param>
 internal sealed record JobHello(
     ulong Session, ulong Version, ulong Seen, HelloTraits Traits, ulong Sum, ulong UnhandledSum,
@@ -198,6 +198,8 @@ internal enum TableSection : byte
 {
     Tombstones = 0,
     Jobs = 1,
+
+    /// <summary>Only releases before 1.20 ask for it, and have such events in their tables.</summary>
     Unhandled = 2,
 
     /// <summary>Only in a request: the node has written all sections to its disk.</summary>

@@ -9,7 +9,7 @@ namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
 /// The events of one name in the <see cref="JobTable"/>. They are jobs if the name is declared as a queue.
-/// Otherwise they are events that no handler has received, and become jobs with the declaration.
+/// Otherwise a handler of this node is about to declare it, or only the journal of an earlier release has had them.
 /// </summary>
 internal sealed class JobQueue(ByteString name)
 {
@@ -23,7 +23,7 @@ internal sealed class JobQueue(ByteString name)
 
     public bool IsDeclared => Epoch % 2 == 1;
 
-    /// <summary>The last Lamport time of an event that has expired, or had a handler other than <c>one:</c>.</summary>
+    /// <summary>The last Lamport time of an event that was deleted, or had a handler other than <c>one:</c>.</summary>
     public ulong HandledUntil { get; set; }
 
     /// <summary>This node has a <c>one:</c> handler for the name.</summary>
@@ -32,14 +32,8 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>What this node's handlers for the name have been since the epoch began.</summary>
     public QueueRole Role { get; set; }
 
-    /// <summary>The event store is still to be searched for events from before the declaration.</summary>
-    public bool NeedsScan { get; set; }
-
-    /// <summary>Events that were dropped for lack of room before the declaration.</summary>
-    public ulong DroppedCount { get; set; }
-
-    /// <summary>None of them has a later Lamport time. The journal and other members do not tell it.</summary>
-    public ulong DroppedUntil { get; set; }
+    /// <summary>The events that become jobs with the declaration; null if there have never been any.</summary>
+    public WaitingRanges? Waiting { get; set; }
 
     /// <summary>The journal has older values of the properties above.</summary>
     public bool IsUnsaved { get; set; }
@@ -50,47 +44,11 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>The most severe line that <see cref="JobMarker"/> has logged; null for none.</summary>
     public LogLevel? UnmarkedLogLevel { get; set; }
 
-    /// <summary>The waiting and running jobs, oldest first, except for those in <see cref="Packed"/>.</summary>
+    /// <summary>The waiting and running jobs, oldest first.</summary>
     public SortedSet<Job> Open { get; } = new(Job.ById);
-
-    /// <summary>Further waiting events, ordered by their first IDs. Empty unless <see cref="IsUnhandled"/>.</summary>
-    public List<PackedJobs> Packed { get; } = [];
 
     /// <summary>The name is no queue, and no handler of this node is about to make it one.</summary>
     public bool IsUnhandled => !IsDeclared && !HasOwnHandler;
-
-    public int OpenCount
-    {
-        get
-        {
-            int count = Open.Count;
-            Packed.ForEach(packed => count += packed.Count);
-            return count;
-        }
-    }
-
-    /// <summary>The open job with the highest ID, or a copy of it if it is packed.</summary>
-    public Job? Newest
-    {
-        get
-        {
-            PackedJobs? last = null;
-            foreach (PackedJobs packed in Packed)
-            {
-                if (last is null || packed.Last.Time >= last.Last.Time)
-                {
-                    last = packed;
-                }
-            }
-
-            if (last is null || Open.Max?.Id.Time >= last.Last.Time)
-            {
-                return Open.Max;
-            }
-
-            return last.Unpack(this)[^1];
-        }
-    }
 
     public SortedSet<Job> Failed { get; } = new(Job.ById);
 
@@ -122,26 +80,31 @@ internal sealed class JobQueue(ByteString name)
         ? Open.GetViewBetween(new(new(first, 0), any.Event, this), new(new(last, ulong.MaxValue), any.Event, this))
         : Open;
 
-    /// <summary>Writes the journal record of the properties.</summary>
+    /// <summary>Writes the journal records of the properties.</summary>
     public void Write(ByteBuffer output)
     {
-        int start = StoreRecord.Begin((byte)JobRecordKind.Queue, output);
+        int start;
+        if (Waiting is not null)
+        {
+            start = StoreRecord.Begin((byte)JobRecordKind.Waiting, output);
+            Varint.WriteText(Name.Span, output);
+            Waiting.Ranges.ForEach(range => range.Write(output));
+            StoreRecord.End(start, output);
+        }
+
+        // After a rollback, this count makes an earlier release search the store.
+        ulong waitingCount = (ulong)(Waiting?.CountAt(wallTime: 0) ?? 0);
+        start = StoreRecord.Begin((byte)JobRecordKind.Queue, output);
         Entry.Write(output);
-        Varint.Write(DroppedCount, output);
-        output.WriteByte((byte)((NeedsScan ? 1 : 0) | ((int)Role << 1)));
+        Varint.Write(waitingCount, output);
+        output.WriteByte((byte)((IsDeclared && waitingCount > 0 ? 1 : 0) | ((int)Role << 1)));
         StoreRecord.End(start, output);
     }
 
     /// <summary>Adds the open and the failed jobs in a range of Lamport times to a list.</summary>
     /// <param name="last">The last time, inclusive.</param>
-    /// <remarks>Packed events are added as copies.</remarks>
     public void Collect(ulong first, ulong last, List<Job> jobs)
     {
-        foreach (PackedJobs packed in Packed.FindAll(one => one.First.Time <= last && one.Last.Time >= first))
-        {
-            jobs.AddRange(packed.Unpack(this).FindAll(job => job.Id.Time >= first && job.Id.Time <= last));
-        }
-
         if ((Open.Min ?? Failed.Min) is { } any)
         {
             Job lower = new(new EventId(first, 0), any.Event, this);

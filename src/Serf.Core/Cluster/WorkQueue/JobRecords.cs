@@ -17,6 +17,7 @@ internal enum JobRecordKind : byte
     Retime = 7,
     Progress = 8,
     MarkSupport = 9,
+    Waiting = 10,
 }
 
 /// <summary>A job as it is written. It never changes, so other threads may use it.</summary>

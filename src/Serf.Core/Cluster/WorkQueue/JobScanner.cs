@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
@@ -17,8 +18,11 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="onFound">Runs when a scan has added jobs, which other members may lack.</param>
 internal sealed class JobScanner(
     NodeContext node, StoreWriter writer, JobTable table, JobClassifier classifier, JobUpdater updater,
-    UnhandledExpiry expiry, Action<Instant> onFound)
+    UnhandledEvents unhandled, Action<Instant> onFound)
 {
+    // A start reads this many events at the end of a range, to list the newest ones.
+    private const int ListedSpanMax = 1024;
+
     // New Lamport times of early events, for those that a scan has read but not yet added.
     private readonly Dictionary<EventId, ulong> _retimed = [];
     private readonly HashSet<JobQueue> _adopting = [];
@@ -44,6 +48,7 @@ internal sealed class JobScanner(
             Journal.OnChanged();
         });
         table.Queues.ForEach(Adopt);
+        table.Queues.FindAll(static queue => !queue.IsDeclared && queue.Waiting is not null).ForEach(Relist);
         if (table.Completions.Count > 0 && inheritedEnd > 0)
         {
             FindQueues(inheritedEnd);
@@ -52,9 +57,9 @@ internal sealed class JobScanner(
         // A queue that is declared during the scan must not get expired events.
         void Recover(UserEvent userEvent, Instant now)
         {
-            if (isDamaged || !expiry.HasExpired(userEvent) || known.Exists(queue => queue.Name == userEvent.Name))
+            if (isDamaged || !unhandled.IsTooOld(userEvent) || known.Exists(queue => queue.Name == userEvent.Name))
             {
-                classifier.Accept(userEvent, now);
+                classifier.Recover(userEvent, isDamaged, now);
             }
         }
     }
@@ -79,54 +84,105 @@ internal sealed class JobScanner(
         }
     }
 
-    /// <summary>Adds the events of a new queue that had no room in memory.</summary>
+    /// <summary>Turns the waiting events of a queue into jobs.</summary>
     public void Adopt(JobQueue queue)
     {
-        if (!queue.NeedsScan || _adopting.Contains(queue))
+        if (queue is not { IsDeclared: true, Waiting: { Ranges.Count: > 0 } waiting } || !_adopting.Add(queue))
         {
             return;
         }
 
-        _adopting.Add(queue);
+        UnhandledEvents.Interrupt(queue);
         ByteString name = queue.Name;
-        ulong foundCount = 0;
-        EventId? unknown = null;
+        ulong epoch = queue.Epoch;
+        ulong expiredCount = 0;
+        ulong first = ulong.MaxValue;
+        ulong last = 0;
+        foreach (EventRange range in waiting.Ranges)
+        {
+            first = Math.Min(first, range.First);
+            last = Math.Max(last, range.Last);
+        }
 
-        // During the scan, another member may send a dropped event, or finish it.
-        ulong droppedEnd = queue.Open.Min?.Id.Time ?? 0;
-        bool isUpgraded = table.UnknownUntil > queue.HandledUntil && !queue.HasOwnHandler;
-        Scan(
-            queue.DroppedCount > 0 || isUpgraded ? 0 : ulong.MaxValue,
-            ulong.MaxValue,
-            userEvent => userEvent.Name == name,
-            (userEvent, now) =>
+        Scan(first, last + 1, stored => stored.Name == name, Take, End);
+
+        void Take(UserEvent stored, Instant now)
+        {
+            if (queue.Epoch != epoch || waiting.RangeOf(stored) is not { } range)
             {
-                // A handler has received the event.
-                if (userEvent.LamportTime <= queue.HandledUntil)
-                {
-                    return;
-                }
+                return;
+            }
 
-                if (expiry.HasExpired(userEvent))
+            range.Count -= Math.Min(range.Count, 1);
+            if (unhandled.EndOf(stored, stored.AcceptedAt) <= node.WallTime)
+            {
+                expiredCount++;
+            }
+            else
+            {
+                classifier.Add(queue, stored, now);
+            }
+        }
+
+        void End(Instant now)
+        {
+            _adopting.Remove(queue);
+            if (queue.Epoch != epoch)
+            {
+                Adopt(queue);
+                return;
+            }
+
+            ulong lostCount = (ulong)waiting.CountAt(node.WallTime);
+            expiredCount += waiting.Remove(static _ => true) - lostCount;
+            classifier.LostCount += lostCount;
+            table.OnChanged(queue);
+            Journal.Sync();
+            unhandled.Report(LogLevel.Info, queue, expiredCount, "they have expired");
+            unhandled.Report(
+                LogLevel.Warn, queue, lostCount, "the event store had dropped them before the queue was created");
+        }
+    }
+
+    /// <summary>Warns if a new queue has events from a release before 1.18, which may have had a handler.</summary>
+    public void WarnOfUnknown(JobQueue queue)
+    {
+        if (table.UnknownUntil <= queue.HandledUntil || queue.HasOwnHandler)
+        {
+            return;
+        }
+
+        ByteString name = queue.Name;
+        ulong from = queue.HandledUntil + 1;
+        ulong until = table.UnknownUntil;
+        EventId? unknown = null;
+        Scan(
+            0,
+            ulong.MaxValue,
+            stored => stored.Name == name && stored.LamportTime >= from && stored.LamportTime <= until,
+            (stored, _) => unknown = stored.Id,
+            _ =>
+            {
+                if (unknown is { } id && table.Find(id) is null && !table.Completions.Contains(id))
                 {
-                    // It is not lost.
-                    foundCount++;
+                    node.Log.Write(
+                        LogLevel.Warn,
+                        $"serf: Work queue: the stored events of '{name}' up to {id} are from before the "
+                        + "upgrade, and may have had a handler. If they are waiting jobs, start one of their earlier "
+                        + "workers with its event store, or send them again");
                 }
-                else if (userEvent.LamportTime > table.UnknownUntil && queue.IsDeclared)
-                {
-                    bool isAdded = Add(queue, userEvent, now);
-                    bool wasDropped = userEvent.LamportTime < droppedEnd;
-                    if (isAdded || (wasDropped && IsKnown(userEvent.Id)))
-                    {
-                        foundCount++;
-                    }
-                }
-                else if (isUpgraded)
-                {
-                    unknown = userEvent.Id;
-                }
-            },
-            _ => EndAdoption(queue, foundCount, unknown));
+            });
+    }
+
+    /// <inheritdoc cref="IWorkQueue.OnHandlerResumed"/>
+    public void FindCaughtUp(List<EventFilter> filters, ulong first)
+    {
+        if (first < _liveEnd)
+        {
+            Scan(first, _liveEnd, IsNamed, classifier.RecordCaughtUp, static _ => { });
+        }
+
+        bool IsNamed(UserEvent stored) => filters.Exists(filter => filter.Names(stored));
     }
 
     /// <inheritdoc cref="IWorkQueue.Inherit"/>
@@ -140,7 +196,7 @@ internal sealed class JobScanner(
             if (BlockChecksums.BlockOf(userEvent.LamportTime) >= table.Completions.Floor
                 && table.Find(userEvent.Name) is { } queue)
             {
-                Add(queue, userEvent, now);
+                classifier.Add(queue, userEvent, now);
             }
         },
         static _ => { });
@@ -153,14 +209,35 @@ internal sealed class JobScanner(
         Invariant.Holds(IsScanning || !_isRecovering, "the journal's position stands still only during a scan");
     }
 
-    private bool Add(JobQueue queue, UserEvent userEvent, Instant now)
+    // The events that the last agent has listed are only in the store.
+    private void Relist(JobQueue queue)
     {
-        bool isNew = table.Find(userEvent.Id) is null;
-        Job? job = classifier.Add(queue, userEvent, now);
-        return isNew && job is not null;
-    }
+        WaitingRanges waiting = queue.Waiting!;
+        ByteString name = queue.Name;
+        ulong count = 0;
+        foreach (EventRange range in waiting.CurrentAt(node.WallTime).Reverse())
+        {
+            if (count >= WaitingRanges.ListedCountMax)
+            {
+                break;
+            }
 
-    private bool IsKnown(EventId id) => table.Find(id) is not null || table.Completions.Contains(id);
+            count += range.Count;
+            List<ListedEvent> found = [];
+            Scan(
+                range.Last - Math.Min(range.Last - range.First, ListedSpanMax),
+                range.Last + 1,
+                stored => stored.Name == name,
+                (stored, _) => found.Add(new ListedEvent(stored, stored.AcceptedAt, Instant.LongAgo)),
+                _ =>
+                {
+                    found.RemoveAll(one => waiting.Listed.Any(known => known.Event.Position == one.Event.Position));
+                    found.AddRange(waiting.Listed);
+                    found.Sort(static (left, right) => left.Event.Position.CompareTo(right.Event.Position));
+                    waiting.Relist(found);
+                });
+        }
+    }
 
     // From its first event with a tombstone on, a name was a queue, and its other events are open jobs.
     private void FindQueues(ulong end)
@@ -180,37 +257,9 @@ internal sealed class JobScanner(
             else if (queue is { IsDeclared: true }
                 && BlockChecksums.BlockOf(userEvent.LamportTime) >= table.Completions.Floor)
             {
-                Add(queue, userEvent, now);
+                classifier.Add(queue, userEvent, now);
             }
         }
-    }
-
-    /// <param name="unknown">The last event of which nobody knows whether it has had a handler.</param>
-    private void EndAdoption(JobQueue queue, ulong foundCount, EventId? unknown)
-    {
-        _adopting.Remove(queue);
-        if (unknown is { } id && !IsKnown(id))
-        {
-            node.Log.Write(
-                LogLevel.Warn,
-                $"serf: Work queue: the stored events of '{queue.Name}' up to {id} are from before the "
-                + "upgrade, and may have had a handler. If they are waiting jobs, start one of their earlier "
-                + "workers with its event store, or send them again");
-        }
-
-        ulong lostCount = queue.DroppedCount - Math.Min(queue.DroppedCount, foundCount);
-        if (lostCount > 0)
-        {
-            classifier.LostCount += lostCount;
-            node.Log.Write(
-                LogLevel.Warn,
-                $"serf: Work queue: {lostCount} events that were sent before '{queue.Name}' had a worker are "
-                + "no longer on this node. They are lost unless another member has them");
-        }
-
-        queue.NeedsScan = false;
-        queue.DroppedCount = 0;
-        table.OnChanged(queue);
     }
 
     /// <param name="isWanted">Runs on the thread of the store.</param>

@@ -8,7 +8,7 @@ namespace Serf.Cluster.WorkQueue;
 // The invariants of the table (docs/protocol/queue.md#invariants).
 internal sealed partial class JobTable
 {
-    /// <summary>The jobs that are not packed, in no order.</summary>
+    /// <summary>In no order.</summary>
     public IEnumerable<Job> Jobs => _jobs.Values;
 
     /// <summary>Recomputes the indexes, sizes and sums from the jobs. Changes nothing.</summary>
@@ -16,20 +16,18 @@ internal sealed partial class JobTable
     {
         Completions.Verify();
         Invariant.Holds(Queues.Count == _byName.Count && Queues.Count <= JobHello.JobNameCountMax);
-        Totals declared = new();
-        Totals unhandled = new();
+        Totals totals = new();
         int jobCount = 0;
         foreach (JobQueue queue in Queues)
         {
             Invariant.Holds(Find(queue.Name) == queue);
-            VerifyQueue(queue, queue.IsDeclared ? declared : unhandled);
+            VerifyQueue(queue, totals);
             jobCount += queue.Open.Count + queue.Failed.Count;
         }
 
         Invariant.Holds(jobCount == _jobs.Count, "each job is in its queue");
-        Invariant.Holds(declared.ExpiringCount + unhandled.ExpiringCount == Expiring.Count, "only open jobs expire");
-        declared.Verify(JobSize, JobSums);
-        unhandled.Verify(UnhandledSize, UnhandledSums);
+        Invariant.Holds(totals.ExpiringCount == Expiring.Count, "only open jobs expire");
+        totals.Verify(JobSize, JobSums);
     }
 
     private void VerifyQueue(JobQueue queue, Totals totals)
@@ -59,12 +57,6 @@ internal sealed partial class JobTable
             Invariant.Holds(job.State.Phase == JobPhase.Failed, "a job is open or failed, not both");
         }
 
-        foreach (PackedJobs packed in queue.Packed)
-        {
-            Invariant.Holds(queue.IsUnhandled && packed.Last.Time <= _packedUntil);
-            packed.Unpack(queue).ForEach(totals.Add);
-        }
-
         Invariant.Holds(runningCount == queue.Running.Count, "only running jobs are listed as running");
         Invariant.Holds(queue.Size == totals.Size - sizeBefore, "the size of a queue is that of its jobs");
     }
@@ -84,7 +76,7 @@ internal sealed partial class JobTable
         totals.Add(job);
     }
 
-    /// <summary>What the jobs of the queues, or the events of the other names, add up to.</summary>
+    /// <summary>What the jobs add up to.</summary>
     private sealed class Totals
     {
         private readonly BlockChecksums _sums = new();
@@ -96,7 +88,10 @@ internal sealed partial class JobTable
         public void Add(Job job)
         {
             Size += job.Size;
-            _sums.Add(BlockChecksums.BlockOf(job.Id.Time), job.Id.Mixed ^ job.State.Mixed);
+            if (job.Queue.IsDeclared)
+            {
+                _sums.Add(BlockChecksums.BlockOf(job.Id.Time), job.Id.Mixed ^ job.State.Mixed);
+            }
         }
 
         public void Verify(long size, BlockChecksums sums)

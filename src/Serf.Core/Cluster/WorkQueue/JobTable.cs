@@ -14,20 +14,14 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="room">The bytes of jobs beyond which senders are refused.</param>
 internal sealed partial class JobTable(long room)
 {
-    /// <summary>
-    /// Most events without a handler never become jobs, so a large event store does not give them more memory.
-    /// <see cref="JobScanner"/> finds the older ones in the store.
-    /// </summary>
-    private const int UnhandledSizeMax = 16 * 1024 * 1024;
-
     private readonly Dictionary<EventId, Job> _jobs = [];
     private readonly Dictionary<ByteString, JobQueue> _byName = new(ByteString.Comparer);
 
     /// <summary>Null without an event store, and while the journal is being read.</summary>
     public JobJournal? Journal { get; set; }
 
-    /// <summary>Runs when the first event of a name is dropped for lack of room.</summary>
-    public Action<JobQueue>? OnOverflow { get; set; }
+    /// <summary>Runs when a name that is no queue must make room for another.</summary>
+    public Action<JobQueue>? OnForgotten { get; set; }
 
     public List<JobQueue> Queues { get; } = [];
 
@@ -39,16 +33,10 @@ internal sealed partial class JobTable(long room)
     /// <summary>Over the jobs of the declared queues, with their states.</summary>
     public BlockChecksums JobSums { get; } = new();
 
-    /// <summary>Over the events of the other names.</summary>
-    public BlockChecksums UnhandledSums { get; } = new();
-
     public long Room => room;
 
     /// <summary>The bytes of all jobs.</summary>
     public long JobSize { get; private set; }
-
-    /// <summary>The bytes of all events that are not jobs yet.</summary>
-    public long UnhandledSize { get; private set; }
 
     /// <summary>
     /// Up to this Lamport time, nobody knows whether an event in the store has had a handler. Such an event
@@ -76,21 +64,7 @@ internal sealed partial class JobTable(long room)
         }
     }
 
-    /// <remarks>If the event is packed, this unpacks it.</remarks>
-    public Job? Find(EventId id)
-    {
-        if (_jobs.TryGetValue(id, out Job? job))
-        {
-            return job;
-        }
-
-        if (id.Time > _packedUntil)
-        {
-            return null;
-        }
-
-        return TryUnpack(id) ? _jobs[id] : null;
-    }
+    public Job? Find(EventId id) => _jobs.GetValueOrDefault(id);
 
     public JobQueue? Find(ByteString name) => _byName.GetValueOrDefault(name);
 
@@ -108,7 +82,7 @@ internal sealed partial class JobTable(long room)
         if (Queues.Count >= JobHello.JobNameCountMax)
         {
             // Clients can invent any number of names. The shortest one goes, and the oldest among equals.
-            if (Queues.Where(static one => one.IsUnhandled).MinBy(static one => one.Size) is not { } shortest)
+            if (Queues.Where(static one => one.IsUnhandled).MinBy(CountOf) is not { } shortest)
             {
                 return null;
             }
@@ -133,57 +107,14 @@ internal sealed partial class JobTable(long room)
     /// <returns>False if the table is full. Other nodes may have a larger one.</returns>
     public bool TryAdd(Job job)
     {
-        if (!job.Queue.IsUnhandled && JobSize + UnhandledSize >= 2 * room)
+        if (JobSize >= 2 * room)
         {
             return false;
         }
 
-        Restore(job);
+        Link(job);
         Journal?.Write(job);
         return true;
-    }
-
-    /// <summary>Adds a job that this node has accepted before, even if its room has shrunk since.</summary>
-    public void Restore(Job job)
-    {
-        if (IsDueForPacking(job.Queue))
-        {
-            PackOldest(job.Queue);
-        }
-
-        Link(job);
-        while (job.Queue.IsUnhandled && UnhandledSize > Math.Min(room / 2, UnhandledSizeMax))
-        {
-            if (LongestUnhandled() is not { } longest)
-            {
-                return;
-            }
-
-            if (DropOldest(longest) is not { } dropped)
-            {
-                return;
-            }
-
-            CountDropped(longest, dropped.Time);
-        }
-    }
-
-    /// <summary>
-    /// Counts an event without a handler as dropped if its name has filled the room already, and more events
-    /// follow than fit. That spares a node that catches up the work of adding and dropping it.
-    /// </summary>
-    /// <param name="time">The Lamport time of the event.</param>
-    /// <param name="laterCount">The Lamport times after the event.</param>
-    public bool TrySkip(JobQueue queue, ulong time, ulong laterCount)
-    {
-        bool isSkipped = queue is { IsUnhandled: true, DroppedCount: > 0 }
-            && laterCount > UnhandledSizeMax / Job.JobOverhead;
-        if (isSkipped)
-        {
-            CountDropped(queue, time);
-        }
-
-        return isSkipped;
     }
 
     public void SetState(Job job, JobState state)
@@ -224,7 +155,6 @@ internal sealed partial class JobTable(long room)
         ulong[] added = Array.FindAll(keys, key => Completions.Add(block, key));
         List<Job> ended = added.Length == 0 ? [] : JobsOf(block, static _ => true);
         ended.RemoveAll(job => !Completions.Contains(job.Id));
-        ended = ended.ConvertAll(job => Find(job.Id)!);
         ended.ForEach(Unlink);
         Journal?.Write(block, added);
         return ended;
@@ -256,11 +186,6 @@ internal sealed partial class JobTable(long room)
 
     public void SetEpoch(JobQueue queue, ulong epoch)
     {
-        if (epoch % 2 == 1)
-        {
-            Unpack(queue);
-        }
-
         List<Job> jobs = epoch == queue.Epoch ? [] : [.. queue.Open, .. queue.Failed];
         jobs.ForEach(job => Count(job, isAdded: false, moves: false));
         queue.Epoch = epoch;
@@ -268,7 +193,7 @@ internal sealed partial class JobTable(long room)
         Journal?.Write(queue);
     }
 
-    /// <summary>A handler has received an event of this name. It and earlier ones are not jobs.</summary>
+    /// <summary>A handler has received an event of this name. No earlier one is a job if it arrives late.</summary>
     public void RecordHandled(JobQueue queue, ulong time)
     {
         // A member that learns of a queue late may take its first jobs for handled events.
@@ -278,30 +203,7 @@ internal sealed partial class JobTable(long room)
         }
 
         queue.HandledUntil = time;
-        if (time >= queue.DroppedUntil)
-        {
-            queue.DroppedCount = 0;
-        }
-
         OnChanged(queue);
-        if (queue.Size > 0)
-        {
-            long sizeBefore = queue.Size;
-            while (queue.Packed is [{ } oldest, ..] && oldest.First.Time <= time)
-            {
-                UnlinkPacked(queue);
-            }
-
-            List<Job> handled = [];
-            queue.Collect(0, time, handled);
-            handled.FindAll(static job => !job.IsCertain).ForEach(Unlink);
-
-            // The dropped events were older than these.
-            if (handled.Count > 0 || queue.Size < sizeBefore)
-            {
-                queue.DroppedCount = 0;
-            }
-        }
     }
 
     /// <summary>A property of the queue has changed, and is written soon.</summary>
@@ -311,7 +213,7 @@ internal sealed partial class JobTable(long room)
         Journal?.OnChanged();
     }
 
-    /// <returns>The jobs of a block of Lamport times, ordered by ID. Packed ones are copies.</returns>
+    /// <returns>The jobs of a block of Lamport times, ordered by ID.</returns>
     public List<Job> JobsOf(ulong block, Predicate<JobQueue> isWanted)
     {
         List<Job> jobs = [];
@@ -322,7 +224,8 @@ internal sealed partial class JobTable(long room)
         return jobs;
     }
 
-    private void Link(Job job)
+    /// <summary>Adds a job that this node has accepted before, even if its room has shrunk since.</summary>
+    public void Link(Job job)
     {
         _jobs.Add(job.Id, job);
         Count(job, isAdded: true, moves: true);
@@ -342,18 +245,13 @@ internal sealed partial class JobTable(long room)
         JobQueue queue = job.Queue;
         int size = isAdded ? job.Size : -job.Size;
         queue.Size += size;
+        JobSize += size;
         ulong block = BlockChecksums.BlockOf(job.Id.Time);
         ulong sum = job.Id.Mixed ^ job.State.Mixed;
         ulong subtracted = isAdded ? unchecked(0 - sum) : sum;
         if (queue.IsDeclared)
         {
-            JobSize += size;
             JobSums.Subtract(block, subtracted);
-        }
-        else
-        {
-            UnhandledSize += size;
-            UnhandledSums.Subtract(block, subtracted);
         }
 
         if (moves)
@@ -384,55 +282,13 @@ internal sealed partial class JobTable(long room)
         }
     }
 
-    /// <returns>Null if the queue has no open job.</returns>
-    private EventId? DropOldest(JobQueue queue)
-    {
-        Job? oldest = queue.Open.Min;
-        if (queue.Packed is [{ First: EventId first }, ..] && (oldest is null || EventId.Compare(first, oldest.Id) < 0))
-        {
-            UnlinkPacked(queue);
-            return first;
-        }
-
-        if (oldest is not null)
-        {
-            Unlink(oldest);
-        }
-
-        return oldest?.Id;
-    }
-
-    private void CountDropped(JobQueue queue, ulong time)
-    {
-        queue.DroppedUntil = queue.DroppedCount == 0 ? time : Math.Max(queue.DroppedUntil, time);
-        queue.DroppedCount++;
-        OnChanged(queue);
-        if (queue.DroppedCount == 1)
-        {
-            OnOverflow?.Invoke(queue);
-        }
-    }
-
-    private JobQueue? LongestUnhandled()
-    {
-        JobQueue? longest = null;
-        foreach (JobQueue queue in Queues)
-        {
-            if (queue.IsUnhandled && queue.Size > (longest?.Size ?? 0))
-            {
-                longest = queue;
-            }
-        }
-
-        return longest;
-    }
+    private static int CountOf(JobQueue queue) => queue.Open.Count + (queue.Waiting?.CountAt(wallTime: 0) ?? 0);
 
     private void Forget(JobQueue queue)
     {
-        Unpack(queue);
+        OnForgotten?.Invoke(queue);
         List<Job> jobs = [.. queue.Open, .. queue.Failed];
         jobs.ForEach(Unlink);
-        UnknownUntil = Math.Max(UnknownUntil, queue.HandledUntil);
         _byName.Remove(queue.Name);
         Queues.Remove(queue);
     }

@@ -10,11 +10,11 @@ namespace Serf.Cluster.WorkQueue;
 
 /// <inheritdoc cref="IJobQueues"/>
 /// <param name="scanner">Null without an event store.</param>
-/// <param name="expiry">Null without an event store.</param>
+/// <param name="unhandled">Null without an event store.</param>
 internal sealed class QueueAdministration(
-    NodeContext node, QueuePeers peers, JobTable table, JobClassifier classifier, JobUpdater updater,
-    JobAttempts attempts, WorkerRegistry registry, MinorityGuard guard, LeaseRequester requester,
-    JobUpdateReplicator replicator, OutdatedMembers outdated, JobScanner? scanner, UnhandledExpiry? expiry)
+    NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, JobClassifier classifier,
+    JobUpdater updater, JobAttempts attempts, WorkerRegistry registry, MinorityGuard guard, LeaseRequester requester,
+    JobUpdateReplicator replicator, OutdatedMembers outdated, JobScanner? scanner, UnhandledEvents? unhandled)
     : NodePart(node), IJobQueues
 {
     private const int UnconfirmedCountMax = 256;
@@ -66,7 +66,7 @@ internal sealed class QueueAdministration(
     public QueueSummary? Summarize(ByteString name, Instant now) =>
         table.Find(name) is { } queue && IsShown(queue) ? Summarize(queue, now) : null;
 
-    public int CountOpen(ByteString name) => table.Find(name)?.OpenCount ?? 0;
+    public int CountOpen(ByteString name) => table.Find(name) is { } queue ? queue.Open.Count + WaitingOf(queue) : 0;
 
     public bool IsQueue(ByteString name) =>
         table.Find(name) is { IsDeclared: true } or { HasOwnHandler: true };
@@ -76,6 +76,7 @@ internal sealed class QueueAdministration(
     public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax)
     {
         List<Job> jobs = [];
+        List<JobInfo> all = [];
         foreach (JobQueue queue in table.Queues.FindAll(
             one => name.IsEmpty ? IsQueue(one.Name) : one.Name == name))
         {
@@ -91,12 +92,14 @@ internal sealed class QueueAdministration(
 
             if (phase is null or JobPhase.Waiting)
             {
-                jobs.AddRange(PackedOf(queue, countMax));
+                all.AddRange(unhandled?.List(queue) ?? []);
             }
         }
 
         jobs.Sort(Job.ById);
-        return jobs[..Math.Min(jobs.Count, countMax)].ConvertAll(Describe);
+        all.AddRange(jobs.Take(countMax).Select(Describe));
+        all.Sort(static (left, right) => EventId.Compare(left.Id, right.Id));
+        return all[..Math.Min(all.Count, countMax)];
 
         void Collect(SortedSet<Job> set)
         {
@@ -116,7 +119,7 @@ internal sealed class QueueAdministration(
         }
     }
 
-    public JobInfo? Find(EventId id) => table.Find(id) is { } job ? Describe(job) : null;
+    public JobInfo? Find(EventId id) => table.Find(id) is { } job ? Describe(job) : unhandled?.Find(id);
 
     public JobCompletion? FindEnd(EventId id) => table.Completions.Find(id);
 
@@ -185,15 +188,20 @@ internal sealed class QueueAdministration(
     public string? Cancel(EventId id, Instant now)
     {
         // Such a worker is not told, and would run the job all the same.
-        if (outdated.Obstacle is { } obstacle && table.Find(id) is not null)
+        if (outdated.Obstacle is { } obstacle && Find(id) is not null)
         {
             return $"no job can be cancelled {obstacle}";
         }
 
         string subject = $"job {id}";
-        if (table.Find(id) is { } job)
+        if (table.Find(id) is not null)
         {
-            Skip(job, now);
+            Skip(id, now);
+        }
+        else if (unhandled?.Find(id) is { } waiting)
+        {
+            unhandled.OnCancelled(waiting.Event);
+            Skip(id, now);
         }
         else if (!_unconfirmed.Contains(subject))
         {
@@ -247,12 +255,12 @@ internal sealed class QueueAdministration(
             return $"no queue can be deleted {obstacle}";
         }
 
-        // Older events that had no room in the table are still in the event stores, and must not become jobs either.
-        ulong? newest = queue.IsDeclared ? null : queue.Newest?.Id.Time;
-        table.Unpack(queue);
-        new List<Job>([.. queue.Open, .. queue.Failed]).ForEach(job => Skip(job, now));
+        // Other senders drop their waiting events up to this time.
+        ulong newest = queue.IsDeclared ? 0 : Math.Max(eventState.Clock.Time, 1) - 1;
+        List(name, phase: null, int.MaxValue).ForEach(job => Skip(job.Id, now));
+        queue.Waiting?.Remove(static _ => true);
         classifier.SetEpoch(queue, queue.Epoch + (queue.Epoch % 2), now);
-        table.RecordHandled(queue, newest ?? 0);
+        table.RecordHandled(queue, newest);
         registry.Announce(queue, now);
         _hasChangedQueue = true;
         _removed = subject;
@@ -323,22 +331,12 @@ internal sealed class QueueAdministration(
         Invariant.Holds(_confirmations.Count == 0 || DueAt != Instant.Never, "a client will get its answer");
     }
 
-    private static bool IsShown(JobQueue queue) => queue.IsDeclared || queue.HasOwnHandler || queue.Size > 0;
+    private bool IsShown(JobQueue queue) => !queue.IsUnhandled || queue.Size > 0 || WaitingOf(queue) > 0;
 
-    // Whole packs, until there are enough events.
-    private static List<Job> PackedOf(JobQueue queue, int count)
-    {
-        List<Job> jobs = [];
-        for (int index = 0; index < queue.Packed.Count && jobs.Count < count; index++)
-        {
-            jobs.AddRange(queue.Packed[index].Unpack(queue));
-        }
+    private int WaitingOf(JobQueue queue) => queue.Waiting?.CountAt(Node.WallTime) ?? 0;
 
-        return jobs;
-    }
-
-    private void Skip(Job job, Instant now) =>
-        updater.Publish(new JobCompletion(job.Id, JobOutcome.Skipped, peers.Self.Hash, Node.WallTime), now);
+    private void Skip(EventId id, Instant now) =>
+        updater.Publish(new JobCompletion(id, JobOutcome.Skipped, peers.Self.Hash, Node.WallTime), now);
 
     private void RecordOutcome(string? removed, bool isConfirmed)
     {
@@ -371,9 +369,7 @@ internal sealed class QueueAdministration(
         return new JobInfo(job.Id, job.Event, job.AcceptedAt, phase, name, state)
         {
             IsHeldHere = job.Holder is not null,
-            KeptUntil = expiry is null || job.IsCertain || job.Queue.IsDeclared
-                ? 0
-                : Math.Min(expiry.EndOf(job.AcceptedAt), job.ExpiresAt),
+            KeptUntil = job.Queue.IsUnhandled ? unhandled?.EndOf(job.Event, job.AcceptedAt) ?? 0 : 0,
         };
     }
 
@@ -393,16 +389,23 @@ internal sealed class QueueAdministration(
         return new QueueSummary(
             queue.Name,
             IsQueue(queue.Name),
-            queue.OpenCount - runningCount,
+            queue.Open.Count + WaitingOf(queue) - runningCount,
             runningCount,
             queue.Failed.Count,
-            List(queue.Name, JobPhase.Waiting, 1) is [{ } oldest] ? oldest.SentAt : 0,
+            OldestAtOf(queue),
             queue.Rate.Total,
             queue.Rate.InLastMinute(now),
-            WorkersOf(queue, now))
+            WorkersOf(queue, now));
+    }
+
+    private long OldestAtOf(JobQueue queue)
+    {
+        if (queue.Waiting?.CurrentAt(Node.WallTime).FirstOrDefault() is { } range)
         {
-            OverflowCount = int.CreateSaturating(queue.DroppedCount),
-        };
+            return range.FirstAt;
+        }
+
+        return List(queue.Name, JobPhase.Waiting, 1) is [{ } oldest] ? oldest.SentAt : 0;
     }
 
     private List<WorkerSummary> WorkersOf(JobQueue queue, Instant now)

@@ -81,9 +81,6 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>The member is stopping, and waits for this node to fetch its table.</summary>
     public bool HandsOver { get; set; }
 
-    /// <summary>The member has joined with unhandled events. Null before its first hello.</summary>
-    public bool? BringsEvents { get; set; }
-
     /// <summary>The connections to the member that are open in place of packets.</summary>
     public int StreamCount { get; set; }
 

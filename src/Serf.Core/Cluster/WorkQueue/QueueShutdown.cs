@@ -28,6 +28,7 @@ internal sealed class QueueShutdown(
     private static readonly TimeSpan _handoverTimeout = TimeSpan.FromSeconds(2);
 
     private readonly List<QueuePeer> _asked = [];
+    private Func<Instant, bool>? _staysUp;
     private Action<Instant>? _onCompleted;
     private Instant _endAt = Instant.Never;
     private Instant _idleSince = Instant.Never;
@@ -41,13 +42,14 @@ internal sealed class QueueShutdown(
     private bool IsIdle => attempts.Held.Count == 0 && collisions.IsIdle;
 
     /// <inheritdoc cref="SerfNode.FinishJobs"/>
-    public void Begin(TimeSpan limit, Action<Instant> onCompleted, Instant now)
+    /// <param name="staysUp">Whether the agent goes on waiting for something else, and then calls this again.</param>
+    public void Begin(TimeSpan limit, Func<Instant, bool> staysUp, Action<Instant> onCompleted, Instant now)
     {
-        bool hasTable =
-            table.Journal is null ? table.JobSize > 0 : table.HasQueues || table.UnhandledSize > 0;
+        _staysUp = staysUp;
+        bool hasTable = table.Journal is null ? table.JobSize > 0 : table.HasQueues;
         _isHandedOver |= !registry.IsActive || !hasTable;
-        WarnOfDropped();
-        if (IsIdle && _isHandedOver && replicator.CountPeers().Behind == 0)
+        bool owesStopped = (registry.Traits & (HelloTraits.Stopping | HelloTraits.Stopped)) == HelloTraits.Stopping;
+        if (IsIdle && _isHandedOver && !owesStopped && replicator.CountPeers().Behind == 0)
         {
             onCompleted(now);
             return;
@@ -61,10 +63,10 @@ internal sealed class QueueShutdown(
     }
 
     /// <summary>
-    /// A member has joined or restarted while the agent still waits for its commands. It may lack what only this node
-    /// knows, so its claims must ask this node.
+    /// Before the agent has ended, a member has joined or restarted, or one that stops has sent
+    /// updates. Some member may then lack what only this node knows, so claims must ask this node.
     /// </summary>
-    public void OnMemberArrived(Instant now)
+    public void WithdrawStopped(Instant now)
     {
         if ((registry.Traits & HelloTraits.Stopped) != 0)
         {
@@ -104,7 +106,8 @@ internal sealed class QueueShutdown(
 
         if (MayEnd(isTold, now))
         {
-            if (IsIdle && behind == 0 && !_hasHandoverFailed)
+            // A node that stays up may be the only link between two workers, so their claims must go on asking it.
+            if (IsIdle && behind == 0 && !_hasHandoverFailed && !_staysUp!(now))
             {
                 registry.Traits |= HelloTraits.Stopped;
                 registry.OnChanged(now);
@@ -170,18 +173,6 @@ internal sealed class QueueShutdown(
             });
     }
 
-    private void WarnOfDropped()
-    {
-        foreach (JobQueue queue in table.Queues.FindAll(static one => one.DroppedCount > 0))
-        {
-            Node.Log.Write(
-                LogLevel.Warn,
-                $"serf: Work queue: {queue.DroppedCount} events of '{queue.Name}' that no handler has "
-                + "received had no room in memory, and are not handed over. If they are jobs, keep this "
-                + "event store until the queue has a worker");
-        }
-    }
-
     private void WarnOfJobs()
     {
         if (replicator.IsUnconfirmed)
@@ -190,15 +181,6 @@ internal sealed class QueueShutdown(
                 LogLevel.Warn,
                 "serf: Work queue: no other member has confirmed the last results of this node's jobs. They "
                 + "can run again if the others go on without this node");
-        }
-
-        List<JobQueue> unhandled = table.Queues.FindAll(static one => !one.IsDeclared && one.Size > 0);
-        if (unhandled.Count > 0 && peers.Others.Count > 0)
-        {
-            Node.Log.Write(
-                LogLevel.Warn,
-                "serf: Work queue: no other member stores the events that no handler has received, such as "
-                + $"those of '{unhandled[0].Name}'. If they are jobs, keep this event store");
         }
 
         foreach (JobQueue queue in table.Queues.FindAll(static one => one.IsDeclared && one.Size > 0))

@@ -36,7 +36,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     private readonly JobClassifier _classifier;
     private readonly JobMarker _marker;
     private readonly JobScanner? _scanner;
-    private readonly UnhandledExpiry? _unhandled;
+    private readonly UnhandledEvents? _unhandled;
     private readonly JobAntiEntropy _antiEntropy;
     private readonly MinorityGuard _guard;
 
@@ -70,15 +70,14 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _relay = new JobUpdateRelay(node, _peers);
         _updater = new JobUpdater(node, eventState, _table, Grantor, _replicator, stored?.Writer, OnJobState, OnEnded);
         _registry = new WorkerRegistry(node, members, _peers, _table);
-        _unhandled = store is null ? null : new UnhandledExpiry(node, _table, store.Options.AgeMax);
+        _unhandled = store is null ? null : new UnhandledEvents(node, _table, store.Options.AgeMax);
         _classifier = new JobClassifier(
             node, eventState, _table, _registry, _updater, _unhandled, OnJobAdded, OnEpochChanged);
         if (store is not null && stored is not null)
         {
-            JobJournalReader reader = new(store, _table, node.Log);
+            JobJournalReader reader = new(store, _table, _unhandled, node.Log);
             long? size = reader.Read();
             _table.Journal = new JobJournal(node, stored.Writer, _table, reader.Progress) { FileSize = size };
-            stored.Writer.OnNoRoom = _table.Journal.MakeRoom;
             _storeEnd = store.End;
             _isUpgraded = reader.IsMissing && store.HasPast;
             _hadQueues = _table.HasQueues;
@@ -94,7 +93,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             _registry.Traits = HelloTraits.HasOnlyVotes;
         }
 
-        _table.OnOverflow = _classifier.ReportOverflow;
+        _table.OnForgotten = _classifier.ReportForgotten;
         _marker = new JobMarker(node, eventState, _table, _registry, _classifier);
         _guard = new MinorityGuard(node, eventState, _peers, _table, outdated, stored?.Unsent);
         _attempts = new JobAttempts(node, _peers, _table, _updater, _registry, _classifier);
@@ -106,14 +105,14 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             node, eventState, _peers, peers.Transfers, _table, _classifier, _updater, stored?.Unsent, Inform,
             _shutdown.RecordAsked);
         Administration = new QueueAdministration(
-            node, _peers, _table, _classifier, _updater, _attempts, _registry, _guard, _requester, _replicator,
-            outdated, _scanner, _unhandled);
+            node, eventState, _peers, _table, _classifier, _updater, _attempts, _registry, _guard, _requester,
+            _replicator, outdated, _scanner, _unhandled);
         JobExpiry expiry = new(node, _peers, _table, _updater, Grantor, _guard);
         _parts = [Grantor, _requester, _attempts, _replicator, Collisions, _registry, _antiEntropy, _shutdown, expiry,
             Administration, _relay];
         if (_table.Journal is { } journal)
         {
-            _parts = [.. _parts, _unhandled!, journal];
+            _parts = [.. _parts, journal];
         }
     }
 
@@ -210,7 +209,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         if (_isUsed && !isGone && _peers.FindUnfailed(name.Span) is { IsAlive: true } peer)
         {
             JobUpdateReplicator.OnPeerReturned(peer);
-            _shutdown.OnMemberArrived(now);
+            _shutdown.WithdrawStopped(now);
         }
 
         if (isGone)
@@ -241,7 +240,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     public void Accept(UserEvent userEvent, Instant now)
     {
         // If such an old event is a job, it comes with the table of a member.
-        if (_unhandled?.HasExpired(userEvent) != true)
+        if (_unhandled?.IsTooOld(userEvent) != true)
         {
             _classifier.Accept(userEvent, now);
         }
@@ -273,6 +272,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _updater.WriteToStore(new JobCompletion(stored, JobOutcome.Retimed, 0, (long)sent.Time), isAgain: false);
         _scanner?.RecordRetimed(stored, sent.Time);
         _table.Retime(stored, sent.Time);
+        _unhandled?.Retime(stored, sent.Time, now);
         if (completion is { Node: not 0 } known)
         {
             _updater.Publish(known with { Id = sent }, now);
@@ -318,7 +318,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     }
 
     public void OnHandlerResumed(List<EventFilter> filters, ulong first, Instant now) =>
-        _classifier.OnHandlerResumed(filters, first, now);
+        _scanner?.FindCaughtUp(filters, first);
 
     /// <summary>The IDs of the files that open jobs have.</summary>
     public HashSet<ByteString> FilesOfJobs()
@@ -343,11 +343,14 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _table.Find(id) is { Queue.IsDeclared: true, State.Phase: not JobPhase.Failed };
 
     /// <inheritdoc cref="SerfNode.FinishJobs"/>
-    public void BeginEnd(TimeSpan limit, Action<Instant> onCompleted, Instant now)
+    public void BeginEnd(TimeSpan limit, Func<Instant, bool> staysUp, Action<Instant> onCompleted, Instant now)
     {
         _requester.Close(now);
-        _shutdown.Begin(limit, onCompleted, now);
+        _shutdown.Begin(limit, staysUp, onCompleted, now);
     }
+
+    /// <summary>The node leaves, and is not expected back.</summary>
+    public void OnRetiring() => _unhandled?.WarnOfLoss();
 
     /// <summary>The node has shut down.</summary>
     public void Close() => _table.Journal?.Sync();
@@ -388,6 +391,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     public override void Verify()
     {
         _table.Verify();
+        _unhandled?.Verify();
 
         // Before the start, the table still has the runs of the last agent.
         if (_isUsed)
@@ -410,13 +414,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
     private void FindStaleIds(JobQueue queue, EventStore store)
     {
-        queue.Packed.ForEach(packed => FindStaleIds(packed.Unpack(queue), store));
-        FindStaleIds([.. queue.Open, .. queue.Failed], store);
-    }
-
-    private void FindStaleIds(List<Job> jobs, EventStore store)
-    {
-        foreach (Job job in jobs)
+        foreach (Job job in queue.Open.Concat(queue.Failed))
         {
             if (store.SentTimeOf(job.Event) is { } time)
             {
@@ -462,6 +460,11 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
                 break;
             case JobUpdates updates:
                 updates.Updates.ForEach(update => _updater.Apply(update, now));
+                if (from.Hello?.Has(HelloTraits.Stopping) == true && updates.Updates.Count > 0)
+                {
+                    _shutdown.WithdrawStopped(now);
+                }
+
                 if (updates.Token != 0)
                 {
                     _peers.Send(from, new UpdateAck(updates.Token), now);
@@ -492,11 +495,11 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         JobHello? last = from.Hello;
         if (last?.Session != hello.Session)
         {
-            _shutdown.OnMemberArrived(now);
+            _shutdown.WithdrawStopped(now);
         }
 
         hello.Queues.ForEach(worker => _classifier.Merge(worker.Queue, now));
-        hello.Changed.ForEach(queue => _classifier.Merge(queue, now));
+        hello.Changed.ForEach(queue => _classifier.MergeAnnounced(queue, now));
         if (!_registry.HandleHello(hello, from, now))
         {
             return;
@@ -553,7 +556,12 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
     private void OnEpochChanged(JobQueue queue, Instant now)
     {
-        _scanner?.Adopt(queue);
+        if (queue.IsDeclared)
+        {
+            _scanner?.Adopt(queue);
+            _scanner?.WarnOfUnknown(queue);
+        }
+
         OnWorkersChanged(null, now);
         _registry.OnChanged(now);
         _requester.Wake(now);

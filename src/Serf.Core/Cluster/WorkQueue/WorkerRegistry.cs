@@ -42,6 +42,9 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     private (HashSet<uint> Names, bool IsAll)? _coverage;
     private long? _storeRoom;
 
+    // Many events have the same sender as the previous one.
+    private QueuePeer? _lastSender;
+
     /// <summary>The traits of this node. Call <see cref="OnChanged"/> after setting them.</summary>
     public HelloTraits Traits { get; set; }
 
@@ -127,6 +130,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     {
         _coverage = null;
         _storeRoom = null;
+        _lastSender = null;
         if (IsActive)
         {
             // After a rollback, the member's last hello is no longer true.
@@ -154,6 +158,18 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         }
 
         return names.Count > 0 && names.Contains(queue?.Hash ?? EventOrigin.HashOf(name.Span));
+    }
+
+    /// <summary>Whether a sender remembers its events without a handler, so that no other node has to.</summary>
+    public bool KeepsOwnEvents(ByteString sender)
+    {
+        if (_lastSender?.Member.Name != sender)
+        {
+            _lastSender = members.Find(sender.Span) is { } member ? peers.Of(member) : null;
+        }
+
+        return _lastSender is { Member.Release.KeepsOwnEvents: true }
+            && _lastSender.Hello?.Has(HelloTraits.HasStore) != false;
     }
 
     /// <summary>Whether this node has a <c>user:NAME</c> handler for this name, or a member announces one.</summary>
@@ -239,7 +255,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         peers.Send(peer, HelloFor(peer, further, now), now, attempt);
 
     public JobHello HelloFor(QueuePeer peer, HelloTraits further, Instant now) => new(
-        _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, table.UnhandledSums.Total,
+        _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, UnhandledSum: 0,
         _handled, OwnQueues(now))
     {
         Room = table.Room,
@@ -326,14 +342,14 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         return room;
     }
 
-    // A failed member may come back and fetch the event.
+    // A member that has failed or stopped may come back and fetch the event.
     private (HashSet<uint>, bool) FindCoverage()
     {
         HashSet<uint> names = [.. _handled];
         bool isAll = (Traits & HelloTraits.HandlesAll) != 0;
         foreach (ClusterMember member in IsActive ? members.All : [])
         {
-            if (member.Status != MemberStatus.Left && member.Name != Node.Name)
+            if ((member.Status != MemberStatus.Left || member.IsExpected) && member.Name != Node.Name)
             {
                 JobHello? hello = peers.Existing(member)?.Hello;
                 isAll |= !member.SharesWork || hello?.Has(HelloTraits.HandlesAll) == true;

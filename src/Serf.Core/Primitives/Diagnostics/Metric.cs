@@ -209,6 +209,16 @@ internal interface IMetrics
     /// <param name="value">As for the other overload.</param>
     void Add(Metric metric, ReadOnlySpan<byte> name, double value);
 
+    /// <summary>Counts user events of one name, each as an increment of its own.</summary>
+    void AddUserEvents(ReadOnlySpan<byte> name, int count)
+    {
+        for (int number = 0; number < count; number++)
+        {
+            Add(Metric.UserEvents, 1);
+            Add(Metric.UserEventsByName, name, 1);
+        }
+    }
+
     /// <summary>Begins to measure work that is over before its caller returns.</summary>
     /// <returns>An opaque value for <see cref="Stop"/>.</returns>
     long Start();

@@ -187,6 +187,10 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
             Conclude(result, onCompleted);
         });
 
+    /// <summary>Whether a list lacks events without a handler, of which an agent lists only the newest.</summary>
+    public bool HasUnlisted(ByteString name, JobPhase? phase, int listedCount) => phase is null or JobPhase.Waiting
+        && Jobs.Summarize(name, agent.Clock) is { IsQueue: false } queue && queue.WaitingCount > listedCount;
+
     private void WarnOfNoWorker(ByteString name)
     {
         if (Jobs.Summarize(name, agent.Clock) is { IsQueue: true, Workers.Count: 0 })

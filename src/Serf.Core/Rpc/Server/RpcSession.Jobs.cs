@@ -50,7 +50,8 @@ internal sealed partial class RpcSession
             jobs.Add(job);
         }
 
-        Reply("", new JobList(jobs, found.Count > jobs.Count, Queues.NotReadyReason));
+        bool hasMore = found.Count > jobs.Count || Queues.HasUnlisted(request.Name, phase, jobs.Count);
+        Reply("", new JobList(jobs, hasMore, Queues.NotReadyReason));
     }
 
     private void FindJob(string text)

@@ -109,7 +109,10 @@ internal static class HandlerHint
     private const string MemberEvents = "member-join,member-leave,member-failed,member-update,member-reap";
 
     private static readonly string[] _options =
-        [HandlerOptions.TimeoutWord, HandlerOptions.RetriesWord, HandlerOptions.ConcurrencyWord];
+    [
+        HandlerOptions.TimeoutWord, HandlerOptions.RetriesWord, HandlerOptions.ConcurrencyWord,
+        HandlerOptions.PrefetchWord,
+    ];
 
     private static readonly string[] _types =
         [.. MemberEvents.Split(','), "user", "query", "one", HandlerRule.OnceWord, .. _options];

@@ -166,6 +166,14 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
                     : new Worker(queue.Command, _observer, _environment!, SilentMilliseconds, WatchesByDescriptor);
                 queue.IsActive = true;
                 Scheduler.Begin(queue);
+
+                // The answers to prefetched jobs may have come together.
+                while (!queue.IsActive && queue.Slot is { HasPrefetched: true })
+                {
+                    queue.IsActive = true;
+                    Scheduler.Begin(queue);
+                }
+
                 hasMore |= !queue.IsActive;
             }
             else if (queue.Filters.Count == 0 && WorkerOf(queue)?.TryLeave(now) != false)
@@ -190,7 +198,8 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         }
         else if (WorkerOf(queue) is { } worker)
         {
-            worker.Begin(invocation, Environment.TickCount64, TimeoutOf(invocation.Options));
+            List<HandlerInvocation>? prefetched = Scheduler.Prefetch(queue, invocation);
+            worker.Begin(invocation, Environment.TickCount64, TimeoutOf(invocation.Options), prefetched);
             RecordWorker(queue, invocation);
         }
         else if (StartProcess(queue, ProcessRules.OfHandlers, invocation) is { } process)
@@ -256,6 +265,11 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             {
                 Outputs.Append(userEvent.Id, worker, line);
                 Outputs.Close(userEvent.Id, worker);
+            }
+
+            if (worker.Process == 0)
+            {
+                (invocation.Source as JobSlot)?.ReleasePrefetched();
             }
 
             Scheduler.Complete(queue, invocation, outcome);

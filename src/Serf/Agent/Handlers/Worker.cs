@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Diagnostics;
 using Serf.Agent.Json;
 using Serf.Cluster;
@@ -38,6 +39,7 @@ internal sealed class Worker(
     private readonly JsonWriter _json = new();
     private WorkerProcess? _process;
     private HandlerInvocation? _invocation;
+    private List<HandlerInvocation>? _prefetched;
     private RunOutcome? _outcome;
     private Step _step;
     private bool _wasRead;
@@ -91,13 +93,19 @@ internal sealed class Worker(
 
     /// <summary>Sends the program an event, and starts the program if it is not running.</summary>
     /// <param name="timeout">Milliseconds that it has to answer; 0 for no limit.</param>
-    public void Begin(HandlerInvocation invocation, long now, long timeout)
+    /// <param name="prefetched">Jobs that the program gets now too. Each needs its own call later, in order.</param>
+    public void Begin(HandlerInvocation invocation, long now, long timeout, List<HandlerInvocation>? prefetched = null)
     {
         _invocation = invocation;
         _timeout = timeout;
         _wasRead = false;
         _started = Stopwatch.GetTimestamp();
-        if (_process is { IsQuiet: false })
+        _prefetched = prefetched;
+        if (invocation.IsPrefetched && _process is { IsAsked: true })
+        {
+            AwaitPrefetched(now);
+        }
+        else if (_process is { IsQuiet: false })
         {
             // It has ended, or has written a line that belongs to no event.
             End("exited or wrote a line while idle", now, (_, at) => Ask(at));
@@ -232,12 +240,32 @@ internal sealed class Worker(
 
         WorkerLine.Write(_invocation!, _json);
         _process.Ask(_json.Written);
-        _step = Step.Asked;
-        _endsAt = _timeout > 0 ? now + _timeout : long.MaxValue;
-        _silentAt = now + silentMilliseconds;
+        for (int index = 0; index < _prefetched?.Count; index++)
+        {
+            WorkerLine.Write(_prefetched[index], _json);
+            _process.Ask(_json.Written);
+        }
+
+        AwaitResponse(now);
         if (!_process.TryWrite())
         {
             Fail(isLate: false, now);
+        }
+    }
+
+    private void AwaitResponse(long now)
+    {
+        _step = Step.Asked;
+        _endsAt = _timeout > 0 ? now + _timeout : long.MaxValue;
+        _silentAt = now + silentMilliseconds;
+    }
+
+    private void AwaitPrefetched(long now)
+    {
+        AwaitResponse(now);
+        if (_process!.TakeResponse() is { } response)
+        {
+            HandleResponse(response, now);
         }
     }
 
@@ -335,7 +363,12 @@ internal sealed class Worker(
             now,
             (status, at) =>
             {
-                if (hasAnswered)
+                if (_invocation!.IsPrefetched)
+                {
+                    // The later jobs were in the same pipe, so all go back to the queue.
+                    Finish(new RunOutcome(status.ToString(), IsAttempt: false));
+                }
+                else if (hasAnswered)
                 {
                     Ask(at);
                 }

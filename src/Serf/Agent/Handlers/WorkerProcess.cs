@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
@@ -11,12 +12,16 @@ namespace Serf.Agent.Handlers;
 /// blocks.</summary>
 internal sealed unsafe class WorkerProcess
 {
+    // What is still to be written, and the sizes of the lines without an answer.
     private readonly ByteBuffer _line = new();
+    private readonly Queue<int> _lineSizes = new();
     private readonly ByteBuffer _response = new();
     private int _process;
     private int _input;
     private int _output;
     private int _exit;
+
+    // The bytes of those lines that were written.
     private int _sent;
 
     private WorkerProcess(int process, int input, int output, bool isWatched)
@@ -75,8 +80,11 @@ internal sealed unsafe class WorkerProcess
     /// <summary>The program has answered an event.</summary>
     public bool HasAnswered { get; private set; }
 
-    /// <summary>The program has read nothing of the last event.</summary>
+    /// <summary>The program has read nothing of the first event without an answer.</summary>
     public bool HasNotRead => Libc.CountUnread(_input) == _sent;
+
+    /// <summary>The program has a line that it has not answered.</summary>
+    public bool IsAsked => _lineSizes.Count > 0;
 
     /// <summary>No descriptor reports the end of the process.</summary>
     public bool NeedsPolling => _exit < 0;
@@ -98,13 +106,12 @@ internal sealed unsafe class WorkerProcess
         entries[2] = new() { Descriptor = _output, Events = Libc.PollIn };
     }
 
-    /// <summary>Passes an event. <see cref="TryWrite"/> writes whatever does not fit in the pipe.</summary>
+    /// <summary>Passes a further event. <see cref="TryWrite"/> writes whatever does not fit in the pipe.</summary>
     public void Ask(ReadOnlySpan<byte> line)
     {
-        _line.Clear();
         _line.Write(line);
         _line.WriteByte((byte)'\n');
-        _sent = 0;
+        _lineSizes.Enqueue(line.Length + 1);
     }
 
     /// <returns>False if the program has stopped reading.</returns>
@@ -134,7 +141,9 @@ internal sealed unsafe class WorkerProcess
                 return true;
             }
 
-            if (size == 0 || _response.Length + size > OutputTail.SizeMax)
+            // The answers to prefetched jobs may follow the first line.
+            int firstSize = scratch[..size].IndexOf((byte)'\n') is >= 0 and int end ? end + 1 : size;
+            if (size == 0 || _response.Length + firstSize > OutputTail.SizeMax)
             {
                 return false;
             }
@@ -142,16 +151,25 @@ internal sealed unsafe class WorkerProcess
             _response.Write(scratch[..size]);
         }
 
+        response = TakeResponse();
+        return true;
+    }
+
+    /// <returns>The next line that was read, without its end; null if there is none.</returns>
+    public string? TakeResponse()
+    {
         // The program cannot answer an event before it has received all of it.
-        if (_line.Length == 0)
+        int end = _response.Written.IndexOf((byte)'\n');
+        if (end < 0 || _sent < _lineSizes.Peek())
         {
-            int end = _response.Written.IndexOf((byte)'\n');
-            response = ByteText.FromBytes(_response.Written[..end].TrimEnd((byte)'\r'));
-            _response.Consume(end + 1);
-            HasAnswered = true;
+            return null;
         }
 
-        return true;
+        string response = ByteText.FromBytes(_response.Written[..end].TrimEnd((byte)'\r'));
+        _response.Consume(end + 1);
+        _sent -= _lineSizes.Dequeue();
+        HasAnswered = true;
+        return response;
     }
 
     /// <summary>The program receives no more events, and should exit.</summary>

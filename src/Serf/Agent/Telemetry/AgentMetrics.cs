@@ -61,6 +61,15 @@ internal sealed class AgentMetrics : IMetrics
         }
     }
 
+    public void AddUserEvents(ReadOnlySpan<byte> name, int count)
+    {
+        lock (_lock)
+        {
+            Add(Metric.UserEvents.Index, 1, count);
+            Add(_names.PlaceOf(Metric.UserEventsByName, name), 1, count);
+        }
+    }
+
     public long Start() => Stopwatch.GetTimestamp();
 
     public void Stop(Metric metric, long start) =>
@@ -154,13 +163,16 @@ internal sealed class AgentMetrics : IMetrics
         }
     }
 
-    private void Add(int index, double value)
+    private void Add(int index, double value, int count = 1)
     {
         long now = RollInterval();
-        _current.Add(index, value, now);
-        foreach (MetricSink sink in _sinks)
+        _current.Add(index, value, now, count);
+        for (int sink = 0; sink < _sinks.Count; sink++)
         {
-            sink.Offer(KeyOf(index), value, _names[index].Metric.Kind);
+            for (int number = 0; number < count; number++)
+            {
+                _sinks[sink].Offer(KeyOf(index), value, _names[index].Metric.Kind);
+            }
         }
     }
 

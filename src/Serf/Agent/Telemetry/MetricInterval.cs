@@ -20,14 +20,14 @@ internal sealed class MetricInterval(long number = 0)
     /// <param name="index">From <see cref="MetricNames"/>.</param>
     public MetricTotals this[int index] => index < _totals.Length ? _totals[index] : default;
 
-    public void Add(int index, double value, long nowMilliseconds)
+    public void Add(int index, double value, long nowMilliseconds, int count = 1)
     {
         if (index >= _totals.Length)
         {
             Array.Resize(ref _totals, Math.Max(index + 1, 2 * _totals.Length));
         }
 
-        _totals[index].Add(value, nowMilliseconds);
+        _totals[index].Add(value, nowMilliseconds, count);
     }
 
     /// <summary>Adds the counts and sums of a later interval.</summary>
@@ -84,13 +84,13 @@ internal struct MetricTotals
         Last = later.Count > 0 ? later.Last : Last;
     }
 
-    public void Add(double value, long nowMilliseconds)
+    public void Add(double value, long nowMilliseconds, int count = 1)
     {
         Min = Count == 0 ? value : Math.Min(Min, value);
         Max = Count == 0 ? value : Math.Max(Max, value);
-        Count++;
-        Sum += value;
-        _squareSum += value * value;
+        Count += count;
+        Sum += value * count;
+        _squareSum += value * value * count;
         Last = value;
         UpdatedMilliseconds = nowMilliseconds;
     }

@@ -4,7 +4,10 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Queues;
+using Serf.Cluster.Members;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
@@ -51,6 +54,7 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
             members = MemberHints.MembersOrNull(client);
             if (members is not null)
             {
+                WarnOfWaitingEvents(context, client, members);
                 client.Leave(() => Responds(context));
             }
         }
@@ -69,6 +73,20 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         return 0;
+    }
+
+    private static void WarnOfWaitingEvents(CliContext context, RpcClient client, List<RpcMember> members)
+    {
+        // Only an agent that knows lifetimes is sure to answer this question. Any other of ours has it in its log.
+        if (!members.Exists(static member => member.Lifetime != NodeLifetime.Unspecified))
+        {
+            return;
+        }
+
+        foreach (QueueSummary queue in client.Queues().Summaries.FindAll(static queue => !queue.IsQueue))
+        {
+            Hint.Write(context, VisibleText.Of(UnhandledEvents.LossOf(queue.Name, queue.WaitingCount)));
+        }
     }
 
     private bool Responds(CliContext context)

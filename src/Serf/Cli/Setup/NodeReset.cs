@@ -171,6 +171,10 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
                     ? "No other member is up, so any that only this node has will be lost"
                     : "No other member works on it"));
             }
+            else if (!queue.IsQueue && count > 0)
+            {
+                Warn(UnhandledEvents.LossOf(queue.Name, count));
+            }
         }
     }
 

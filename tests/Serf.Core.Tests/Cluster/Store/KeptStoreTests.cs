@@ -176,7 +176,7 @@ public class KeptStoreTests
         EventStore store = Open(folder, "web1", lines);
         List<UserEvent> events = EventsOf(store);
         JobTable table = new(room: 1024 * 1024);
-        JobJournalReader reader = new(store, table, new ListLog(lines));
+        JobJournalReader reader = new(store, table, unhandled: null, new ListLog(lines));
 
         Assert.Equal(folder.Files["jobs"].Length, reader.Read());
 
@@ -195,6 +195,28 @@ public class KeptStoreTests
         Assert.Empty(lines);
     }
 
+    // The first journal has a copy of its event without a handler, and the second, of release 1.20, has ranges.
+    [Theory]
+    [InlineData("version1-jobs", "letter")]
+    [InlineData("version1-waiting", "first second")]
+    public void Events_without_a_handler_still_become_jobs(string name, string payloads)
+    {
+        MemoryDirectory folder = Load(name, new() { Limits = new StoreOptions { Node = default, AgeMax = TimeSpan.FromDays(36_500) } });
+        ClusterWorld world = new(51);
+        SerfHost host = world.Add("web1", store: folder);
+        world.Run(90);
+        world.Kill(host);
+        host = world.Add("web1", store: folder);
+        world.Run(90);
+
+        Assert.Null(host.Serf.Jobs.Create(ByteString.FromText("mail"), world.Now));
+        world.Run(1);
+
+        List<JobInfo> jobs = host.Serf.Jobs.List(ByteString.FromText("mail"), JobPhase.Waiting, 9);
+        Assert.Equal(payloads, string.Join(' ', jobs.Select(static job => ByteString.Copy(job.Event.Payload))));
+        Assert.All(jobs, static job => Assert.Equal(0, job.KeptUntil));
+    }
+
     // Release 1.19 wrote this store, beside a member of release 1.18.
     [Fact]
     public void A_journal_of_revision_5_knows_the_earliest_release_among_the_members()
@@ -203,7 +225,7 @@ public class KeptStoreTests
         List<string> lines = [];
         EventStore store = Open(folder, "web1", lines);
         JobTable table = new(room: 1024 * 1024);
-        JobJournalReader reader = new(store, table, new ListLog(lines));
+        JobJournalReader reader = new(store, table, unhandled: null, new ListLog(lines));
 
         Assert.Equal(folder.Files["jobs"].Length, reader.Read());
 
@@ -251,7 +273,7 @@ public class KeptStoreTests
         head.WriteByte(JobJournal.Version + 1);
         StoreRecord.End(start, head);
         folder.Files["jobs"] = head.Written.ToArray();
-        JobJournalReader reader = new(Open(folder, "web1", []), new JobTable(room: 1024), new ListLog([]));
+        JobJournalReader reader = new(Open(folder, "web1", []), new JobTable(room: 1024), unhandled: null, new ListLog([]));
 
         Assert.Contains("later version", Assert.Throws<SerfException>(() => reader.Read()).Message, StringComparison.Ordinal);
     }
@@ -343,9 +365,10 @@ public class KeptStoreTests
         return string.Join('|', fields.Where(field => field.Length > 0));
     }
 
-    private static MemoryDirectory Load(string version)
+    private static MemoryDirectory Load(string version) => Load(version, new MemoryDirectory());
+
+    private static MemoryDirectory Load(string version, MemoryDirectory folder)
     {
-        MemoryDirectory folder = new();
         foreach (string path in Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "Stores", version)))
         {
             folder.Files[Path.GetFileName(path)] = File.ReadAllBytes(path);

@@ -106,6 +106,6 @@ public sealed class RestartAllocationTests
         EventStore store = StoreLoader.Open(folder, options, log);
         Assert.Null(folder.Replace(JobJournal.File, records.Written));
         JobTable table = new(Limits.JobRoomMax);
-        return (new JobJournalReader(store, table, log), table, records.Length);
+        return (new JobJournalReader(store, table, unhandled: null, log), table, records.Length);
     }
 }

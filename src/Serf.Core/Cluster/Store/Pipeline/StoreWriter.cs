@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Runtime.InteropServices;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
@@ -22,11 +23,16 @@ internal sealed class StoreWriter : NodePart
     /// <summary>Bytes of events that are written to the store in one step.</summary>
     private const int BatchSizeMax = 1024 * 1024;
 
+    private const int SpareCapacityMax = 2048;
+
     // How often the files are synced and tidied while events come.
     private static readonly TimeSpan _tidyInterval = TimeSpan.FromSeconds(1);
 
     // The same interval while the store exceeds its size limit or has a file to pack.
     private static readonly TimeSpan _busyTidyInterval = TimeSpan.FromMilliseconds(100);
+
+    // Above this rate of events, packing waits. It costs a seventh of the CPU time of an event.
+    private const int BusyCountPerSecond = 1000;
 
     // How often the files are tidied while no events arrive, so that old files are dropped.
     private static readonly TimeSpan _idleInterval = TimeSpan.FromMinutes(1);
@@ -54,9 +60,15 @@ internal sealed class StoreWriter : NodePart
     // Waiting calls, each with the number of events that were kept before it and must be written first.
     private readonly Queue<(ulong Count, Action<string?, Instant> Written)> _followers = new();
     private List<Kept> _waiting = [];
+
+    // The list of the last batch, which takes turns with the waiting one.
+    private List<Kept> _spare = [];
     private ulong _keptCount;
     private ulong _endedCount;
     private bool _isWriting;
+
+    // The last tidying, and _keptCount then.
+    private (Instant At, ulong Count) _tidied;
     private Instant _tidyAt = Instant.Never;
     private string? _syncError;
     private string? _writeError;
@@ -139,9 +151,6 @@ internal sealed class StoreWriter : NodePart
     /// False if <see cref="LastTimes"/> may lack senders that have sent nothing for a long time.
     /// </summary>
     public bool KnowsAllSenders { get; }
-
-    /// <summary>Runs when the disk is still full although the store has dropped what it may.</summary>
-    public Action<Instant>? OnNoRoom { get; set; }
 
     public override Instant Deadline => Instant.Min(_tidyAt, _retryAt);
 
@@ -305,12 +314,20 @@ internal sealed class StoreWriter : NodePart
     private void Tidy(Instant at)
     {
         bool wasFailing = _syncError is not null;
+        double seconds = Math.Min((at - _tidied.At).TotalSeconds, _tidyInterval.TotalSeconds);
+        bool isBusy = _keptCount - _tidied.Count > BusyCountPerSecond * seconds;
+        _tidied = (at, _keptCount);
         Run((store, wallTime) =>
         {
             string? error = store.Sync();
-            store.Tidy(wallTime, at);
-            return error is null && !wasFailing ? null : now =>
+            bool mayPackMore = store.Tidy(wallTime, at, isBusy);
+            return error is null && !wasFailing && !mayPackMore ? null : now =>
             {
+                if (mayPackMore)
+                {
+                    _tidyAt = Instant.Min(_tidyAt, now + (isBusy ? _tidyInterval : _busyTidyInterval));
+                }
+
                 if (error is not null && _syncError is null)
                 {
                     Report(error);
@@ -356,7 +373,12 @@ internal sealed class StoreWriter : NodePart
         Invariant.Holds(!_isWriting, "one batch is written at a time");
         List<Kept> batch = TakeBatch();
         _isWriting = true;
-        UserEvent[] events = [.. batch.ConvertAll(static kept => kept.Event)];
+        UserEvent[] events = new UserEvent[batch.Count];
+        for (int index = 0; index < events.Length; index++)
+        {
+            events[index] = batch[index].Event;
+        }
+
         bool makesRoom = _makesRoom;
         bool dropsNeeded = _dropsNeeded;
         Run((store, wallTime) =>
@@ -375,7 +397,6 @@ internal sealed class StoreWriter : NodePart
             }
 
             bool isTidyDue = store.IsTidyDue;
-            bool hasNoRoom = error is not null && makesRoom && store.Directory.IsFull;
 
             // The batch may hold a second copy of a stored command, which runs and must not be reported as refused.
             UserEvent[] missing = [];
@@ -392,10 +413,6 @@ internal sealed class StoreWriter : NodePart
                 }
 
                 EndWrite(batch, error, missing, isTidyDue, now);
-                if (hasNoRoom)
-                {
-                    OnNoRoom?.Invoke(now);
-                }
             };
         });
     }
@@ -413,7 +430,8 @@ internal sealed class StoreWriter : NodePart
         }
 
         List<Kept> batch = _waiting;
-        _waiting = batch[count..];
+        _waiting = _spare;
+        _waiting.AddRange(CollectionsMarshal.AsSpan(batch)[count..]);
         batch.RemoveRange(count, batch.Count - count);
         return batch;
     }
@@ -458,11 +476,14 @@ internal sealed class StoreWriter : NodePart
             first.Written(error, now);
         }
 
+        int count = batch.Count;
+        batch.Clear();
+        _spare = batch.Capacity <= SpareCapacityMax ? batch : [];
         _isWriting = false;
         if (error is not null)
         {
             Node.ThrottledLog.Write(
-                now, LogLevel.Err, $"serf: Event store: {batch.Count} events not written: {error}");
+                now, LogLevel.Err, $"serf: Event store: {count} events not written: {error}");
             _waiting.InsertRange(0, unwritten);
         }
         else if (_waiting.Count > 0)

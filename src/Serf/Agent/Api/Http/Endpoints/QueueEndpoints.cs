@@ -45,7 +45,8 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
         List<JobInfo> jobs = Jobs.List(request.Name, phase, limit + 1);
         JsonWriter json = BeginList(request).Key("jobs"u8).BeginArray();
         jobs[..Math.Min(jobs.Count, limit)].ForEach(job => QueueJson.Job(json, job));
-        return request.Reply(json.EndArray().Key("more"u8).Bool(jobs.Count > limit).EndObject());
+        bool hasMore = jobs.Count > limit || Queues(request).HasUnlisted(request.Name, phase, jobs.Count);
+        return request.Reply(json.EndArray().Key("more"u8).Bool(hasMore).EndObject());
     }
 
     public HttpError? Show(HttpRequest request) => request.Parameters.Rest()

@@ -1,5 +1,8 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.Store;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -8,8 +11,8 @@ using Xunit;
 
 namespace Serf.Core.Tests.Cluster.WorkQueue;
 
-/// <summary>An event without a handler waits for its first worker only as long as the store keeps events.</summary>
-public sealed class UnhandledExpiryTests
+/// <summary>An event without a handler waits in its sender's store for a first worker.</summary>
+public sealed class UnhandledEventsTests
 {
     private const int Age = 100;
 
@@ -19,9 +22,8 @@ public sealed class UnhandledExpiryTests
     private readonly MemoryDirectory _folder = Folder();
     private SerfHost _host;
 
-    public UnhandledExpiryTests() => _host = _world.Add("n0", store: _folder);
+    public UnhandledEventsTests() => _host = _world.Add("n0", store: _folder);
 
-    // The larger count includes packed events.
     [Theory]
     [InlineData(1)]
     [InlineData(1000)]
@@ -151,10 +153,131 @@ public sealed class UnhandledExpiryTests
         Assert.Equal([count, count], _world.Hosts.Select(WaitingCount));
     }
 
+    [Fact]
+    public void Only_the_sender_remembers_them_and_all_members_get_the_jobs()
+    {
+        (SerfHost other, MemoryDirectory folder) = AddMember();
+        Send(3000);
+        _world.Run(5);
+        Assert.Equal([3000, 0], _world.Hosts.Select(WaitingCount));
+        Assert.All([_folder, folder], static one => Assert.InRange(one.Files[JobJournal.File].Length, 1, 2048));
+
+        Create(other);
+        _world.Run(10);
+
+        Assert.Equal([3000, 3000], _world.Hosts.Select(WaitingCount));
+    }
+
+    [Fact]
+    public void A_member_with_a_store_remembers_those_of_a_sender_without_one()
+    {
+        SerfHost plain = _world.Add("n1");
+        plain.Join([_host]);
+        _world.Run(6);
+        plain.BeginEvent("item", "first");
+        _world.Run(3);
+        _world.Kill(plain);
+
+        Create(_host);
+
+        Assert.Equal("first"u8.ToArray(), Assert.Single(Listed()).Event.Payload);
+    }
+
+    [Fact]
+    public void Events_from_the_time_of_a_handler_are_no_jobs_and_the_others_are()
+    {
+        Send("before");
+        _host.Serf.ConfigureJobs(HandlerRule.Parse("user=log"), 1, _world.Now);
+        Send("handled");
+        _host.Serf.ConfigureJobs([], 1, _world.Now);
+        Send("after");
+        _world.Run(2);
+        Restart(downSeconds: 1);
+
+        Create(_host);
+
+        Assert.Equal(["before", "after"], Listed().Select(static job => ByteString.Copy(job.Event.Payload).ToString()));
+    }
+
+    [Fact]
+    public void The_newest_are_listed_after_a_restart_and_can_be_cancelled()
+    {
+        Send(WaitingRanges.ListedCountMax + 50);
+        _world.Run(2);
+        List<EventId> listed = Listed().ConvertAll(static job => job.Id);
+        Restart(downSeconds: 1);
+        Assert.Equal(listed, Listed().Select(static job => job.Id));
+
+        Assert.Null(_host.Serf.Jobs.Cancel(listed[^1], _world.Now));
+        Assert.Equal(WaitingRanges.ListedCountMax + 49, WaitingCount(_host));
+        Create(_host);
+
+        Assert.Equal(WaitingRanges.ListedCountMax + 49, WaitingCount(_host));
+        Assert.Null(_host.Serf.Jobs.Find(listed[^1]));
+    }
+
+    [Fact]
+    public void A_deletion_reaches_the_other_senders_who_log_it()
+    {
+        (SerfHost other, _) = AddMember();
+        other.BeginEvent("item", "other");
+        _world.Run(2);
+        Send(1);
+
+        Assert.Null(_host.Serf.Jobs.Delete(_name, _world.Now));
+        _world.Run(3);
+        Create(_host);
+        _world.Run(10);
+
+        Assert.Equal([0, 0], _world.Hosts.Select(WaitingCount));
+        Assert.Contains(other.Lines, static line => line.Contains("1 events of 'item' do not become jobs", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Events_that_the_store_has_dropped_are_reported()
+    {
+        Send(5);
+        _world.Run(2);
+        _world.Kill(_host);
+        _folder.Files.Keys.Where(static file => file.EndsWith(".log", StringComparison.Ordinal)).ToList().ForEach(_folder.Remove);
+        _host = _world.Add("n0", store: _folder);
+
+        Create(_host);
+
+        Assert.Contains(_host.Lines, static line => line.Contains("5 events of 'item' do not become jobs", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_sender_that_retires_names_the_way_to_keep_them()
+    {
+        Send(2);
+
+        _host.Serf.BeginLeave(static (_, _, _) => { }, _world.Now, retires: true);
+
+        Assert.Contains(_host.Lines, static line => line.Contains("'serf queue -create'", StringComparison.Ordinal));
+    }
+
     private static MemoryDirectory Folder() =>
         new() { Limits = new StoreOptions { Node = default, AgeMax = TimeSpan.FromSeconds(Age) } };
 
     private int WaitingCount(SerfHost host) => host.Serf.Jobs.Summarize(_name, _world.Now)?.WaitingCount ?? 0;
+
+    private List<JobInfo> Listed() => _host.Serf.Jobs.List(_name, phase: null, int.MaxValue);
+
+    private (SerfHost, MemoryDirectory) AddMember()
+    {
+        MemoryDirectory folder = Folder();
+        SerfHost other = _world.Add("n1", store: folder);
+        other.Join([_host]);
+        _world.Run(6);
+        return (other, folder);
+    }
+
+    private void Send(string payload)
+    {
+        _host.BeginEvent("item", payload);
+        _world.Run(0.1);
+    }
 
     private void Send(int count)
     {
