@@ -12,14 +12,14 @@ internal sealed class AgentItems(Node sender, string pipePath, bool scrambles = 
     /// <summary>The name of the queue. Events of other loads are no jobs.</summary>
     public const string Queue = "job";
 
-    /// <summary>The worker, in Perl. Its arguments are the named pipe, and the milliseconds of a job.</summary>
+    /// <summary>The worker, in Perl. Its arguments are the named pipe, the milliseconds of a job, and 1 if it prefetches.</summary>
     public const string Worker = """
         open(my $pipe, '>', $ARGV[0]) or die "$ARGV[0]: $!";
         while (<STDIN>) {
             /"payload_base64":"([^"]*)"/ or die $_;
             syswrite $pipe, "$1\n";
             select(undef, undef, undef, $ARGV[1] / 1000) if $ARGV[1];
-            syswrite STDOUT, "ok\n";
+            syswrite STDOUT, $ARGV[2] && /"id":"([^"]*)"/ ? "$1 ok\n" : "ok\n";
         }
         """;
 
@@ -38,7 +38,8 @@ internal sealed class AgentItems(Node sender, string pipePath, bool scrambles = 
     {
         _ = Command.Run(TimeSpan.FromSeconds(10), "mkfifo", pipePath);
         File.WriteAllText($"{pipePath}.pl", Worker);
-        string worker = $"-event-worker=one:{Queue}{options}=perl {pipePath}.pl {pipePath} {jobMilliseconds}";
+        int prefetches = options.Contains("prefetch", StringComparison.Ordinal) ? 1 : 0;
+        string worker = $"-event-worker=one:{Queue}{options}=perl {pipePath}.pl {pipePath} {jobMilliseconds} {prefetches}";
         return number => number == 0 ? [] : [worker];
     }
 

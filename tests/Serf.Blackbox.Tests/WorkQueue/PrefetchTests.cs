@@ -17,12 +17,14 @@ public sealed class PrefetchTests : QueueTest
             my ($line, $byte) = ('', '');
             while ($byte ne "\n") { sysread(STDIN, $byte, 1) or exit; $line .= $byte }
             my ($item) = $line =~ /"payload":"([^"]*)"/;
+            my ($id) = $line =~ /"id":"([^"]*)"/;
             note('begin', $item, $ENV{SERF_SELF_NAME});
             note('ahead', $item, '-') if select(my $ready = "\1", undef, undef, 0) > 0;
             if ($item eq 'a20' && $ARGV[0] eq 'dies') { exit 3 }
             select(undef, undef, undef, 0.05) while $item eq 'a20' && $ARGV[0] eq 'holds' && !-e 'go' && -e 'worker.pl';
             note('end', $item, $ENV{SERF_SELF_NAME});
-            syswrite STDOUT, $item eq 'a20' && $ARGV[0] eq 'fails' ? "error no\n" : "ok\n";
+            next if $item eq 'a20' && $ARGV[0] eq 'skips';
+            syswrite STDOUT, $item eq 'a20' && $ARGV[0] eq 'fails' ? "$id error no\n" : "$id ok\n";
         }
         """);
 
@@ -38,6 +40,17 @@ public sealed class PrefetchTests : QueueTest
         AssertEachRanOnce(60, worker);
         Assert.NotEmpty(Ledger("ahead"));
         AwaitFailed(sender, failedCount);
+    }
+
+    [Fact]
+    public void A_job_without_an_answer_does_not_get_that_of_the_next()
+    {
+        Agent sender = Backlog();
+
+        Life("n1", sender, $"-event-worker=one:queue,prefetch:8,retries:0,timeout:5s=perl {Worker} skips");
+
+        AwaitFailed(sender, 1);
+        Assert.Contains("a20", sender.Run("queue", "-list", "-state=failed", "queue"), StringComparison.Ordinal);
     }
 
     [Fact]

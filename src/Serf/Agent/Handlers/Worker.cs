@@ -304,6 +304,19 @@ internal sealed class Worker(
 
     private void HandleResponse(string response, long now)
     {
+        // With several lines in the pipe, one answer too many or too few would shift the verdicts of all later jobs.
+        if (_invocation is { Options.Prefetch: not null, Event: UserEvent job })
+        {
+            string prefix = $"{job.Id} ";
+            if (!response.StartsWith(prefix, StringComparison.Ordinal))
+            {
+                Refuse($"'{prefix}ok' or '{prefix}error'", $"the answer does not begin with the ID: {response}", now);
+                return;
+            }
+
+            response = response[prefix.Length..];
+        }
+
         if (response == "ok" || response.StartsWith("ok ", StringComparison.Ordinal))
         {
             byte[]? output = response.Length > 3 ? ByteText.ToBytes(response[3..]) : null;
@@ -318,13 +331,18 @@ internal sealed class Worker(
         }
         else
         {
-            // Its next answers could be mistaken for answers to other events.
-            _wasRead = true;
-            End(
-                $"did not answer ok or error for {Describe(_invocation!.Event)}",
-                now,
-                (_, _) => Finish(new RunOutcome(response)));
+            Refuse("ok or error", response, now);
         }
+    }
+
+    // The program's next answers could be mistaken for answers to other events.
+    private void Refuse(string expected, string error, long now)
+    {
+        _wasRead = true;
+        End(
+            $"did not answer {expected} for {Describe(_invocation!.Event)}",
+            now,
+            (_, _) => Finish(new RunOutcome(error)));
     }
 
     private void Fail(bool isLate, long now)
