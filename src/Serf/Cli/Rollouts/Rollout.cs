@@ -317,7 +317,11 @@ internal sealed class Rollout(
             // If the agent has refused the first batch, its error follows.
             if (Outcome.Reports.Count > 0 && _options.Target.Details is not { IsForced: true })
             {
-                Print("This version is not kept. To resume, repeat the command; see also 'serf kept'");
+                // A rollback may be to the version that is kept.
+                string state = _options.Target.Details is { IsRollback: true }
+                    ? "The rollback is not complete"
+                    : "This version is not kept";
+                Print($"{state}. To resume, repeat the command; see also 'serf kept'");
             }
         }
         else if (_planner.HasConflict)
