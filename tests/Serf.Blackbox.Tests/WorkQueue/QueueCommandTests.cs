@@ -69,15 +69,15 @@ public sealed class QueueCommandTests : QueueTest
     }
 
     [Fact]
-    public void The_last_node_with_a_store_warns_of_the_events_that_it_takes_along()
+    public void A_sender_that_retires_warns_of_the_events_that_it_takes_along()
     {
         Agent store = Life("store", null);
         AwaitWhole(store, Start("other", $"-join={store.Gossip}"));
         AwaitState(store, Submit(store, "a"), "waiting");
 
-        store.Process.Send(Signal.Terminate);
+        store.Run("leave");
 
-        store.Process.WaitForOutput("If they are jobs, keep this event store", Patience);
+        store.Process.WaitForOutput("If they are jobs, run 'serf queue -create queue'", Patience);
     }
 
     [Fact]

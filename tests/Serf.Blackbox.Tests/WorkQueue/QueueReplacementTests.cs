@@ -11,12 +11,13 @@ namespace Serf.Blackbox.WorkQueue;
 public sealed class QueueReplacementTests : QueueTest
 {
     [Fact]
-    public void Jobs_sent_before_any_worker_existed_outlive_their_sender()
+    public void Jobs_sent_before_their_queue_was_created_outlive_their_sender()
     {
         Agent sender = Life("sender", null);
         Send(sender, "a", 50);
         Agent heir = Life("heir", sender);
         AwaitWhole(sender, heir);
+        CreateQueue(heir, 50);
         sender.Run("leave");
 
         Agent worker = Life("worker", heir, Handler, $"-event-handler=user={Recorder("ordinary")}");
@@ -39,8 +40,8 @@ public sealed class QueueReplacementTests : QueueTest
 
         Agent heir = Life("heir", sender);
         AwaitWhole(sender, heir);
+        CreateQueue(heir, 3000);
         sender.Run("leave");
-        AwaitOutput(heir, " 3000 ", "queue");
         Assert.Matches(Row, heir.Run("queue"));
 
         Agent worker = Life("worker", heir, $"-event-worker=one:queue=while read -r l; do echo \"$l\" >> '{PathOf("all")}'; echo ok; done");
@@ -65,14 +66,14 @@ public sealed class QueueReplacementTests : QueueTest
     }
 
     [Fact]
-    public void Deleting_a_name_also_deletes_the_events_that_had_no_room_in_memory()
+    public void Deleting_a_name_also_deletes_the_events_that_wait_in_the_store()
     {
         string small = $"-config-file={Write("small.json", """{"event_store_size": "1MiB"}""")}";
         Agent sender = Life("sender", null, small);
         Agent other = Life("other", sender, small);
         AwaitWhole(sender, other);
         Send(sender, "old", 2500);
-        Eventually.True("the overflow is logged", Patience, () => sender.Process.Output.Contains("too many events of 'queue'", StringComparison.Ordinal), DescribeAll);
+        AwaitOutput(sender, " 2500 ", "queue");
 
         Eventually.True("the name is deleted", Patience, () => sender.Cli("queue", "-delete", "queue").ExitCode == 0, DescribeAll);
         Agent worker = Life("worker", other, Handler);
@@ -152,22 +153,6 @@ public sealed class QueueReplacementTests : QueueTest
         Send(agent, "new", 1);
 
         AssertEachRanOnce(2, agent);
-    }
-
-    [Fact]
-    public void The_successor_counts_the_events_that_a_stopped_sender_had_no_room_for()
-    {
-        string small = $"-config-file={Write("small.json", """{"event_store_size": "1MiB"}""")}";
-        Agent sender = Life("sender", null, small);
-        Send(sender, "a", 2500);
-        Agent heir = Life("heir", sender, small);
-        AwaitWhole(sender, heir);
-
-        sender.Run("leave");
-        sender.Process.WaitForOutput("had no room in memory, and are not handed over", Patience);
-        heir.Run("queue", "-create", "queue");
-
-        heir.Process.WaitForOutput("events that were sent before 'queue' had a worker are no longer on this node", Patience);
     }
 
     [Fact]
@@ -421,5 +406,11 @@ public sealed class QueueReplacementTests : QueueTest
     {
         Handlers(handlers);
         agent.Run("reload");
+    }
+
+    private void CreateQueue(Agent agent, int waitingCount)
+    {
+        Eventually.True("the queue exists", Patience, () => agent.Cli("queue", "-create", "queue").ExitCode == 0, DescribeAll);
+        AwaitOutput(agent, $"\"waiting\": {waitingCount},", "queue", "-format=json");
     }
 }

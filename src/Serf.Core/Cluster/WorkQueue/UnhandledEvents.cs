@@ -87,7 +87,7 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, TimeSpan
             Interrupt(queue);
             waiting.Relist(waiting.Listed);
             table.OnChanged(queue);
-            Report(LogLevel.Info, queue, count, "a member has had a handler for them");
+            Report(LogLevel.Info, queue, count, "a member's new handler may have received them");
         }
     }
 
@@ -197,7 +197,7 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, TimeSpan
     /// <summary>For the user who retires a node.</summary>
     public static string LossOf(ByteString name, int count) =>
         $"no handler has received {count} of the events '{name}', and only this node's event store may have them "
-        + "for a first worker. If they are jobs, run 'serf queue -create' while this node is a member";
+        + $"for a first worker. If they are jobs, run 'serf queue -create {name}' while this node is a member";
 
     /// <param name="reason">Completes a sentence that ends with "because".</param>
     public void Report(LogLevel level, JobQueue queue, ulong count, string reason)

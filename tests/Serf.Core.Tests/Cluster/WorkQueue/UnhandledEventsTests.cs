@@ -254,7 +254,7 @@ public sealed class UnhandledEventsTests
 
         _host.Serf.BeginLeave(static (_, _, _) => { }, _world.Now, retires: true);
 
-        Assert.Contains(_host.Lines, static line => line.Contains("'serf queue -create'", StringComparison.Ordinal));
+        Assert.Contains(_host.Lines, static line => line.Contains("'serf queue -create ", StringComparison.Ordinal));
     }
 
     private static MemoryDirectory Folder() =>
