@@ -211,10 +211,15 @@ internal sealed class FullWorld(
 
         void AwaitRollouts()
         {
-            cluster.RunUntil(() => FirstUnfinished([rollouts, .. kept]), seconds: 240, step: 0.5);
+            // The last batch of a client that has died may begin, and restart an agent, during the second wait.
+            do
+            {
+                cluster.RunUntil(() => FirstUnfinished([rollouts, .. kept]), seconds: 240, step: 0.5);
 
-            // An agent refuses a command that was signed before its start, by clocks that differ a little.
-            cluster.RunUntil(() => cluster.Agents.Any(IsNew) ? "an agent has just started" : null);
+                // An agent refuses a command that was signed before its start, by clocks that differ a little.
+                cluster.RunUntil(() => cluster.Agents.Any(IsNew) ? "an agent has just started" : null);
+            }
+            while (FirstUnfinished([rollouts, .. kept]) is not null);
         }
 
         static bool IsNew(SimAgent agent) => agent.Now - agent.StartedAt < TimeSpan.FromSeconds(1);
