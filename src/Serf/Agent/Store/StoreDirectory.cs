@@ -74,9 +74,7 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
 
     public string? Append(string file, ReadOnlySpan<byte> bytes)
     {
-        // The next sync notices if the file was deleted.
-        int descriptor = DescriptorOf(file);
-        int error = RecordRoom(descriptor >= 0 ? 0 : OpenNew(file, out descriptor));
+        int error = RecordRoom(Open(file, out int descriptor));
         if (error != 0)
         {
             return Error("open", file, error);
@@ -185,12 +183,9 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
             }
         }
 
-        descriptor = DescriptorOf(file);
+        descriptor = _open.Find(one => one.Name == file)?.Descriptor ?? -1;
         return descriptor >= 0 ? 0 : OpenNew(file, out descriptor);
     }
-
-    /// <returns>-1 unless the file is open.</returns>
-    private int DescriptorOf(string file) => _open.Find(one => one.Name == file)?.Descriptor ?? -1;
 
     private int OpenNew(string file, out int descriptor)
     {
