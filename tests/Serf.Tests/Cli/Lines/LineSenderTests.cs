@@ -81,6 +81,7 @@ public sealed class LineSenderTests : IDisposable
         _server.JoinCount = 1;
         Judge(static _ => null);
         CliRun run = Send(string.Join('\n', _numbers[..400]));
+        Assert.True(run.Status == 0, run.Error);
         Assert.Equal(_numbers[..400], _accepted);
         Assert.Matches(isAlive ? @"\AHint: sending slowly.* on old\n\z" : @"\A\z", run.Error);
         Assert.Equal(isAlive ? 2 : 0, _server.Calls.Count(static call => call.StartsWith("join ", StringComparison.Ordinal)));
