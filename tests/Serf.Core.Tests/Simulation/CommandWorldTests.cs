@@ -14,7 +14,7 @@ public sealed class CommandWorldTests
     {
         SortedDictionary<string, int> sights = [];
 
-        Assert.Empty(Enumerable.Range(1, 19).Select(seed => new CommandWorld((ulong)seed, sights).Run()).OfType<string>().ToList());
+        Assert.Empty(Enumerable.Range(1, 32).Select(seed => new CommandWorld((ulong)seed, sights).Run()).OfType<string>().ToList());
         Assert.All(
             [
                 "altered command", "client without room", "connections blocked", "faulty piece", "gap of known size", "gap of unknown size",
