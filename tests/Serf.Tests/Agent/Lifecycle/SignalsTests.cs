@@ -2,10 +2,12 @@ using System;
 using System.Runtime.InteropServices;
 using Serf.Agent.Lifecycle;
 using Serf.Linux.Interop;
+using Serf.Tests.Host;
 using Xunit;
 
 namespace Serf.Tests.Agent.Lifecycle;
 
+[Collection(nameof(Alone))]
 public sealed class SignalsTests
 {
     [Theory]
