@@ -197,7 +197,12 @@ internal sealed class JobClassifier(
 
     /// <summary>A member has told its handlers. They may have received the latest events already.</summary>
     /// <param name="since">When the member may have started with them.</param>
-    public void RecordHandlers(JobHello hello, Instant since) => unhandled?.DropHandledBy(hello, since + -_helloDelay);
+    public void RecordHandlers(JobHello hello, Instant since)
+    {
+        // Handlers that are older than this node's join also receive what it has sent alone, under later times.
+        ulong firstTime = hello.HandledFrom <= eventState.ContactedAt ? 0 : hello.HandledFrom;
+        unhandled?.DropHandledBy(hello, since + -_helloDelay, firstTime);
+    }
 
     /// <summary>Takes an event that the node has accepted.</summary>
     public void Accept(UserEvent userEvent, Instant now)

@@ -94,6 +94,9 @@ internal enum HelloTraits
 
     /// <summary>The node has no event store, but stores the votes of <c>serf once</c>.</summary>
     HasOnlyVotes = 256,
+
+    /// <summary>The hello has <see cref="JobHello.HandledFrom"/> in place of the sum of unhandled events.</summary>
+    HasHandledFrom = 512,
 }
 
 /// <summary>A queue for which a node has a <c>one:</c> handler.</summary>
@@ -124,6 +127,12 @@ internal sealed record JobHello(
     /// <summary>See <see cref="JobTable.Room"/>.</summary>
     public long Room { get; init; }
 
+    /// <summary>
+    /// The node has these handlers from this Lamport time on, so they may have missed earlier events. 0 if the node
+    /// does not tell.
+    /// </summary>
+    public ulong HandledFrom { get; init; }
+
     public ulong Stamp => Session + Version;
 
     internal override SerfMessageType Type => SerfMessageType.JobHello;
@@ -145,6 +154,11 @@ internal sealed record JobHello(
         {
             Room = (long)parts.Number(uint.MaxValue),
         };
+        if (hello.Has(HelloTraits.HasHandledFrom))
+        {
+            hello = hello with { HandledFrom = hello.UnhandledSum, UnhandledSum = 0 };
+        }
+
         for (ulong count = parts.Number(JobNameCountMax); count > 0; count--)
         {
             hello.Handled.Add((uint)parts.Fixed(sizeof(uint)));
@@ -175,7 +189,7 @@ internal sealed record JobHello(
         Varint.Write(Seen, output);
         Varint.Write((ulong)Traits, output);
         Varint.WriteFixed(Sum, sizeof(ulong), output);
-        Varint.WriteFixed(UnhandledSum, sizeof(ulong), output);
+        Varint.WriteFixed(Has(HelloTraits.HasHandledFrom) ? HandledFrom : UnhandledSum, sizeof(ulong), output);
         Varint.Write((ulong)Room, output);
         Varint.Write((ulong)Handled.Count, output);
         Handled.ForEach(name => Varint.WriteFixed(name, sizeof(uint), output));

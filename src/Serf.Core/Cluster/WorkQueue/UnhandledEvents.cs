@@ -68,14 +68,20 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, TimeSpan
 
     /// <summary>A member has a handler, of which this node has heard only after it had sent the last events.</summary>
     /// <param name="since">When the member may have begun to handle them.</param>
-    public void DropHandledBy(JobHello hello, Instant since)
+    /// <param name="firstTime">The member had no such handler for events before this Lamport time.</param>
+    public void DropHandledBy(JobHello hello, Instant since, ulong firstTime)
     {
         foreach (JobQueue queue in Queues.Where(one => one.IsUnhandled && hello.Handles(one.Hash)))
         {
             WaitingRanges waiting = queue.Waiting!;
-            ulong count = waiting.Remove(range => range.OpenedAt >= since);
+            ulong count = waiting.Remove(range => range.OpenedAt >= since && range.FirstTime >= firstTime);
             foreach (ListedEvent late in waiting.Listed.Where(one => one.CameAt >= since).Reverse())
             {
+                if (late.Event.LamportTime < firstTime)
+                {
+                    break;
+                }
+
                 if (waiting.RangeOf(late.Event) is { Count: > 0 } range && late.Event.Position > range.First)
                 {
                     range.Last = late.Event.Position - 1;
@@ -197,7 +203,8 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, TimeSpan
     /// <summary>For the user who retires a node.</summary>
     public static string LossOf(ByteString name, int count) =>
         $"no handler has received {count} of the events '{name}', and only this node's event store may have them "
-        + $"for a first worker. If they are jobs, run 'serf queue -create {name}' while this node is a member";
+        + $"for a first worker. If they are jobs, run 'serf queue -create {name}' while this node is a member. "
+        + "If it has left already, start its agent once more";
 
     /// <param name="reason">Completes a sentence that ends with "because".</param>
     public void Report(LogLevel level, JobQueue queue, ulong count, string reason)

@@ -69,7 +69,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _replicator = new JobUpdateReplicator(node, _peers);
         _relay = new JobUpdateRelay(node, _peers);
         _updater = new JobUpdater(node, eventState, _table, Grantor, _replicator, stored?.Writer, OnJobState, OnEnded);
-        _registry = new WorkerRegistry(node, members, _peers, _table);
+        _registry = new WorkerRegistry(node, eventState, members, _peers, _table);
         _unhandled = store is null ? null : new UnhandledEvents(node, _table, store.Options.AgeMax);
         _classifier = new JobClassifier(
             node, eventState, _table, _registry, _updater, _unhandled, OnJobAdded, OnEpochChanged);

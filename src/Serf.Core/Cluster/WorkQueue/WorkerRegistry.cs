@@ -10,7 +10,8 @@ namespace Serf.Cluster.WorkQueue;
 /// Knows the handlers of all members, and tells them this node's (<c>docs/protocol/queue.md#hello</c>). A
 /// cluster without any event store has no queues, and sends none of these messages.
 /// </summary>
-internal sealed class WorkerRegistry(NodeContext node, IMemberView members, QueuePeers peers, JobTable table)
+internal sealed class WorkerRegistry(
+    NodeContext node, UserEventState eventState, IMemberView members, QueuePeers peers, JobTable table)
     : NodePart(node)
 {
     // A large cluster is told in groups, so that the answers do not arrive all at once.
@@ -30,6 +31,9 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     private readonly List<JobQueue> _changed = [];
     private List<uint> _handled = [];
     private List<uint> _named = [];
+
+    // The event clock when the node last gained a handler.
+    private ulong _gainedAt;
     private ulong _session;
     private ulong _version;
     private string _told = "";
@@ -80,6 +84,11 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
             [.. new SortedSet<uint>(filters.ConvertAll(static one => EventOrigin.HashOf(one.Name.Span)))];
         bool isAll =
             filters.Exists(static one => one.Name.IsEmpty) || _named.Count > JobHello.JobNameCountMax;
+        if ((Traits & HelloTraits.HandlesAll) == 0 && (isAll || !_named.TrueForAll(_handled.Contains)))
+        {
+            _gainedAt = eventState.Clock.Time;
+        }
+
         _handled = isAll ? [] : _named;
         Traits = (Traits & ~HelloTraits.HandlesAll) | (isAll ? HelloTraits.HandlesAll : HelloTraits.None);
         _coverage = null;
@@ -254,13 +263,23 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     public void Send(QueuePeer peer, HelloTraits further, Instant now, int attempt = 0) =>
         peers.Send(peer, HelloFor(peer, further, now), now, attempt);
 
-    public JobHello HelloFor(QueuePeer peer, HelloTraits further, Instant now) => new(
-        _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, UnhandledSum: 0,
-        _handled, OwnQueues(now))
+    public JobHello HelloFor(QueuePeer peer, HelloTraits further, Instant now)
     {
-        Room = table.Room,
-        Changed = _changed.ConvertAll(static queue => queue.Entry),
-    };
+        // An older release would take the time for a sum, and compare tables in vain.
+        if (peer.Member.Release.KeepsOwnEvents)
+        {
+            further |= HelloTraits.HasHandledFrom;
+        }
+
+        return new JobHello(
+            _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, UnhandledSum: 0,
+            _handled, OwnQueues(now))
+        {
+            Room = table.Room,
+            Changed = _changed.ConvertAll(static queue => queue.Entry),
+            HandledFrom = Math.Max(_gainedAt, eventState.ContactedAt),
+        };
+    }
 
     public override void Advance(Instant now)
     {

@@ -199,6 +199,30 @@ public sealed class UnhandledEventsTests
         Assert.Equal(["before", "after"], Listed().Select(static job => ByteString.Copy(job.Event.Payload).ToString()));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(0.01)]
+    [InlineData(0.05)]
+    public void An_event_from_just_before_a_members_new_handler_waits_and_one_from_just_after_does_not(double seconds)
+    {
+        (SerfHost other, _) = AddMember();
+        Send("early");
+        _host.BeginEvent("item", "before");
+        while (other.CountOf("user item") < 2)
+        {
+            _world.Run(0.001);
+        }
+
+        _world.Run(seconds);
+        other.Serf.ConfigureJobs(HandlerRule.Parse("user:item=log"), 1, _world.Now);
+        _host.BeginEvent("item", "after");
+        _world.Run(2);
+
+        Create(_host);
+
+        Assert.Equal(["early", "before"], Listed().Select(static job => ByteString.Copy(job.Event.Payload).ToString()));
+    }
+
     [Fact]
     public void The_newest_are_listed_after_a_restart_and_can_be_cancelled()
     {
@@ -255,6 +279,23 @@ public sealed class UnhandledEventsTests
         _host.Serf.BeginLeave(static (_, _, _) => { }, _world.Now, retires: true);
 
         Assert.Contains(_host.Lines, static line => line.Contains("'serf queue -create ", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_sender_that_has_retired_still_has_them_when_it_starts_once_more()
+    {
+        (SerfHost other, _) = AddMember();
+        Send(2);
+        _host.Serf.BeginLeave(static (_, _, _) => { }, _world.Now, retires: true);
+        _world.Run(10);
+        _world.Kill(_host);
+        Create(other);
+
+        _host = _world.Add("n0", address: _host.Address, store: _folder);
+        _host.Join([other]);
+        _world.Run(20);
+
+        Assert.Equal(2, WaitingCount(other));
     }
 
     private static MemoryDirectory Folder() =>
