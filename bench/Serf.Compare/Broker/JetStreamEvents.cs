@@ -1,7 +1,6 @@
 using System;
 using System.Diagnostics;
 using System.Linq;
-using Serf.Compare.Posix;
 using Serf.Compare.Rpc;
 
 namespace Serf.Compare.Broker;
@@ -10,11 +9,10 @@ namespace Serf.Compare.Broker;
 /// Publishes numbered messages to a stream, and counts them at its subscribers. Each has a push consumer without
 /// acknowledgements, like a client that streams an agent's events.
 /// </summary>
-internal sealed unsafe class JetStreamEvents : CountedLoad
+internal sealed class JetStreamEvents : BrokerEvents
 {
     private readonly JetStreamPublisher _publisher;
     private readonly NatsConnection[] _subscribers;
-    private readonly PollEntry[] _entries;
 
     public JetStreamEvents(JetStreamCluster cluster, int subscriberCount)
         : base(subscriberCount)
@@ -29,8 +27,7 @@ internal sealed unsafe class JetStreamEvents : CountedLoad
                 """);
         }
 
-        _entries = [.. _subscribers.Select(subscriber => subscriber.Descriptor).Append(_publisher.Descriptor)
-            .Select(descriptor => new PollEntry { Descriptor = descriptor, Wanted = Libc.PollIn })];
+        Watch(_subscribers.Select(subscriber => subscriber.Descriptor), _publisher.Descriptor);
     }
 
     public override bool IsConfirmed => _publisher.OpenCount == 0;
@@ -57,31 +54,9 @@ internal sealed unsafe class JetStreamEvents : CountedLoad
         _publisher.Flush();
     }
 
-    protected override void Wait(int milliseconds)
-    {
-        fixed (PollEntry* entries = _entries)
-        {
-            if (Libc.Poll(entries, (nuint)_entries.Length, milliseconds) <= 0)
-            {
-                return;
-            }
-        }
+    protected override void ReadConfirmations() => _publisher.Read();
 
-        for (int index = 0; index < _subscribers.Length; index++)
-        {
-            if (_entries[index].Ready != 0)
-            {
-                ReadArrivals(index);
-            }
-        }
-
-        if (_entries[^1].Ready != 0)
-        {
-            _publisher.Read();
-        }
-    }
-
-    private void ReadArrivals(int subscriber)
+    protected override void ReadArrivals(int subscriber)
     {
         long now = 0;
         _subscribers[subscriber].Read(payload =>

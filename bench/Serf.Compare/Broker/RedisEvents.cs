@@ -3,7 +3,6 @@ using System.Buffers;
 using System.Diagnostics;
 using System.Linq;
 using System.Text;
-using Serf.Compare.Posix;
 using Serf.Compare.Rpc;
 
 namespace Serf.Compare.Broker;
@@ -12,14 +11,13 @@ namespace Serf.Compare.Broker;
 /// Adds numbered entries to a Valkey or Redis stream, and counts them at its subscribers, each of which has a blocking
 /// read open. As many entries may be unanswered as with <see cref="EventSender"/>.
 /// </summary>
-internal sealed unsafe class RedisEvents : CountedLoad
+internal sealed class RedisEvents : BrokerEvents
 {
     private static readonly byte[] _head =
         Encoding.ASCII.GetBytes($"*5\r\n$4\r\nXADD\r\n$5\r\nevent\r\n$1\r\n*\r\n$1\r\np\r\n${Parcel.Size}\r\n");
 
     private readonly RedisConnection _publisher;
     private readonly RedisConnection[] _subscribers;
-    private readonly PollEntry[] _entries;
     private readonly ArrayBufferWriter<byte> _output = new();
     private int _openCount;
 
@@ -29,8 +27,7 @@ internal sealed unsafe class RedisEvents : CountedLoad
         _publisher = cluster.Open(0);
         _subscribers = [.. Enumerable.Range(1, subscriberCount).Select(cluster.Open)];
         Array.ForEach(_subscribers, subscriber => AskAfter(subscriber, "0-0"u8));
-        _entries = [.. _subscribers.Append(_publisher)
-            .Select(connection => new PollEntry { Descriptor = connection.Descriptor, Wanted = Libc.PollIn })];
+        Watch(_subscribers.Select(subscriber => subscriber.Descriptor), _publisher.Descriptor);
     }
 
     public override bool IsConfirmed => _openCount == 0;
@@ -57,35 +54,13 @@ internal sealed unsafe class RedisEvents : CountedLoad
         Flush();
     }
 
-    protected override void Wait(int milliseconds)
-    {
-        fixed (PollEntry* entries = _entries)
-        {
-            if (Libc.Poll(entries, (nuint)_entries.Length, milliseconds) <= 0)
-            {
-                return;
-            }
-        }
-
-        for (int index = 0; index < _subscribers.Length; index++)
-        {
-            if (_entries[index].Ready != 0)
-            {
-                ReadArrivals(index);
-            }
-        }
-
-        if (_entries[^1].Ready != 0)
-        {
-            _publisher.Read(_ => _openCount--);
-        }
-    }
+    protected override void ReadConfirmations() => _publisher.Read(_ => _openCount--);
 
     private static void AskAfter(RedisConnection subscriber, ReadOnlySpan<byte> id) =>
         subscriber.Send($"XREAD COUNT 1000 BLOCK 0 STREAMS event {Encoding.ASCII.GetString(id)}");
 
     /// <summary>A reply has the name of the stream, and then the ID, the field's name and its value of each entry.</summary>
-    private void ReadArrivals(int subscriber) => _subscribers[subscriber].Read(reply =>
+    protected override void ReadArrivals(int subscriber) => _subscribers[subscriber].Read(reply =>
     {
         long now = Stopwatch.GetTimestamp();
         ReadOnlySpan<byte> id = default;
