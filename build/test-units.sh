@@ -1,6 +1,6 @@
 #!/bin/sh
 # test-units.sh FILTER: builds the projects of the unit tests, and runs those tests that match the filter. The last line
-# counts the passed, failed and skipped tests of all projects.
+# counts the passed, failed and skipped tests of all projects. WITHOUT names a project to leave out.
 set -eu
 
 cd "$(dirname "$0")/.."
@@ -14,6 +14,7 @@ dotnet build tests/unit.slnf --nologo -v quiet
 # run PROJECT...
 run() {
     for project; do
+        [ "$project" != "${WITHOUT:-}" ] || continue
         { sh build/test.sh "tests/$project" --no-build --filter "$filter" || : >"$logs/$project.failed"; } |
             tee "$logs/$project.log"
     done
