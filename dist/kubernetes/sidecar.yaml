@@ -15,8 +15,9 @@ spec:
     metadata:
       labels: {app: web}
     spec:
-      # The sum of the preStop hook's 20 s, 15 s for the application, and SERF_AGENT_GRACE_PERIOD.
-      terminationGracePeriodSeconds: 45
+      # The sum of the preStop hook's 20 s, 35 s for the application, and SERF_AGENT_GRACE_PERIOD. A .NET host cancels
+      # its jobs after 30 s, and then gives them back.
+      terminationGracePeriodSeconds: 65
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:

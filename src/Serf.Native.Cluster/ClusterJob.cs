@@ -30,8 +30,18 @@ public sealed class ClusterJob(string id, string queue, ReadOnlyMemory<byte> pay
     /// <summary>The path of the job's first file in the agent's store; null if it has none.</summary>
     public string? FilePath { get; init; }
 
-    /// <summary>The handler may set this for <see cref="JobResult.Output"/>. The last 4,096 bytes are kept.</summary>
+    /// <summary>
+    /// The handler may set this for <see cref="JobResult.Output"/>. With more than 4,096 bytes of UTF-8, the run fails.
+    /// </summary>
     public string? Output { get; set; }
+
+    /// <summary>Whether the handler has called <see cref="GiveBack"/>.</summary>
+    public bool IsGivenBack { get; private set; }
+
+    /// <summary>
+    /// When the handler has returned, the job waits for any worker again, and this run does not count as an attempt.
+    /// </summary>
+    public void GiveBack() => IsGivenBack = true;
 }
 
 /// <summary>Options of <see cref="ISerfCluster.HandleJobsAsync"/>.</summary>
@@ -60,7 +70,7 @@ public sealed class JobResult
     public string? Failure { get; init; }
 
     /// <summary>
-    /// The end of the successful run's output. Only its node has that, so it is null if the node does not answer.
+    /// The successful run's output. Only its node has that, so it is null if the node does not answer.
     /// </summary>
     public string? Output { get; init; }
 }
@@ -74,7 +84,7 @@ public enum JobStatus
     /// <summary>A run has succeeded.</summary>
     Succeeded,
 
-    /// <summary>All attempts have failed. The queue keeps the job for <c>serf queue -retry</c>.</summary>
+    /// <summary>All attempts have failed. The queue keeps the job for a retry.</summary>
     Failed,
 
     /// <summary>Somebody has canceled the job, or deleted its queue.</summary>

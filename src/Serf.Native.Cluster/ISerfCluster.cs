@@ -129,13 +129,30 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel = default) => throw NoJobs();
 
     /// <summary>
+    /// Ends a waiting, running or failed job on all nodes. The token of a handler that runs it is canceled.
+    /// </summary>
+    /// <returns>False if the job has ended already.</returns>
+    /// <exception cref="ClusterException">
+    /// <see cref="ClusterError.Rejected"/>: the agent does not know the job, or a member has not confirmed the change.
+    /// </exception>
+    ValueTask<bool> CancelJobAsync(string id, CancellationToken cancel = default) => throw NoJobs();
+
+    /// <summary>Lets a failed job wait again, with all its attempts.</summary>
+    /// <returns>False if the job is waiting or running, or has ended.</returns>
+    /// <exception cref="ClusterException">
+    /// <see cref="ClusterError.Rejected"/>: the agent does not know the job, it has expired, its queue needs a
+    /// signature, or a member has not confirmed the change.
+    /// </exception>
+    ValueTask<bool> RetryJobAsync(string id, CancellationToken cancel = default) => throw NoJobs();
+
+    /// <summary>
     /// Runs the jobs of a queue, until the result is disposed. The disposal waits for the running jobs. While the agent
     /// is unreachable, the handler waits, and then registers by itself.
     /// </summary>
     /// <param name="queue">The name of the queue.</param>
     /// <param name="handler">
-    /// Runs on the thread pool. An exception fails this attempt. Its token is canceled at the job's timeout, if the
-    /// agent is lost, and when this cluster is disposed.
+    /// Runs on the thread pool. An exception fails this attempt. Its token is canceled at the job's timeout or
+    /// cancellation, if the agent is lost, and when this cluster is disposed. After that, the run is no success.
     /// </param>
     /// <param name="options">Null for one job at a time, with the agent's retries and timeout.</param>
     /// <param name="cancel">Ends the wait for this call.</param>

@@ -43,14 +43,15 @@ internal sealed class ClusterService(
 
     public Task StartedAsync(CancellationToken cancellationToken)
     {
-        services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted
-            .Register(() => _applicationStarted.TrySetResult());
+        IHostApplicationLifetime lifetime = services.GetRequiredService<IHostApplicationLifetime>();
+        lifetime.ApplicationStarted.Register(() => _applicationStarted.TrySetResult());
+        (cluster as ClusterFront)?.Feed.ApplicationStopping = lifetime.ApplicationStopping;
         return Task.CompletedTask;
     }
 
     /// <summary>
-    /// Handlers finish while they can still use the node, and before the host disposes of their services. The node
-    /// leaves even if they have used up the shutdown timeout.
+    /// Handlers finish while they can still use the node, and before the host disposes of their services. After
+    /// the shutdown timeout, the node has only a moment to leave.
     /// </summary>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
@@ -60,7 +61,11 @@ internal sealed class ClusterService(
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await cluster.DisposeAsync().ConfigureAwait(false);
+        using (cancellationToken.Register(() => (cluster as ClusterFront)?.Backend?.Hurry()))
+        {
+            await cluster.DisposeAsync().ConfigureAwait(false);
+        }
+
         await Task.WhenAll(_running.Select(static handler => handler.DisposeAsync().AsTask()))
             .WaitAsync(_cancelTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

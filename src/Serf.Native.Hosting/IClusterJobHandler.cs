@@ -8,7 +8,10 @@ public interface IClusterJobHandler
 {
     /// <summary>Runs one job. An exception is logged, and fails this attempt.</summary>
     /// <param name="job">The job.</param>
-    /// <param name="cancel">Canceled at the job's timeout, the host's shutdown timeout, or the agent's loss.</param>
+    /// <param name="cancel">
+    /// Canceled at the job's timeout or cancellation, the host's shutdown timeout, or the agent's loss. After that, the
+    /// run is no success, even if the handler returns.
+    /// </param>
     /// <returns>A task that ends when the job is done.</returns>
     ValueTask HandleAsync(ClusterJob job, CancellationToken cancel);
 }

@@ -35,6 +35,9 @@ internal sealed partial class SerfNode
     public void AnnounceHandlers(List<EventFilter> filters, Instant now) =>
         _workQueue.Configure(filters, processCountMax: 0, now);
 
+    /// <inheritdoc cref="WorkerRegistry.SetSilent"/>
+    public void SetSilentClients(List<ByteString> queues, Instant now) => _workQueue.SetSilent(queues, now);
+
     /// <summary>
     /// Stops taking jobs, and waits until the handlers have finished theirs and other members have the open
     /// ones. Call this before a leave or a shutdown, or jobs may run again, or stay behind on this node.

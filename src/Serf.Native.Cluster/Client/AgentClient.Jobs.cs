@@ -11,11 +11,12 @@ using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Client;
 
-// Sending jobs, and waiting for their ends.
+// Sending jobs, waiting for their ends, and canceling and retrying them.
 internal sealed partial class AgentClient : IJobBackend
 {
     private readonly Lock _probeLock = new();
     private readonly SemaphoreSlim _jobReads = new(16);
+    private readonly SemaphoreSlim _jobChanges = new(8);
     private readonly SemaphoreSlim _outputReads = new(32);
     private readonly ConcurrentDictionary<JobWorker, string?> _workers = new();
 
@@ -83,6 +84,18 @@ internal sealed partial class AgentClient : IJobBackend
         };
     }
 
+    public ValueTask<bool> CancelJobAsync(string id, CancellationToken cancel) => ChangeJobAsync(
+        id,
+        connection => connection.Call(RpcCommands.CancelJob, new(id)),
+        static state => RpcJob.PhaseOf(state) is not null,
+        cancel);
+
+    public ValueTask<bool> RetryJobAsync(string id, CancellationToken cancel) => ChangeJobAsync(
+        id,
+        connection => connection.Call(RpcCommands.RetryJobs, new([new(id)])),
+        static state => state == "failed",
+        cancel);
+
     // The agent keeps the last bytes of an output, which can begin with up to three of a character's four.
     private static string DecodeTail(ReadOnlySpan<byte> output)
     {
@@ -92,6 +105,42 @@ internal sealed partial class AgentClient : IJobBackend
         }
 
         return Encoding.UTF8.GetString(output);
+    }
+
+    /// <param name="appliesTo">Whether the change can be made to a job in that state.</param>
+    /// <returns>False if the state of the job is the reason for a refusal.</returns>
+    private async ValueTask<bool> ChangeJobAsync(
+        string id, Func<AgentConnection, Task<RpcResponse>> change, Predicate<string> appliesTo,
+        CancellationToken cancel)
+    {
+        await _link.WaitForJoinAsync(cancel).ConfigureAwait(false);
+        AgentSession session = NativeSession("work queues");
+        await ProbeQueuesAsync(session, cancel).ConfigureAwait(false);
+        RpcResponse reply = await RetryOverloadAsync(
+            _jobChanges, () => CallApartAsync(session, change, cancel), cancel).ConfigureAwait(false);
+        if (reply.Error.Length > 0
+            && await FindJobAsync(session, id, cancel).ConfigureAwait(false) is { Jobs: [{ } job] }
+            && !appliesTo(job.State))
+        {
+            return false;
+        }
+
+        QueueChange made = AgentConnection.Read<QueueChange>(AgentErrors.Check(reply).Body);
+        if (made.Unconfirmed is { Length: > 0 } missing)
+        {
+            throw new ClusterException(
+                ClusterError.Rejected, $"The agent has changed the job {id}, but that is unconfirmed: {missing}");
+        }
+
+        return true;
+    }
+
+    private async Task<JobList> FindJobAsync(AgentSession session, string id, CancellationToken cancel)
+    {
+        JobsRequest request = new(default, "", 0, id, IsBrief: true);
+        RpcResponse reply = await RetryOverloadAsync(
+            _jobReads, () => session.Connection.Call(RpcCommands.Jobs, request), cancel).ConfigureAwait(false);
+        return AgentConnection.Read<JobList>(AgentErrors.Check(reply).Body);
     }
 
     /// <summary>Makes a call that may be repeated, and repeats it if the agent is lost.</summary>
@@ -135,13 +184,10 @@ internal sealed partial class AgentClient : IJobBackend
     private async Task<RpcJob> AwaitEndAsync(AgentSession session, string id, CancellationToken cancel)
     {
         await ProbeQueuesAsync(session, cancel).ConfigureAwait(false);
-        JobsRequest request = new(default, "", 0, id, IsBrief: true);
         long knownAt = Stopwatch.GetTimestamp();
         for (int pause = 2; ; pause = Math.Min(2 * pause, PauseMillisecondsMax))
         {
-            RpcResponse reply = await RetryOverloadAsync(
-                _jobReads, () => session.Connection.Call(RpcCommands.Jobs, request), cancel).ConfigureAwait(false);
-            JobList list = AgentConnection.Read<JobList>(AgentErrors.Check(reply).Body);
+            JobList list = await FindJobAsync(session, id, cancel).ConfigureAwait(false);
             if (list.Jobs is [{ State: not ("waiting" or "running") } ended])
             {
                 return ended;

@@ -1,10 +1,9 @@
 using System;
 using System.Collections.Generic;
-using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Cluster.Handlers;
 using Serf.Native.Front;
-using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
 
@@ -14,9 +13,10 @@ namespace Serf.Native.Client;
 /// Runs the jobs that arrive on one connection, on the thread pool (<c>docs/protocol/rpc.md#work</c>). When the
 /// connection ends, the agent gives them to other workers, and their runs here are canceled.
 /// </summary>
+/// <param name="stopping">The worker takes no further job.</param>
 internal sealed class JobConnection(
     AgentConnection connection, WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler,
-    ClusterFeed feed)
+    ClusterFeed feed, CancellationToken stopping)
 {
     // After this time, the agent no longer waits for a run that it has canceled.
     private static readonly TimeSpan _cancelTimeout = TimeSpan.FromSeconds(2);
@@ -38,8 +38,8 @@ internal sealed class JobConnection(
         _ = WatchAsync();
         try
         {
-            RpcResponse reply =
-                await connection.Call(RpcCommands.Work, work, Take).WaitAsync(cancel).ConfigureAwait(false);
+            RpcResponse reply = await connection.Call(RpcCommands.Work, work with { Confirms = true }, Take)
+                .WaitAsync(cancel).ConfigureAwait(false);
             _sequence = reply.Error == RpcNames.UnsupportedCommand
                 ? throw new ClusterException(ClusterError.Unsupported, "The agent is too old to pass jobs to clients.")
                 : AgentErrors.Check(reply).Sequence;
@@ -54,7 +54,7 @@ internal sealed class JobConnection(
     /// <summary>Asks for no further job. One that is under way still runs.</summary>
     public void Stop() => _ = connection.Call(RpcCommands.Stop, new(_sequence));
 
-    /// <summary>Cancels the runs. Unless they succeed nevertheless, their jobs go to other workers.</summary>
+    /// <summary>Cancels the runs. Their jobs go to other workers.</summary>
     public void GiveBack(string reason)
     {
         lock (_lock)
@@ -72,7 +72,7 @@ internal sealed class JobConnection(
         }
     }
 
-    /// <summary>Gives back the jobs whose handlers still run. The agent would count a disconnect as a crash.</summary>
+    /// <summary>Gives back the jobs whose handlers still run. Release 1.19 counts a disconnect as a crash.</summary>
     public void Release()
     {
         lock (_lock)
@@ -114,13 +114,13 @@ internal sealed class JobConnection(
             switch (record.Kind)
             {
                 case WorkRecord.Job:
-                    // Without a timer, the source needs no disposal, which could overtake its cancellation.
-                    CancellationTokenSource run = new();
-                    _runs[record.Run] = (record.Id, run);
-                    _ = Task.Run(() => RunAsync(record, run.Token));
+                    Begin(record);
+                    break;
+                case WorkRecord.Ping:
+                    _ = connection.Call(RpcCommands.ConfirmJob, new(record.Run));
                     break;
                 case WorkRecord.Cancel when _runs.TryGetValue(record.Run, out (string, CancellationTokenSource) open):
-                    _ = CancelAsync(record.Run, open);
+                    _ = CancelAsync(record.Run, open, record.Reason);
                     break;
                 case WorkRecord.End:
                     End();
@@ -131,10 +131,29 @@ internal sealed class JobConnection(
         return true;
     }
 
-    private async Task CancelAsync(int number, (string Id, CancellationTokenSource Source) run)
+    // The connection's thread confirms, so that a busy thread pool does not look like a frozen process.
+    private void Begin(WorkRecord record)
+    {
+        Task<RpcResponse>? confirmation =
+            record.NeedsConfirmation ? connection.Call(RpcCommands.ConfirmJob, new(record.Run)) : null;
+
+        // Without a timer, the source needs no disposal, which could overtake its cancellation.
+        CancellationTokenSource run = new();
+        _runs[record.Run] = (record.Id, run);
+        _ = Task.Run(() => RunAsync(record, confirmation, run.Token));
+    }
+
+    private async Task CancelAsync(int number, (string Id, CancellationTokenSource Source) run, string? reason)
     {
         string job = $"serf: Job {run.Id} of '{_queue}'";
-        feed.Log.Write(LogLevel.Warn, $"{job} is canceled: it has timed out, or the agent stops");
+        string cause = reason switch
+        {
+            CancelReason.Timeout => "it has timed out",
+            CancelReason.Shutdown => "the agent stops",
+            CancelReason.Ended => "somebody has asked for that, or it has ended on another node",
+            _ => "it has timed out, or the agent stops",
+        };
+        feed.Log.Write(LogLevel.Warn, $"{job} is canceled: {cause}");
         _ = run.Source.CancelAsync();
         await Task.Delay(_cancelTimeout).ConfigureAwait(false);
         lock (_lock)
@@ -146,39 +165,33 @@ internal sealed class JobConnection(
         }
     }
 
-    private async Task RunAsync(WorkRecord record, CancellationToken cancel)
+    private async Task RunAsync(WorkRecord record, Task<RpcResponse>? confirmation, CancellationToken cancel)
     {
-        ClusterJob job = new(record.Id, _queue, record.Payload)
+        if (confirmation is null || await IsConfirmedAsync(confirmation).ConfigureAwait(false))
         {
-            Attempt = record.Attempt,
-            Signer = string.IsNullOrEmpty(record.Signer) ? null : record.Signer,
-            FilePath = string.IsNullOrEmpty(record.File) ? null : record.File,
-        };
-        FinishJobRequest end = new() { Run = record.Run, Failure = "", Releases = _givesBack };
-        try
-        {
-            if (!end.Releases)
+            ClusterJob job = new(record.Id, _queue, record.Payload)
             {
-                await handler(job, cancel).ConfigureAwait(false);
-            }
-        }
-        catch (Exception) when (_givesBack)
-        {
-            end.Releases = true;
-        }
-        catch (Exception exception)
-        {
-            end.Failure = ClusterErrors.Describe(exception);
-            feed.Log.Write(LogLevel.Err, $"serf: Job {record.Id} of '{_queue}' has failed", exception);
+                Attempt = record.Attempt,
+                Signer = string.IsNullOrEmpty(record.Signer) ? null : record.Signer,
+                FilePath = string.IsNullOrEmpty(record.File) ? null : record.File,
+            };
+            FinishJobRequest end = _givesBack
+                ? new() { Failure = "", Releases = true }
+                : await JobVerdict.RunAsync(job, handler, feed, stopping, cancel).ConfigureAwait(false);
+            _ = connection.Call(RpcCommands.FinishJob, end with { Run = record.Run });
         }
 
-        byte[] output = Encoding.UTF8.GetBytes(job.Output ?? "");
-        end.Output = output[Math.Max(output.Length - Limits.RunOutputSizeMax, 0)..];
-        _ = connection.Call(RpcCommands.FinishJob, end);
         lock (_lock)
         {
             _runs.Remove(record.Run);
             _ = _isOver && _runs.Count == 0 && _ended.TrySetResult();
         }
+    }
+
+    /// <returns>False if another worker may have the job: this process was silent, or has lost the agent.</returns>
+    private static async Task<bool> IsConfirmedAsync(Task<RpcResponse> confirmation)
+    {
+        await ((Task)confirmation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return confirmation is { IsCompletedSuccessfully: true, Result.Error: "" };
     }
 }

@@ -66,7 +66,7 @@ internal sealed class JobWorker(
 
         AgentConnection connection = await link.ConnectAsync(cancel).ConfigureAwait(false);
         connection.WatchAgent(link.Timeout);
-        JobConnection jobs = new(connection, work, handler, feed);
+        JobConnection jobs = new(connection, work, handler, feed, _stopping.Token);
         await jobs.StartAsync(cancel).ConfigureAwait(false);
         return jobs;
     }
@@ -88,7 +88,10 @@ internal sealed class JobWorker(
                 current.GiveBack("the handler has no more time");
                 await current.Ended.WaitAsync(_cancelTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 current.Release();
-                await current.Ended.WaitAsync(link.Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+                // An agent that hangs must not hold a host long after its shutdown timeout.
+                TimeSpan patience = _canceled.IsCancellationRequested ? _cancelTimeout : link.Timeout;
+                await current.Ended.WaitAsync(patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             current.Close();

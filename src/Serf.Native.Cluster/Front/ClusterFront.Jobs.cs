@@ -22,17 +22,14 @@ internal sealed partial class ClusterFront
         return id;
     }
 
-    public async ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel = default)
-    {
-        ArgumentNullException.ThrowIfNull(id);
-        JobResult? result = null;
-        await CallAsync(
-            EventId.TryParse(id, out _) ? id : throw new ArgumentException("This is not the ID of a job.", nameof(id)),
-            async (backend, job, stop) =>
-                result = await JobsOf(backend).WaitForJobAsync(job, stop).ConfigureAwait(false),
-            cancel).ConfigureAwait(false);
-        return result!;
-    }
+    public ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel = default) =>
+        CallForJobAsync(id, static (jobs, job, stop) => jobs.WaitForJobAsync(job, stop), cancel);
+
+    public ValueTask<bool> CancelJobAsync(string id, CancellationToken cancel = default) =>
+        CallForJobAsync(id, static (jobs, job, stop) => jobs.CancelJobAsync(job, stop), cancel);
+
+    public ValueTask<bool> RetryJobAsync(string id, CancellationToken cancel = default) =>
+        CallForJobAsync(id, static (jobs, job, stop) => jobs.RetryJobAsync(job, stop), cancel);
 
     public async ValueTask<IAsyncDisposable> HandleJobsAsync(
         string queue, Func<ClusterJob, CancellationToken, ValueTask> handler, JobOptions? options = null,
@@ -81,4 +78,16 @@ internal sealed partial class ClusterFront
 
     private static IJobBackend JobsOf(IClusterBackend backend) =>
         backend as IJobBackend ?? throw ClusterErrors.NoJobs();
+
+    private async ValueTask<T> CallForJobAsync<T>(
+        string id, Func<IJobBackend, string, CancellationToken, ValueTask<T>> call, CancellationToken cancel)
+    {
+        ArgumentNullException.ThrowIfNull(id);
+        T? result = default;
+        await CallAsync(
+            EventId.TryParse(id, out _) ? id : throw new ArgumentException("This is not the ID of a job.", nameof(id)),
+            async (backend, job, stop) => result = await call(JobsOf(backend), job, stop).ConfigureAwait(false),
+            cancel).ConfigureAwait(false);
+        return result!;
+    }
 }

@@ -53,6 +53,11 @@ internal interface IClusterBackend : IAsyncDisposable
     ValueTask<bool> TryClaimAsync(OnceParameters claim, CancellationToken cancel);
 
     ValueTask ResetVotersAsync(CancellationToken cancel);
+
+    /// <summary>The host has no more time, so the disposal must not wait for other members.</summary>
+    void Hurry()
+    {
+    }
 }
 
 /// <param name="Name">Without the target.</param>

@@ -16,6 +16,12 @@ internal interface IJobBackend
 
     ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel);
 
+    /// <returns>False if the job has ended already.</returns>
+    ValueTask<bool> CancelJobAsync(string id, CancellationToken cancel);
+
+    /// <returns>False if the job is known, and has not failed.</returns>
+    ValueTask<bool> RetryJobAsync(string id, CancellationToken cancel);
+
     /// <param name="feed">The worker ends when this stops.</param>
     ValueTask<IJobWorker> HandleJobsAsync(
         WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler, ClusterFeed feed,

@@ -29,6 +29,8 @@ internal abstract class NodeBackend : IClusterBackend
 
     public abstract ValueTask DisposeAsync();
 
+    public void Hurry() => Post(now => Runner.Hurry(now));
+
     /// <inheritdoc cref="INodeHost.Post"/>
     public abstract void Post(Action<Instant> work);
 

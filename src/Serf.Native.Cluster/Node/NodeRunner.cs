@@ -28,6 +28,9 @@ internal sealed class NodeRunner : ISerfEffects
     // Longer than both announcements of a leave and the handovers of events and of a voter.
     private static readonly TimeSpan _leaveTimeout = TimeSpan.FromSeconds(30);
 
+    // Enough to tell the members that answer.
+    private static readonly TimeSpan _hurriedTimeout = TimeSpan.FromSeconds(1);
+
     private readonly ClusterFeed _feed;
     private readonly INodeHost _host;
     private readonly NodeFiles? _files;
@@ -130,9 +133,12 @@ internal sealed class NodeRunner : ISerfEffects
     /// <summary>Leaves the cluster, and then stops.</summary>
     public void Leave(Instant now)
     {
-        _stopAt = now + _leaveTimeout;
+        _stopAt = Instant.Min(_stopAt, now + _leaveTimeout);
         Node.BeginLeave((_, _, end) => _stopAt = end, now);
     }
+
+    /// <summary>Cuts a <see cref="Leave"/> short.</summary>
+    public void Hurry(Instant now) => _stopAt = Instant.Min(_stopAt, now + _hurriedTimeout);
 
     /// <summary>
     /// Passes on gaps, then members, then the state. A reader that sees a member therefore gets no gap for its join.

@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.IO;
 using System.Linq;
+using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.DependencyInjection;
@@ -421,14 +422,15 @@ public sealed class JobTests : IAsyncDisposable
     [Fact]
     public async Task An_output_that_is_cut_begins_with_a_whole_character()
     {
-        (_, ISerfCluster client) = await StartAsync("a");
-        await client.HandleJobsAsync(
-            "long",
-            static (job, _) =>
-            {
-                job.Output = Faces(2000) + job.Text;
-                return default;
-            });
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
+        AgentConnection worker = await OpenAsync(agent);
+        await worker.Call(RpcCommands.Work, new() { Name = ByteString.FromText("long"), Handler = "" }, body =>
+        {
+            WorkRecord job = AgentConnection.Read<WorkRecord>(body);
+            byte[] output = [.. Encoding.UTF8.GetBytes(Faces(2000)), .. job.Payload!];
+            _ = worker.Call(RpcCommands.FinishJob, new() { Run = job.Run, Failure = "", Output = output });
+            return true;
+        });
 
         foreach (string end in (string[])["a", "ab", "abc", "abcd"])
         {
@@ -437,6 +439,10 @@ public sealed class JobTests : IAsyncDisposable
             // Escaped, because the test runner cannot show a message that has half a surrogate pair.
             Assert.Equal(Uri.EscapeDataString(Faces(1023) + end), Uri.EscapeDataString(result.Output!));
         }
+
+        await TestHost.UntilAsync(
+            () => agent.Warnings.Any(static line => line.Contains("the last 4096 bytes", StringComparison.Ordinal)),
+            "the warning");
 
         static string Faces(int count) => string.Concat(Enumerable.Repeat("\U0001F600", count));
     }

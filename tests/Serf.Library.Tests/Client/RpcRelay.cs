@@ -24,6 +24,9 @@ internal sealed class RpcRelay : IDisposable
     /// <summary>This key is renamed in replies, as if the agent were older.</summary>
     public string? HiddenKey { get; init; }
 
+    /// <summary>Until this ends, the agent's bytes wait, as if the clients were frozen.</summary>
+    public Task Freeze { get; set; } = Task.CompletedTask;
+
     public string Address => _listener.LocalEndpoint.ToString()!;
 
     public int ConnectionCount => Volatile.Read(ref _connectionCount);
@@ -33,14 +36,14 @@ internal sealed class RpcRelay : IDisposable
 
     public void Dispose() => _listener.Dispose();
 
-    private static async Task CopyAsync(Socket from, Socket to, Func<string, string> change)
+    private static async Task CopyAsync(Socket from, Socket to, Func<string, Task<string>> change)
     {
         byte[] buffer = new byte[65536];
         try
         {
             while (await from.ReceiveAsync(buffer) is > 0 and int size)
             {
-                await to.SendAsync(Encoding.Latin1.GetBytes(change(Encoding.Latin1.GetString(buffer, 0, size))));
+                await to.SendAsync(Encoding.Latin1.GetBytes(await change(Encoding.Latin1.GetString(buffer, 0, size))));
             }
         }
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
@@ -70,15 +73,18 @@ internal sealed class RpcRelay : IDisposable
         using Socket client = accepted;
         using Socket server = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await server.ConnectAsync(agent);
-        await Task.WhenAny(CopyAsync(client, server, Record), CopyAsync(server, client, Hide));
+        await Task.WhenAny(CopyAsync(client, server, RecordAsync), CopyAsync(server, client, HideAsync));
     }
 
-    private string Record(string bytes)
+    private Task<string> RecordAsync(string bytes)
     {
         _requests.Enqueue(bytes);
-        return bytes;
+        return Task.FromResult(bytes);
     }
 
-    private string Hide(string bytes) =>
-        HiddenKey is { } key ? bytes.Replace(key, new string('x', key.Length), StringComparison.Ordinal) : bytes;
+    private async Task<string> HideAsync(string bytes)
+    {
+        await Freeze;
+        return HiddenKey is { } key ? bytes.Replace(key, new string('x', key.Length), StringComparison.Ordinal) : bytes;
+    }
 }

@@ -15,7 +15,7 @@ import tempfile
 import threading
 from pathlib import Path
 
-from harness import Agent, Daemon, Failure, elapsed, kill, request, say, wait_for
+from harness import Agent, Daemon, Failure, elapsed, holds_within, kill, pause, request, say, wait_for
 
 SERF, WEB = (os.path.abspath(path) for path in sys.argv[1:3])
 JOBS = int(sys.argv[3])
@@ -35,10 +35,10 @@ class Instance(Daemon):
         self.agent = agent
         self.ledger = FOLDER / f"{agent.name}.ledger"
 
-    def start(self):
+    def start(self, *settings):
         self.spawn("dotnet", WEB, f"--urls=http://{self.agent.host}:8080", f"--Serf:Agent={self.agent.rpc_address}",
                    f"--Ledger={self.ledger}", "--Logging:LogLevel:Microsoft.AspNetCore=Warning",
-                   "--Logging:LogLevel:System.Net.Http=Warning")
+                   "--Logging:LogLevel:System.Net.Http=Warning", *settings)
 
 
 class Server:
@@ -139,6 +139,42 @@ def restarts(verb, end, *groups):
              lambda server=server, parts=parts: server.restart(parts, end)) for parts in groups for server in SERVERS]
 
 
+def deploy_like_docker(settings):
+    """Replaces all instances. Returns how many of them had to be killed."""
+    instances = [server.instance for server in SERVERS]
+    for instance in instances:
+        instance.process.terminate()
+    holds_within(10, lambda: all(instance.process.poll() is not None for instance in instances))
+    slow = sum(instance.process.poll() is None for instance in instances)
+    kill(*instances)
+    for instance, own in zip(instances, settings):
+        instance.start(*own)
+    for server in SERVERS:
+        server.serve()
+    return slow
+
+
+def with_deploys(first):
+    """Runs 200 jobs of ten seconds through ten deploys, after 12 jobs that are too long to end between two of them."""
+    settings = [[], ["--shutdownTimeoutSeconds=6"], ["--EndsAtStop=true"]]
+    deploy_like_docker(settings)
+    seconds = [30] * 12 + [10] * 200
+    jobs = {number: balanced("POST", f"/reports?text={number}-{time}") for number, time in enumerate(seconds, first)}
+    for deploy in range(1, 11):
+        pause(3)
+        say(f"deploy {deploy}, with {deploy_like_docker(settings)} killed")
+    for number, job in jobs.items():
+        status = balanced("GET", f"/result?id={job}")
+        if status != "Succeeded" or number not in ledger("done"):
+            problems.append(f"job {job} is {status}, and has finished its work {ledger('done')[number]} times")
+    for server in SERVERS:
+        if "does not answer. It gets no new job" in server.agent.log.read_text():
+            problems.append(f"{server.agent} has taken its instance for frozen")
+    begun, done = ledger("begun"), ledger("done")
+    say(f"{len(jobs)} jobs with deploys: {sum(begun[number] for number in jobs)} runs have begun, "
+        f"and {sum(done[number] for number in jobs)} have finished")
+
+
 def set_up():
     first = SERVERS[0].agent
     key = first.run("keygen", f"-sign={FOLDER}/ops.key").strip()
@@ -179,6 +215,7 @@ def run():
 
     repeated = with_jobs(JOBS, JOBS // 2, restarts("kill", kill, ["instance"], ["agent"]))
     say(f"{JOBS // 2} jobs with kills: none lost, {repeated} repeated")
+    with_deploys(2 * JOBS)
     if problems:
         raise Failure("\n".join(problems))
 

@@ -529,7 +529,7 @@ internal sealed class HandlerScheduler(
         long next = long.MaxValue;
         foreach (HandlerQueue queue in _slots)
         {
-            bool canStart = !queue.IsActive && (queue.IsWorker || HasFreeProcess);
+            bool canStart = !queue.IsActive && (queue.IsWorker || HasFreeProcess) && queue.Client?.IsSilent != true;
             next = Math.Min(next, queue.Slot!.Share(canStart, LeavesStored || EndsJobs || Host.IsEnding));
         }
 

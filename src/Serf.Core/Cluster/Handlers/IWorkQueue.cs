@@ -64,4 +64,9 @@ internal abstract class JobLease(int failureCount)
 
     /// <summary>The job's age by the monotonic clock; the highest value if only the wall clock can tell.</summary>
     public TimeSpan Age { get; init; } = TimeSpan.MaxValue;
+
+    /// <summary>
+    /// The job was canceled, or another node has ended it. <see cref="IJobHandler.Recall"/> follows the change.
+    /// </summary>
+    public virtual bool HasEnded => false;
 }

@@ -62,6 +62,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>Of the events without a handler, it remembers its own until their name becomes a queue.</summary>
     public bool KeepsOwnEvents => IsAtLeast(20);
 
+    /// <summary>It can read a hello which says that a worker's client does not answer.</summary>
+    public bool KnowsSilentClients => IsAtLeast(20);
+
     /// <param name="version">Such as <c>1.18.0.220617870</c>. Only the first three numbers count.</param>
     public static ProgramRelease Parse(string version)
     {

@@ -72,7 +72,7 @@ internal interface IJobQueues
     /// <returns>Null, or why the job is not retried.</returns>
     string? Retry(EventId id, RetryRequest retry, Instant now);
 
-    /// <summary>Ends a job on all nodes. A run in progress continues, but is not retried.</summary>
+    /// <summary>Ends a job on all nodes. A script's run continues, and a client's is canceled.</summary>
     /// <returns>Null, or why the job is not cancelled.</returns>
     /// <remarks>It can be repeated if <see cref="Confirm"/> has failed for it.</remarks>
     string? Cancel(EventId id, Instant now);
@@ -116,7 +116,9 @@ internal sealed record QueueSummary(
 /// <summary>A node that runs jobs of a queue.</summary>
 /// <param name="IsDraining">It takes no jobs, on request or because it is stopping.</param>
 /// <param name="IsBackingOff">Several jobs in a row have failed there, and it pauses between jobs.</param>
-internal sealed record WorkerSummary(ByteString Node, int RunningCount, bool IsDraining, bool IsBackingOff);
+/// <param name="IsSilent">It backs off because a client that runs its jobs does not answer.</param>
+internal sealed record WorkerSummary(
+    ByteString Node, int RunningCount, bool IsDraining, bool IsBackingOff, bool IsSilent = false);
 
 /// <summary>A job that has not ended.</summary>
 /// <param name="SentAt">Milliseconds since 1970.</param>

@@ -17,6 +17,15 @@ internal sealed class Job(EventId id, UserEvent userEvent, JobQueue queue)
             ? left.ExpiresAt.CompareTo(right.ExpiresAt)
             : ById.Compare(left, right));
 
+    private volatile bool _hasEnded;
+
+    /// <summary>It has left the table. Any thread may read this.</summary>
+    public bool HasEnded
+    {
+        get => _hasEnded;
+        set => _hasEnded = value;
+    }
+
     /// <summary>As other nodes know it.</summary>
     public EventId Id { get; set; } = id;
 

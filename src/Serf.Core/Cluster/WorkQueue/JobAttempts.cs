@@ -360,4 +360,6 @@ internal sealed class JobAttempts(
 internal sealed class HeldLease(Job job, int failureCount) : JobLease(failureCount)
 {
     public Job Job { get; } = job;
+
+    public override bool HasEnded => Job.HasEnded;
 }

@@ -100,7 +100,8 @@ internal enum HelloTraits
 }
 
 /// <summary>A queue for which a node has a <c>one:</c> handler.</summary>
-internal readonly record struct WorkerEntry(QueueEntry Queue, bool IsBackingOff);
+/// <param name="IsSilent">It backs off because a client that runs its jobs does not answer.</param>
+internal readonly record struct WorkerEntry(QueueEntry Queue, bool IsBackingOff, bool IsSilent = false);
 
 /// <summary>Tells a member about this node's handlers, and whether their tables differ.</summary>
 /// <param name="Session">Differs after each start of the agent.</param>
@@ -120,6 +121,7 @@ internal sealed record JobHello(
     public const int JobNameCountMax = 1024;
 
     private const byte NoWorker = 2;
+    private const byte SilentWorker = 3;
 
     /// <summary>The last names whose entries have changed on the node, out of the order of events.</summary>
     public List<QueueEntry> Changed { get; init; } = [];
@@ -168,14 +170,14 @@ internal sealed record JobHello(
             && size - parts.Rest.Length < Limits.StorePieceSize;)
         {
             QueueEntry queue = QueueEntry.Read(ref parts);
-            ulong role = parts.Number(NoWorker);
+            ulong role = parts.Number(SilentWorker);
             if (role == NoWorker)
             {
                 hello.Changed.Add(queue);
             }
             else
             {
-                hello.Queues.Add(new WorkerEntry(queue, IsBackingOff: role == 1));
+                hello.Queues.Add(new WorkerEntry(queue, IsBackingOff: role != 0, IsSilent: role == SilentWorker));
             }
         }
 
@@ -196,7 +198,8 @@ internal sealed record JobHello(
         foreach (WorkerEntry worker in Queues)
         {
             worker.Queue.Write(output);
-            output.WriteByte(worker.IsBackingOff ? (byte)1 : (byte)0);
+            byte role = worker.IsBackingOff ? (byte)1 : (byte)0;
+            output.WriteByte(worker.IsSilent ? SilentWorker : role);
         }
 
         foreach (QueueEntry queue in Changed)

@@ -420,7 +420,8 @@ internal sealed class QueueAdministration(
                     peer.Member.Name,
                     queue.Running.Count(job => job.State.Node == peer.Hash),
                     hello.Has(HelloTraits.Draining | HelloTraits.Stopping),
-                    entry.IsBackingOff));
+                    entry.IsBackingOff,
+                    entry.IsSilent));
             }
         }
 

@@ -164,6 +164,9 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _requester.Wake(now);
     }
 
+    /// <inheritdoc cref="WorkerRegistry.SetSilent"/>
+    public void SetSilent(List<ByteString> queues, Instant now) => _registry.SetSilent(queues, now);
+
     /// <param name="wasAlone">The last run has left no member behind that could have run this node's jobs.</param>
     public void Start(bool wasAlone, Instant now)
     {
@@ -582,6 +585,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     private static void OnEnded(Job job, Instant now)
     {
         job.Round = null;
+        job.HasEnded = true;
         job.Holder?.Handler.Recall();
     }
 }

@@ -34,6 +34,7 @@ internal sealed class WorkerRegistry(
 
     // The event clock when the node last gained a handler.
     private ulong _gainedAt;
+    private List<ByteString> _silent = [];
     private ulong _session;
     private ulong _version;
     private string _told = "";
@@ -95,6 +96,13 @@ internal sealed class WorkerRegistry(
         OnChanged(now);
     }
 
+    /// <summary>Tells all members for which queues a client of this node does not answer.</summary>
+    public void SetSilent(List<ByteString> queues, Instant now)
+    {
+        _silent = queues;
+        OnChanged(now);
+    }
+
     /// <summary>Tells all members if this node's traits or queues differ from what they know.</summary>
     /// <param name="isForced">Tells them in any case, so that they compare their tables.</param>
     public void OnChanged(Instant now, bool isForced = false)
@@ -105,8 +113,8 @@ internal sealed class WorkerRegistry(
         }
 
         string facts = $"{(int)Traits} {string.Join(',', _handled)} " + string.Join(
-            ',', OwnQueues(now).ConvertAll(
-                static one => $"{one.Queue.Name} {one.Queue.Epoch} {one.IsBackingOff}"));
+            ',', OwnQueues(namesSilent: true, now).ConvertAll(
+                static one => $"{one.Queue.Name} {one.Queue.Epoch} {one.IsBackingOff} {one.IsSilent}"));
         if (facts != _told || isForced)
         {
             _told = facts;
@@ -273,7 +281,7 @@ internal sealed class WorkerRegistry(
 
         return new JobHello(
             _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, UnhandledSum: 0,
-            _handled, OwnQueues(now))
+            _handled, OwnQueues(peer == peers.Self || peer.Member.Release.KnowsSilentClients, now))
         {
             Room = table.Room,
             Changed = _changed.ConvertAll(static queue => queue.Entry),
@@ -343,9 +351,12 @@ internal sealed class WorkerRegistry(
         return peer.Hello is not { } hello || hello.Find(name) is not null;
     }
 
-    private List<WorkerEntry> OwnQueues(Instant now) => table.Queues
+    // A worker with a silent client counts as backing off, so that no other worker leaves a retry to it.
+    private List<WorkerEntry> OwnQueues(bool namesSilent, Instant now) => table.Queues
         .FindAll(static queue => queue.HasOwnHandler)
-        .ConvertAll(queue => new WorkerEntry(queue.Entry, queue.Backoff.IsActive(now)));
+        .ConvertAll(queue => _silent.Contains(queue.Name)
+            ? new WorkerEntry(queue.Entry, IsBackingOff: true, IsSilent: namesSilent)
+            : new WorkerEntry(queue.Entry, queue.Backoff.IsActive(now)));
 
     private long FindStoreRoom()
     {

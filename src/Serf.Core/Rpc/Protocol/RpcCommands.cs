@@ -99,6 +99,7 @@ internal static class RpcCommands
     public static readonly RpcCommand<QueueRequest> CreateQueue = new("create-queue", RpcResponseForm.Body);
     public static readonly RpcCommand<QueueRequest> DeleteQueue = new("delete-queue", RpcResponseForm.Body);
     public static readonly RpcCommand<WorkRequest> Work = new("work", RpcResponseForm.Opening);
+    public static readonly RpcCommand<ConfirmJobRequest> ConfirmJob = new("confirm-job");
     public static readonly RpcCommand<FinishJobRequest> FinishJob = new("finish-job");
     public static readonly RpcCommand Drain = new("drain", RpcResponseForm.Body);
     public static readonly RpcCommand Resume = new("resume", RpcResponseForm.Body);

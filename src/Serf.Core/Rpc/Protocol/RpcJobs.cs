@@ -130,6 +130,7 @@ internal record struct RpcWorker(WorkerSummary Summary) : IRecord
             IsDraining = fields.Flag(2, "Draining"u8, worker.IsDraining),
             Node = fields.Text(0, "Node"u8, worker.Node),
             RunningCount = fields.Number(1, "Running"u8, worker.RunningCount),
+            IsSilent = fields.Flag(4, "Silent"u8, worker.IsSilent, isOptional: true),
         };
     }
 }

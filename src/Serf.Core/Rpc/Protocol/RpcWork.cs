@@ -27,10 +27,14 @@ internal struct WorkRequest : IRecord
     /// <summary>Zero for the agent's setting.</summary>
     public TimeSpan Timeout { get; set; }
 
+    /// <summary>The client knows <c>confirm-job</c>. Releases before 1.20 skip that key.</summary>
+    public bool Confirms { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         AttemptCount = fields.Number(3, "Attempts"u8, AttemptCount);
         Concurrency = fields.Number(2, "Concurrency"u8, Concurrency);
+        Confirms = fields.Flag(5, "Confirms"u8, Confirms, isOptional: true);
         Handler = fields.Text(1, "Handler"u8, Handler);
         Name = fields.Text(0, "Name"u8, Name);
         Timeout = fields.Duration(4, "Timeout"u8, Timeout);
@@ -42,6 +46,7 @@ internal struct WorkRecord(string kind, int run) : IRecord
 {
     public const string Job = "job";
     public const string Cancel = "cancel";
+    public const string Ping = "ping";
     public const string End = "end";
 
     /// <summary>One of the constants.</summary>
@@ -60,16 +65,32 @@ internal struct WorkRecord(string kind, int run) : IRecord
 
     public string File { get; set; } = "";
 
+    /// <summary>The client may begin the job only after <c>confirm-job</c> has succeeded.</summary>
+    public bool NeedsConfirmation { get; set; }
+
+    /// <summary>Why a run is canceled: one of the words of <see cref="Cluster.Handlers.CancelReason"/>.</summary>
+    public string Reason { get; set; } = "";
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Attempt = fields.Number(3, "Attempt"u8, Attempt);
+        NeedsConfirmation = fields.Flag(7, "Confirm"u8, NeedsConfirmation, isOptional: true);
         File = fields.Text(6, "File"u8, File);
         Id = fields.Text(2, "ID"u8, Id);
         Payload = fields.Bytes(4, "Payload"u8, Payload);
+        Reason = fields.Text(8, "Reason"u8, Reason);
         Run = fields.Number(1, "Run"u8, Run);
         Signer = fields.Text(5, "Signer"u8, Signer);
         Kind = fields.Text(0, "Type"u8, Kind);
     }
+}
+
+/// <summary>Body of <c>confirm-job</c>.</summary>
+internal struct ConfirmJobRequest(int run) : IRecord
+{
+    public int Run { get; set; } = run;
+
+    void IRecord.Visit<TFields>(ref TFields fields) => Run = fields.Number(0, "Run"u8, Run);
 }
 
 /// <summary>Body of <c>finish-job</c>.</summary>

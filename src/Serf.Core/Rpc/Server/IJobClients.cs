@@ -9,7 +9,13 @@ internal interface IJobClients
     /// <returns>Null, or the reason for the refusal.</returns>
     string? Add(JobClient client, EventFilter queue, string name, HandlerOptions options);
 
+    /// <summary>A client that <see cref="JobClient.Confirms"/> begins a run, and with it the run's timeout.</summary>
+    void Confirm(int run);
+
     void Finish(int run, RunOutcome outcome);
+
+    /// <summary>A silent client gets no job, and all members learn of it.</summary>
+    void SetSilent(JobClient client, bool isSilent);
 
     /// <summary>The client wants no further job.</summary>
     void Stop(JobClient client);

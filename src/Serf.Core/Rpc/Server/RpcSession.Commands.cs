@@ -113,6 +113,7 @@ internal sealed partial class RpcSession
             static (session, request) => session.Queues.Delete(request.Name, session.BeginChange())
         },
         { RpcCommands.Work, static (session, request) => session.Work(request) },
+        { RpcCommands.ConfirmJob, static (session, request) => session.ConfirmJob(request.Run) },
         { RpcCommands.FinishJob, static (session, request) => session.FinishJob(request) },
         { RpcCommands.Drain, static session => session.Queues.SetDraining(true, session.BeginChange()) },
         { RpcCommands.Resume, static session => session.Queues.SetDraining(false, session.BeginChange()) },

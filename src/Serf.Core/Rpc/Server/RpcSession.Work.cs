@@ -4,6 +4,8 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Rpc.Server;
@@ -11,6 +13,8 @@ namespace Serf.Rpc.Server;
 /// <summary>The commands with which a client runs jobs (<c>docs/protocol/rpc.md#work</c>).</summary>
 internal sealed partial class RpcSession
 {
+    private const string NoSuchRun = "no such run is open";
+
     private WorkStream? _work;
 
     private static string? RefusalOf(in WorkRequest request) => request switch
@@ -28,7 +32,7 @@ internal sealed partial class RpcSession
 
     private void Work(WorkRequest request)
     {
-        WorkStream work = new(this, _header.Sequence);
+        WorkStream work = new(this, _header.Sequence, request) { Confirms = request.Confirms };
         HandlerOptions options = new(
             request.Timeout > TimeSpan.Zero ? request.Timeout : null,
             request.AttemptCount > 0 ? request.AttemptCount - 1 : null,
@@ -40,15 +44,22 @@ internal sealed partial class RpcSession
         Reply(refusal);
     }
 
+    private void ConfirmJob(int run) => Reply(_work?.TryConfirm(run) == true ? "" : NoSuchRun);
+
     private void FinishJob(FinishJobRequest request)
     {
-        if (_work?.OpenRuns.Remove(request.Run) != true)
+        if (_work?.TryFinish(request.Run) != true)
         {
-            Reply("no such run is open");
+            Reply(NoSuchRun);
             return;
         }
 
         byte[] output = request.Output ?? [];
+        if (output.Length > Limits.RunOutputSizeMax)
+        {
+            _work.WarnOfCutOutput();
+        }
+
         RunOutcome outcome = request.Releases
             ? new("the client gave the job back", IsAttempt: false)
             : new(request.Failure is { Length: > 0 } failure ? RunResults.NameOf(failure) : null);
@@ -75,18 +86,32 @@ internal sealed partial class RpcSession
         }
     }
 
-    private sealed class WorkStream(RpcSession session, ulong sequence) : JobClient
+    private sealed class WorkStream(RpcSession session, ulong sequence, WorkRequest request) : JobClient
     {
+        private readonly List<int> _open = [];
+
+        // The open runs whose last record awaits a confirmation, and those of them that have never had one.
+        private readonly List<int> _unanswered = [];
+        private readonly List<int> _unbegun = [];
+        private bool _isSilent;
+        private bool _hasWarnedOfCut;
+
         public ulong Sequence => sequence;
 
-        public List<int> OpenRuns { get; } = [];
-
         public bool IsStopping { get; set; }
+
+        private IJobClients Clients => session._agent.JobClients!;
 
         public override void Begin(int run, HandlerInvocation invocation)
         {
             UserEvent job = (UserEvent)invocation.Event;
-            OpenRuns.Add(run);
+            _open.Add(run);
+            if (Confirms)
+            {
+                _unanswered.Add(run);
+                _unbegun.Add(run);
+            }
+
             Send(new(WorkRecord.Job, run)
             {
                 Id = job.Id.ToString(),
@@ -94,18 +119,109 @@ internal sealed partial class RpcSession
                 Payload = job.Payload,
                 Signer = job.Admission?.Signer?.Name ?? "",
                 File = invocation.FilePath ?? "",
+                NeedsConfirmation = Confirms,
             });
         }
 
-        public override void Cancel(int run)
+        public override void Cancel(int run, string reason)
         {
-            if (OpenRuns.Contains(run))
+            if (_open.Contains(run))
             {
-                Send(new(WorkRecord.Cancel, run));
+                Send(new(WorkRecord.Cancel, run) { Reason = reason });
+            }
+        }
+
+        public override void Check(int run)
+        {
+            if (session._work != this || !_open.Contains(run))
+            {
+                return;
+            }
+
+            if (!_unanswered.Contains(run))
+            {
+                _unanswered.Add(run);
+                Send(new(WorkRecord.Ping, run));
+                return;
+            }
+
+            // Their confirmations will be refused, so another worker can have these jobs at once.
+            SetSilent(true);
+            while (_unbegun is [int unbegun, ..])
+            {
+                Forget(unbegun);
+                Clients.Finish(unbegun, new("the client does not answer", IsAttempt: false));
             }
         }
 
         public override void End() => Send(new(WorkRecord.End, 0));
+
+        /// <returns>False if the run is not open.</returns>
+        public bool TryConfirm(int run)
+        {
+            SetSilent(false);
+            _unanswered.Remove(run);
+            if (_unbegun.Remove(run))
+            {
+                Clients.Confirm(run);
+            }
+
+            return _open.Contains(run);
+        }
+
+        /// <returns>False if the run was not open.</returns>
+        public bool TryFinish(int run)
+        {
+            SetSilent(false);
+            return Forget(run);
+        }
+
+        public void WarnOfCutOutput()
+        {
+            if (!_hasWarnedOfCut)
+            {
+                _hasWarnedOfCut = true;
+                Log(
+                    LogLevel.Warn,
+                    $"sends outputs of which only the last {Limits.RunOutputSizeMax} bytes are kept. Store a larger "
+                    + "result elsewhere, and send its address");
+            }
+        }
+
+        private bool Forget(int run)
+        {
+            _unanswered.Remove(run);
+            _unbegun.Remove(run);
+            return _open.Remove(run);
+        }
+
+        private void SetSilent(bool isSilent)
+        {
+            if (isSilent == _isSilent)
+            {
+                return;
+            }
+
+            _isSilent = isSilent;
+            Clients.SetSilent(this, isSilent);
+            if (isSilent)
+            {
+                Log(LogLevel.Warn, "does not answer. It gets no new job, and loses those that it has not begun");
+            }
+            else
+            {
+                Log(LogLevel.Info, "answers again");
+            }
+        }
+
+        private void Log(LogLevel level, string text)
+        {
+            string name = request.Handler is { Length: > 0 } handler ? " " + handler : "";
+            session._agent.Log.Write(
+                level,
+                $"agent: 'client{name}' of the queue {GoText.Quote(request.Name.ToString())} "
+                + $"({session._output.ClientText}) {text}");
+        }
 
         // Like a reply, it is neither delayed nor dropped. The concurrency bounds the number of unsent ones.
         private void Send(WorkRecord record) => session.Send("", sequence, record);

@@ -62,7 +62,7 @@ internal sealed class ClientApi(
     IJobQueues IClientAgent.Jobs => _node.Jobs;
 
     IJobClients? IClientAgent.JobClients =>
-        _hasStore ? field ??= new JobClients(_node, settings, router.Handlers) : null;
+        _hasStore ? field ??= new JobClients(this, _node, settings, router.Handlers) : null;
 
     IStoredEvents? IClientAgent.StoredEvents => router.Streamed;
 

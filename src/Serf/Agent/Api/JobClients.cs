@@ -9,13 +9,15 @@ using Serf.Rpc.Server;
 namespace Serf.Agent.Api;
 
 /// <summary>Makes each client that runs jobs a persistent <c>one:</c> handler. On the node thread.</summary>
-internal sealed class JobClients(SerfNode node, LiveSettings settings, HandlerRunner handlers) : IJobClients
+internal sealed class JobClients(IClientAgent agent, SerfNode node, LiveSettings settings, HandlerRunner handlers)
+    : IJobClients
 {
     // The handler thread looks at each slot in each turn.
     private const int SlotCountMax = 1024;
 
     // Also the clients that have stopped: they keep their names and slots until they disconnect.
     private readonly List<HandlerRule> _connected = [];
+    private readonly List<HandlerRule> _silent = [];
 
     public string? Add(JobClient client, EventFilter queue, string name, HandlerOptions options)
     {
@@ -51,7 +53,17 @@ internal sealed class JobClients(SerfNode node, LiveSettings settings, HandlerRu
         return "there are too many queues";
     }
 
+    public void Confirm(int run) => handlers.Do(_ => handlers.Loop.Clients.Confirm(run));
+
     public void Finish(int run, RunOutcome outcome) => handlers.Do(_ => handlers.Loop.Clients.Finish(run, outcome));
+
+    public void SetSilent(JobClient client, bool isSilent)
+    {
+        _silent.RemoveAll(rule => rule.Client == client);
+        _silent.AddRange(_connected.FindAll(rule => isSilent && rule.Client == client));
+        node.SetSilentClients(_silent.ConvertAll(static rule => rule.Filter.Name), agent.Clock);
+        handlers.Do(_ => client.IsSilent = isSilent);
+    }
 
     public void Stop(JobClient client) => Stop(client, isGone: false);
 
@@ -59,6 +71,10 @@ internal sealed class JobClients(SerfNode node, LiveSettings settings, HandlerRu
     {
         _connected.RemoveAll(rule => rule.Client == client);
         Stop(client, isGone: true);
+        if (_silent.Exists(rule => rule.Client == client))
+        {
+            SetSilent(client, isSilent: false);
+        }
     }
 
     private void Stop(JobClient client, bool isGone)

@@ -14,12 +14,23 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
     private readonly List<ClientRun> _runs = [];
     private int _lastNumber;
 
-    /// <summary>A client has reported the end of a run.</summary>
+    private static RunOutcome Stopped => new("the client has stopped", IsAttempt: false);
+
+    /// <summary>A client has begun a run.</summary>
+    public void Confirm(int number)
+    {
+        if (_runs.Find(one => one.Number == number) is { CanceledAs: null } run)
+        {
+            run.StartTimeout();
+        }
+    }
+
+    /// <summary>A client has reported the end of a run. A canceled run may have stopped halfway.</summary>
     public void Finish(int number, RunOutcome outcome)
     {
         if (_runs.Find(one => one.Number == number) is { } run)
         {
-            End(run, run.IsCanceled && !outcome.IsSuccess ? run.TimedOut : outcome);
+            End(run, run.CanceledAs ?? outcome);
             EndIfIdle(run.Client);
         }
     }
@@ -28,10 +39,12 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
     /// <param name="isGone">It cannot finish its runs.</param>
     public void Stop(JobClient client, bool isGone)
     {
+        // A client that has announced its stop was killed for being slow. That says nothing about its jobs.
+        RunOutcome outcome = client.IsStopped ? Stopped : RunOutcome.Disconnected;
         client.IsStopped = true;
         foreach (ClientRun run in _runs.FindAll(one => isGone && one.Client == client))
         {
-            End(run, RunOutcome.Disconnected);
+            End(run, outcome);
         }
 
         EndIfIdle(client);
@@ -41,51 +54,82 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
     public void Begin(JobClient client, HandlerQueue queue, HandlerInvocation invocation, long timeout)
     {
         // The run has waited for its files, or for the disk.
-        if (client.IsStopped)
+        if (client.IsStopped || client.IsSilent)
         {
-            loop.Scheduler.Complete(queue, invocation, new RunOutcome("the client has stopped", IsAttempt: false));
+            loop.Scheduler.Complete(queue, invocation, Stopped);
             return;
         }
 
         int number = _lastNumber = (_lastNumber % int.MaxValue) + 1;
-        _runs.Add(new ClientRun(client, queue, invocation, number, timeout));
+        ClientRun run = new(client, queue, invocation, number, timeout);
+        if (client.Confirms)
+        {
+            run.CheckAt = Environment.TickCount64 + loop.SilentMilliseconds;
+        }
+        else
+        {
+            run.StartTimeout();
+        }
+
+        _runs.Add(run);
         observer.RunOnWorkQueue((_, _) => client.Begin(number, invocation));
     }
 
-    /// <summary>Cancels the runs that have timed out, and fails those that have not ended after that.</summary>
+    /// <summary>
+    /// Cancels the runs that have timed out or lost their jobs, fails those that have not ended after that, and checks
+    /// that their clients answer.
+    /// </summary>
     /// <returns>When to call this again.</returns>
     public long Watch(long now)
     {
         long next = long.MaxValue;
         foreach (ClientRun run in _runs)
         {
-            if (run.Deadline <= now && !run.IsCanceled)
+            if (run.Invocation.Lease is { HasEnded: true })
             {
-                Cancel(run);
+                Cancel(run, CancelReason.Ended, new("the job was cancelled, or has ended") { IsFinal = true });
+            }
+
+            if (run.Deadline <= now && run.CanceledAs is { } outcome)
+            {
+                // The client still works on it, so the slot gets no other job.
+                Complete(run, outcome);
+                (run.IsCompleted, run.Deadline, run.Queue.IsActive, next) = (true, long.MaxValue, true, now);
             }
             else if (run.Deadline <= now)
             {
-                // The client still works on it, so the slot gets no other job.
-                Complete(run, run.TimedOut);
-                (run.IsCompleted, run.Deadline, run.Queue.IsActive, next) = (true, long.MaxValue, true, now);
+                Cancel(run, CancelReason.Timeout, run.TimedOut);
             }
 
-            next = Math.Min(next, run.Deadline);
+            if (run.CheckAt <= now)
+            {
+                Check(run, now);
+            }
+
+            next = Math.Min(next, Math.Min(run.Deadline, run.CheckAt));
         }
 
         return next;
     }
 
     /// <summary>The agent stops, and has no more time for the runs.</summary>
-    public void CancelAll() => _runs.ForEach(Cancel);
+    public void CancelAll() => _runs.ForEach(run => Cancel(run, CancelReason.Shutdown, RunOutcome.Interrupted));
 
-    private void Cancel(ClientRun run)
+    /// <param name="outcome">Stands, whatever the client answers.</param>
+    private void Cancel(ClientRun run, string reason, RunOutcome outcome)
     {
-        if (!run.IsCanceled)
+        if (run.CanceledAs is null)
         {
-            (run.IsCanceled, run.Deadline) = (true, Environment.TickCount64 + loop.GraceMilliseconds);
-            observer.RunOnWorkQueue((_, _) => run.Client.Cancel(run.Number));
+            run.CanceledAs = outcome;
+            run.Deadline = Environment.TickCount64 + loop.GraceMilliseconds;
+            observer.RunOnWorkQueue((_, _) => run.Client.Cancel(run.Number, reason));
         }
+    }
+
+    private void Check(ClientRun run, long now)
+    {
+        run.CheckAt = now + loop.SilentMilliseconds;
+        observer.RunOnWorkQueue((_, _) => run.Client.Check(run.Number));
     }
 
     private void End(ClientRun run, RunOutcome outcome)
@@ -110,7 +154,7 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
             loop.Outputs.Close(id, run);
         }
 
-        if (outcome is { Failure: { } failure, IsAttempt: true } && !loop.Scheduler.EndsJobs)
+        if (outcome is { Failure: { } failure, IsAttempt: true, IsFinal: false } && !loop.Scheduler.EndsJobs)
         {
             observer.Report(
                 LogLevel.Err,
@@ -134,8 +178,6 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
     private sealed class ClientRun(
         JobClient client, HandlerQueue queue, HandlerInvocation invocation, int number, long timeout)
     {
-        private readonly long _timeout = timeout;
-
         public JobClient Client => client;
 
         public HandlerQueue Queue => queue;
@@ -146,13 +188,19 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
 
         public long BegunAt { get; } = Stopwatch.GetTimestamp();
 
-        public long Deadline { get; set; } = timeout > 0 ? Environment.TickCount64 + timeout : long.MaxValue;
+        public long Deadline { get; set; } = long.MaxValue;
 
-        public bool IsCanceled { get; set; }
+        /// <summary>When the client must have answered the last record of this run.</summary>
+        public long CheckAt { get; set; } = long.MaxValue;
+
+        /// <summary>The outcome of a canceled run; null for any other.</summary>
+        public RunOutcome? CanceledAs { get; set; }
 
         /// <summary>The scheduler has the outcome, although the client has not finished the run.</summary>
         public bool IsCompleted { get; set; }
 
-        public RunOutcome TimedOut => new(HandlerProcess.LimitText(_timeout));
+        public RunOutcome TimedOut => new(HandlerProcess.LimitText(timeout));
+
+        public void StartTimeout() => Deadline = timeout > 0 ? Environment.TickCount64 + timeout : long.MaxValue;
     }
 }

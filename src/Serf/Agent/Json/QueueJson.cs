@@ -51,6 +51,7 @@ internal static class QueueJson
                 .Number("running"u8, worker.RunningCount)
                 .Key("draining"u8).Bool(worker.IsDraining)
                 .Key("backing_off"u8).Bool(worker.IsBackingOff)
+                .Key("silent"u8).Bool(worker.IsSilent)
                 .EndObject();
         }
 

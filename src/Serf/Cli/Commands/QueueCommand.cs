@@ -48,7 +48,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
           -retry=ID                 Retry this failed job. Default: none.
           -retry-failed             Retry all failed jobs of NAME. Default: false.
         {{SignFlag.Help}}
-          -cancel=ID                Cancel this job on all nodes. A run in progress
+          -cancel=ID                Cancel this job on all nodes. A running script
                                     continues, but is not retried. Default: none.
           -create                   Make NAME a queue before it has a worker.
                                     Default: false.

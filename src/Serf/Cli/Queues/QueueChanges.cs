@@ -92,7 +92,9 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
         RpcErrors.KindOf(error) == RpcErrorKind.UnsignedRetry ? error + "; use -sign" : error);
 
     private static string RunsOf(QueueChange change) =>
-        change.Running.Length > 0 ? $"; the run in progress on {change.Running} continues" : "";
+        change.Running.Length > 0
+            ? $"; an application is asked to stop, but a script that runs on {change.Running} continues"
+            : "";
 
     private int ReportNode(QueueChange change, QueueList list, string? error)
     {

@@ -70,7 +70,8 @@ internal static class QueueText
 
         List<string> notes = [];
         Record("draining", queue.Workers.FindAll(static worker => worker.IsDraining));
-        Record("backing off", queue.Workers.FindAll(static worker => worker.IsBackingOff));
+        Record("backing off", queue.Workers.FindAll(static worker => worker.IsBackingOff && !worker.IsSilent));
+        Record("application does not answer", queue.Workers.FindAll(static worker => worker.IsSilent));
         return $"{queue.Workers.Count}{(notes.Count > 0 ? $" ({string.Join("; ", notes)})" : "")}";
 
         void Record(string state, List<WorkerSummary> workers) => notes.AddRange(

@@ -33,7 +33,7 @@ public sealed class HandlerTableTests
     {
         public override void Begin(int run, HandlerInvocation invocation) => Assert.Fail("No job runs.");
 
-        public override void Cancel(int run) => Assert.Fail("No job runs.");
+        public override void Cancel(int run, string reason) => Assert.Fail("No job runs.");
 
         public override void End() => Assert.Fail("No job runs.");
     }
