@@ -42,6 +42,8 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public IJobQueues Jobs => Queues;
 
+    public IJobClients? JobClients { get; set; }
+
     public IStoredEvents? StoredEvents { get; set; }
 
     public int JoinCount { get; set; }

@@ -52,6 +52,22 @@ public sealed class LifecycleTests
         Assert.Equal(HealthStatus.Unhealthy, await b.HealthAsync());
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task After_the_shutdown_timeout_a_node_does_not_wait_for_a_silent_member()
+    {
+        await using TestCluster cluster = new();
+        ISerfCluster node = await cluster.AddAsync("a");
+        await cluster.AddAsync("b");
+        await using TestHost host = await TestHost.StartAsync("a", serf => serf.Services.AddSingleton(node));
+        cluster.Partition("b");
+        await node.PublishAsync("x", "unconfirmed");
+        long start = cluster.Time.GetTimestamp();
+
+        await host.Host.StopAsync(new CancellationToken(canceled: true));
+
+        Assert.InRange(cluster.Time.GetElapsedTime(start), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1.5));
+    }
+
     [Fact(Timeout = 180_000)]
     public async Task A_client_starts_before_its_agent()
     {
