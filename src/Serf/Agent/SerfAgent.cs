@@ -91,16 +91,18 @@ internal sealed class SerfAgent
         // The first join addresses may come with a reload.
         SerfOptions serfOptions = options.ToSerfOptions() with { HasSeeds = true };
         Keyring? keyring = Validate(options, serfOptions, keys);
+        ClusterFile.ThrowIfForeign(ClusterFile.PathOf(options.Config), options.Get(Settings.KeyringFile));
         _snapshot = AgentSnapshot.Open(options, log, metrics);
         _store = AgentStore.Open(options, log);
 
         // Without a store, handlers wait for no file but the signatures.
         Action<Action> runOnDisk = NewDiskQueue("signatures");
+        StateDirectory files = new("", ReportStateError);
         SignatureGate gate;
         GossipSockets? sockets = null;
         try
         {
-            gate = SignatureFile.OpenGate(options, runOnDisk, log);
+            gate = SignatureFile.OpenGate(options, files, runOnDisk, log);
             sockets = _listen.Run(() => GossipSockets.Open(network.Bind));
             Bound = sockets.Address;
             _advertise = _listen.Run(() => network.Advertised(Bound));
@@ -125,7 +127,7 @@ internal sealed class SerfAgent
         _tags = new AgentTags(options, _node, _loop, log);
         if (_store is not null)
         {
-            StateDirectory directory = new(options.Get(Settings.EventStore));
+            StateDirectory directory = new(options.Get(Settings.EventStore), ReportStateError);
             _router.Link.OpenRecords(directory, BootId.Read(), log);
             _router.Link.Results.OnceEnds.Open(directory, _store.Run, log);
             _node.Kept.Cluster = ClusterFile.Open(options.Config, log);
@@ -142,7 +144,7 @@ internal sealed class SerfAgent
         _api = new ClientApi(options, _router, _tags, _leave, LiveSettings, ReloadRequests, stats, log, metrics);
         _router.Invites = InviteRegistry.Open(options, () => LiveSettings.Protection.Commands, keyring, _router, log);
         _effects.Intercept = keyring is null ? null : new InviteServer(_router.Invites, _mailbox).Intercept;
-        MemberFile.Open(options.Config, _node, NewDiskRunner("members"));
+        MemberFile.Open(options.Config, _node, files, NewDiskRunner("members"));
     }
 
     /// <summary>The bind address with the port that is actually bound.</summary>
@@ -485,6 +487,9 @@ internal sealed class SerfAgent
         _diskWorkers.Add(worker);
         return worker.Run;
     }
+
+    private void ReportStateError(string error) =>
+        _mailbox.PostAtOnce(now => _node.Health.RecordStateError(error, now), isLossy: true);
 
     private DiskRunner NewDiskRunner(string name)
     {

@@ -54,6 +54,25 @@ public sealed class FullDiskTests : MixedTest
     }
 
     [Fact]
+    public void A_node_that_cannot_save_its_members_is_not_ready_although_events_still_fit()
+    {
+        Require.MountNamespaces();
+        Agent full = StartOnSmallDisk(NextAddress());
+        full.Run("event", "-coalesce=false", "item", "first");
+        string fill = Fill(full);
+
+        Start("other", $"-join={full.Gossip}");
+
+        Eventually.True("the node is not ready", Patience, () => full.Cli("wait", "-ready", "-timeout=100ms").ExitCode == 1);
+        full.Cli("event", "-coalesce=false", "item", "second");
+        CliResult ready = full.Cli("wait", "-ready", "-timeout=100ms");
+        Assert.Matches(Error, ready.Output + ready.Error);
+
+        File.Delete(fill);
+        full.Run("wait", "-ready");
+    }
+
+    [Fact]
     public void The_dashboard_names_a_full_disk()
     {
         Require.MountNamespaces();

@@ -31,6 +31,28 @@ public sealed class StoredDataTests : InviteTest
     }
 
     [Fact]
+    public void A_store_that_is_restored_from_another_cluster_is_refused_until_it_is_moved_away()
+    {
+        Machine web1 = First();
+        Machine web2 = Add("web2", web1);
+        Machine test = Blank("test");
+        Succeed(test.Init());
+        web2.Kill();
+        string store = Path.Combine(web2.Folder, "events");
+        Directory.Move(store, store + ".own");
+        Directory.Move(Path.Combine(test.Folder, "events"), store);
+
+        Fail(web2.Join(web1.Invite()), "events is from another cluster", "Move it away");
+        Fail(web2.Init(), "events is from another cluster");
+        CliResult agent = web2.Cli("agent", $"-config-dir={web2.Folder}");
+        Assert.Equal(1, agent.ExitCode);
+        Assert.Contains("events is from another cluster", agent.Output + agent.Error, StringComparison.Ordinal);
+
+        Directory.Move(store, store + ".test");
+        web2.Start().AwaitAlive(2);
+    }
+
+    [Fact]
     public void Without_ids_a_name_that_both_clusters_use_brings_no_data_along()
     {
         Machine web1 = Blank("web1");

@@ -46,6 +46,9 @@ internal sealed class ClusterHealth(NodeContext node, IMemberView members, Store
 
     public NodeHealth Own => new(node.WallTime, store?.Error is { } error ? EndOf(ByteText.ToBytes(error)) : default);
 
+    /// <inheritdoc cref="StoreWriter.RecordStateError"/>
+    public void RecordStateError(string error, Instant now) => store?.RecordStateError(error, now);
+
     /// <summary>A member has answered a ping.</summary>
     public void Record(ByteString name, TimeSpan roundTrip, NodeHealth health, Instant now)
     {

@@ -6,7 +6,8 @@ using Serf.Linux.Interop;
 namespace Serf.Agent.Files;
 
 /// <summary>A directory with state files and journals. It keeps no file open, so any thread may use it.</summary>
-internal sealed class StateDirectory(string path) : IStateDirectory
+/// <param name="onError">Gets the error of each failed write, on the thread that wrote.</param>
+internal sealed class StateDirectory(string path, Action<string>? onError = null) : IStateDirectory
 {
     /// <summary>For files whose name is a path.</summary>
     public static StateDirectory Working { get; } = new("");
@@ -37,5 +38,15 @@ internal sealed class StateDirectory(string path) : IStateDirectory
         return ErrorOf(file, error);
     }
 
-    private string? ErrorOf(string file, int error) => error == 0 ? null : $"write {PathOf(file)}: {Errno.Text(error)}";
+    private string? ErrorOf(string file, int error)
+    {
+        if (error == 0)
+        {
+            return null;
+        }
+
+        string text = $"write {PathOf(file)}: {Errno.Text(error)}";
+        onError?.Invoke(text);
+        return text;
+    }
 }

@@ -42,7 +42,7 @@ internal sealed class SignatureFile(Journal journal, Action<Action> schedule, IL
 
     /// <inheritdoc cref="SignatureFile" path="/param"/>
     /// <inheritdoc cref="StateFile.Read" path="/exception"/>
-    public static SignatureGate OpenGate(AgentOptions options, Action<Action> schedule, ILog log)
+    public static SignatureGate OpenGate(AgentOptions options, StateDirectory files, Action<Action> schedule, ILog log)
     {
         if (!options.Signers.IsEmpty || options.Signers.OfCommands.Count > 0)
         {
@@ -55,7 +55,7 @@ internal sealed class SignatureFile(Journal journal, Action<Action> schedule, IL
         FileContent content = FileContent.Missing;
         if (path.Length > 0)
         {
-            Journal journal = JournalAt(path);
+            Journal journal = new(files, path, new SignatureFormat());
             content = journal.Open(log);
             file = new SignatureFile(journal, schedule, log);
         }
@@ -63,7 +63,7 @@ internal sealed class SignatureFile(Journal journal, Action<Action> schedule, IL
         if (content.IsMissing && options.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot)
         {
             // The event store may be new.
-            content = JournalAt(snapshot + Suffix).Open(log);
+            content = new Journal(files, snapshot + Suffix, new SignatureFormat()).Open(log);
         }
 
         long openedAt = Environment.TickCount64;
@@ -124,8 +124,6 @@ internal sealed class SignatureFile(Journal journal, Action<Action> schedule, IL
             return error;
         }
     }
-
-    private static Journal JournalAt(string path) => new(StateDirectory.Working, path, new SignatureFormat());
 
     private long TakeQueued()
     {

@@ -1,3 +1,4 @@
+using System;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
@@ -9,7 +10,8 @@ namespace Serf.Agent.State;
 
 /// <summary>
 /// The ID of the cluster to which a node's stored data belongs (<c>docs/protocol/invites.md#stored-data</c>). The file
-/// is in the event store, so that it moves and goes with that data, or else next to the snapshot.
+/// is in the event store, so that it moves and goes with that data, or else next to the snapshot. A second
+/// one, next to the keyring, tells to which cluster the keys belong.
 /// </summary>
 internal static class ClusterFile
 {
@@ -38,6 +40,28 @@ internal static class ClusterFile
     /// <returns>Empty if the file is missing or damaged.</returns>
     /// <exception cref="SerfException">The file is of a later version, or cannot be read.</exception>
     public static ByteString Read(string path) => IdIn(FileAt(path).Read());
+
+    /// <summary>Refuses data that was put under a node of another cluster, for example from a wrong backup.</summary>
+    /// <param name="path">See <see cref="PathOf"/>.</param>
+    /// <exception cref="SerfException">The data and the keys have different IDs.</exception>
+    public static void ThrowIfForeign(string path, string keyringPath)
+    {
+        if (path.Length == 0 || keyringPath.Length == 0)
+        {
+            return;
+        }
+
+        ByteString ofData = Read(path);
+        ByteString ofKeys = Read(keyringPath + Suffix);
+        if (!ofData.IsEmpty && !ofKeys.IsEmpty && ofData != ofKeys)
+        {
+            string data = path.EndsWith(Suffix, StringComparison.Ordinal)
+                ? $"{path[..^Suffix.Length]}, with the files that begin with its name,"
+                : Path.GetDirectoryName(path)!;
+            throw new SerfException($"{data} is from another cluster than the keys in {keyringPath}, and its events "
+                + "and jobs would run there. Move it away, and try again");
+        }
+    }
 
     public static byte[] ContentOf(ByteString id) => _format.Wrap(id.Span);
 

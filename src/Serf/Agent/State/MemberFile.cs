@@ -20,12 +20,12 @@ internal static class MemberFile
     private const int MachineIdSize = 32;
 
     /// <inheritdoc cref="StateFile.Read" path="/exception"/>
-    public static void Open(AgentConfig config, SerfNode node, DiskRunner disk)
+    public static void Open(AgentConfig config, SerfNode node, StateDirectory files, DiskRunner disk)
     {
         string path = PathOf(config);
         if (path.Length > 0)
         {
-            node.KeepMembers(StateDirectory.Working, path, disk, MonotonicClock.Now, PlaceOf(path));
+            node.KeepMembers(files, path, disk, MonotonicClock.Now, PlaceOf(path));
         }
     }
 

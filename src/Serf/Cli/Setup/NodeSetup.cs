@@ -150,6 +150,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     {
         AgentOptions options = update.Check();
         new ChangeCheck(_before!, options, context).Run();
+        files.DataOf(options).ThrowIfForeign();
         using RpcClient? agent = TryConnect(files.Existing, options);
         _needsRestart |= NodeUpgrade.Run(_place, options.Config, update.Config, agent, context);
         return options;

@@ -5,6 +5,7 @@ using Serf.Agent.Files;
 using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Signing;
+using Serf.Agent.State;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using static Serf.Cli.Setup.Service.ServiceFiles;
@@ -37,6 +38,7 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
         foreach (string keyring in moved == place.KeyringPath ? [moved] : (string[])[moved, place.KeyringPath])
         {
             files.AddRange([keyring, keyring + InviteFile.Suffix, keyring + RemovedKeys.Suffix]);
+            files.Add(keyring + ClusterFile.Suffix);
         }
 
         if (Exists(place.ConfigPath))

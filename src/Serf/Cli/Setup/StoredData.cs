@@ -32,6 +32,7 @@ internal sealed class StoredData(AgentConfig config, string keyringPath, string 
     private readonly string _store = Resolve(directory, config.Get(Settings.EventStore));
     private readonly string _snapshot = Resolve(directory, config.Get(Settings.SnapshotPath));
     private readonly string _idPath = Resolve(directory, ClusterFile.PathOf(config));
+    private readonly string _keyring = Resolve(directory, keyringPath);
 
     /// <summary>The snapshot, and what the agent keeps beside it.</summary>
     public static string[] SnapshotSuffixes { get; } =
@@ -127,17 +128,25 @@ internal sealed class StoredData(AgentConfig config, string keyringPath, string 
         Adopt(admission.ClusterId);
     }
 
-    /// <summary>Records the ID of the cluster to which the data belongs.</summary>
+    /// <inheritdoc cref="ClusterFile.ThrowIfForeign" path="/summary|/exception"/>
+    public void ThrowIfForeign() => ClusterFile.ThrowIfForeign(_idPath, _keyring);
+
+    /// <summary>Records the ID of the cluster to which the data and the keys belong.</summary>
     /// <param name="id">Empty if the inviter has none.</param>
     public void Adopt(ByteString id)
     {
-        if (id.IsEmpty || _idPath.Length == 0 || id == ClusterId)
+        if (id.IsEmpty || _idPath.Length == 0)
         {
             return;
         }
 
-        MakeStore();
-        SetupFiles.Write(_idPath, ClusterFile.ContentOf(id));
+        if (id != ClusterId)
+        {
+            MakeStore();
+            SetupFiles.Write(_idPath, ClusterFile.ContentOf(id));
+        }
+
+        SetupFiles.Write(_keyring + ClusterFile.Suffix, ClusterFile.ContentOf(id));
     }
 
     private static string Resolve(string directory, string path) =>
@@ -193,6 +202,7 @@ internal sealed class StoredData(AgentConfig config, string keyringPath, string 
         }
 
         Libc.RemoveFile(keyringPath + RemovedKeys.Suffix);
+        Libc.RemoveFile(_keyring + ClusterFile.Suffix);
         Libc.RemoveFile(_idPath);
         Adopt(id);
     }
@@ -214,7 +224,7 @@ internal sealed class StoredData(AgentConfig config, string keyringPath, string 
             throw Refusal(_store, "it is a link");
         }
 
-        if (Resolve(directory, keyringPath).StartsWith(_store + "/", StringComparison.Ordinal))
+        if (_keyring.StartsWith(_store + "/", StringComparison.Ordinal))
         {
             throw Refusal(_store, "it is also the place of the keyring");
         }

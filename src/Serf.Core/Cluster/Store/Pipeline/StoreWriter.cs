@@ -74,6 +74,10 @@ internal sealed class StoreWriter : NodePart
     private string? _writeError;
     private Instant _retryAt = Instant.Never;
 
+    // The error of a state file. Only a test write ends it, because events may still fit into their file's last block.
+    private string? _stateError;
+    private Instant _testAt = Instant.Never;
+
     // Since when writes have been failing.
     private Instant _errorSince = Instant.Never;
 
@@ -124,8 +128,8 @@ internal sealed class StoreWriter : NodePart
     /// <summary>The highest Lamport time of an event in the store.</summary>
     public ulong TimeMax { get; private set; }
 
-    /// <summary>Why the last write or the last sync has failed; null if both have succeeded.</summary>
-    public string? Error => _writeError ?? _syncError;
+    /// <summary>Why the last write, the last sync or a state file has failed; null if the disk works.</summary>
+    public string? Error => _writeError ?? _syncError ?? _stateError;
 
     /// <summary>Writes are failing, and events wait until one succeeds.</summary>
     public bool IsRejected => _errorSince != Instant.Never && _endedCount < _keptCount;
@@ -152,7 +156,7 @@ internal sealed class StoreWriter : NodePart
     /// </summary>
     public bool KnowsAllSenders { get; }
 
-    public override Instant Deadline => Instant.Min(_tidyAt, _retryAt);
+    public override Instant Deadline => Instant.Min(_tidyAt, Instant.Min(_retryAt, _testAt));
 
     public void Start(Instant now) => _tidyAt = now + _tidyInterval;
 
@@ -257,8 +261,21 @@ internal sealed class StoreWriter : NodePart
         Run((store, _) => store.SetLineages(lineages) is { } error ? _ => Report(error) : null);
     }
 
+    /// <summary>A state file in the store's directory could not be written.</summary>
+    public void RecordStateError(string error, Instant now)
+    {
+        _stateError = error;
+        _testAt = Instant.Min(_testAt, now + _retryInterval);
+    }
+
     public override void Advance(Instant now)
     {
+        if (_testAt <= now)
+        {
+            _testAt = Instant.Never;
+            TestAfterStateError();
+        }
+
         if (_retryAt <= now)
         {
             _retryAt = Instant.Never;
@@ -350,6 +367,19 @@ internal sealed class StoreWriter : NodePart
         {
             RecordWrite(error, now);
             written?.Invoke(error, now);
+        };
+    });
+
+    private void TestAfterStateError() => Run((store, _) =>
+    {
+        string? error = store.WriteTest();
+        return now =>
+        {
+            _stateError = null;
+            if (error is not null)
+            {
+                RecordStateError(error, now);
+            }
         };
     });
 
