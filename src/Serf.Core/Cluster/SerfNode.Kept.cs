@@ -48,6 +48,7 @@ internal sealed partial class SerfNode
             AdmissionOf(entry.Record)?.Rejection ?? "", nodes)
         {
             Attempt = entry.NeverKept is { } attempt ? Remembered(attempt) : null,
+            Undone = entry.Undone,
             UndoSerial = KeptStatus.UndoTargetOf(entry, nodes)?.Keep!.Serial ?? 0,
             LacksFiles = entry.Record?.Files is { } files && !Kept.Copies.HasSource(files.Id)
                 && !nodes.Exists(static node => node.State == KeptNode.Current),

@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+using Serf.Blackbox.Harness;
 using Serf.Blackbox.Invites;
 using Xunit;
 
@@ -21,11 +23,35 @@ public sealed class DeployMistakeTests : DeployCluster
 
         Write("fail-web2-v3", "");
         AssertEnds(
-            1, "(?s)v3 has failed on web2. db, web1 run v3.*this version is not for db.*Kept app v1",
+            1, "(?s)v3 has failed on web2. db, web1 run v3.*this version is not for db.*Kept app v1.*has left out db",
             Anna(web1, Words("v3", ["-tag=role=web|db", "-auto-rollback"])));
+        AwaitMatch(web1, 0, "(?m)^db .* kept-failed=app,role=db$", "members", "-name=db");
+        AwaitRow(web1, 1, "app v1 v2 2 of 3; db: left out by the rollback");
+
+        AssertEnds(0, "what the rollback has left on db stays", Anna(web1, "deploy", "app", "v1"));
         AwaitRow(web1, 0, "app v1 v2 2 of 2");
-        AwaitMatch(web1, 0, "(?m)^db .* role=db$", "members", "-name=db");
         Assert.Equal("v3", Runs("db"));
+    }
+
+    [Fact]
+    public void A_rollback_and_the_list_fail_until_the_nodes_of_a_wider_filter_are_mended()
+    {
+        const string Advice = "has left out db, for which v1 was not deployed\nTo install v1 there too: serf (.*)\n"
+            + "To leave what is installed there: serf deploy app v1\n$";
+        Machine web = Server("web", Web);
+        Server("db", "-tag=role=db");
+        Ship(web, "v1");
+        AssertEnds(0, "it gains db", Anna(web, Words("v2", ["-tag=role=web|db"])));
+
+        AssertEnds(1, "Kept app v1.*\nError: .*" + Advice, Anna(web, "rollback", "app"));
+        AssertEnds(1, "^app is already rolled back.*\nError: .*" + Advice, Anna(web, "rollback", "app"));
+        CliResult list = AwaitRow(web, 1, "app v1 v2 1 of 2; db: left out by the rollback");
+
+        string[] mend = Regex.Match(list.Error, Advice).Groups[1].Value.Replace("'", null).Split(' ');
+        AssertEnds(0, "it gains db and loses no node", Anna(web, mend));
+        AwaitRow(web, 0, "app v1 v2 2 of 2");
+        AssertEnds(0, "^app is already rolled back to v1", Anna(web, "rollback", "app"));
+        Assert.Equal(("v1 v2 v1", "v2 v1"), (Runs("web"), Runs("db")));
     }
 
     [Fact]

@@ -112,7 +112,7 @@ public sealed class DeployTests : DeployCluster
 
         deploy.Send(Signal.Interrupt);
 
-        AssertEnds(1, "This version is not kept", ResultOf(deploy));
+        AssertEnds(1, "(?s)This version is not kept.*web2 still runs v1.\nTo go back: serf rollback app v1\n$", ResultOf(deploy));
         AwaitNoChildren();
         AwaitMatch(web1, 1, "(?s)app v1 - 1 of 2; web1: failed\n.*serf rollback app", "kept");
         AssertEnds(0, "Rolling app back to v1", Anna(web1, "rollback", "app"));

@@ -1,5 +1,7 @@
 using System;
+using System.IO;
 using System.Linq;
+using Serf.Blackbox.Harness;
 using Serf.Blackbox.Invites;
 using Xunit;
 
@@ -26,12 +28,71 @@ public sealed class RollbackTests : DeployCluster
         AssertEnds(0, "Rolling app back to v1", Anna(web1, "rollback", "app", "v1"));
 
         Write("sick-web2-v3", "");
-        AssertEnds(
-            1, "(?s)web2: failed: [^\n]*check.*v3 has failed on web2.*Rolling app back to v1.*Kept app v1",
-            Try(web1, "v3", "-auto-rollback", Check, "-check-timeout=1s"));
+        CliResult undone = Try(web1, "v3", "-auto-rollback", Check, "-check-timeout=1s");
+        AssertEnds(1, "(?s)web2: failed: [^\n]*check.*v3 has failed on web2.*Rolling app back to v1.*Kept app v1", undone);
+        Assert.DoesNotContain("To go back", undone.Error, StringComparison.Ordinal);
 
         AwaitRow(web1, 0, "app v1 - 3 of 3");
         Assert.Equal(("v0 v1 v2 v1", "v1 v2 v1 v3 v1", "v1"), (Runs("web1"), Runs("web2"), Runs("web3")));
+    }
+
+    [Fact]
+    public void The_last_line_of_JSON_says_whether_the_automatic_rollback_has_succeeded()
+    {
+        Machine web = Server("web", Web);
+        Ship(web, "v1");
+        Write("fail-web-v2", "");
+
+        CliResult undone = Try(web, "v2", "-auto-rollback", "-format=json");
+        Write("fail-web-v1", "");
+        CliResult stuck = Try(web, "v2", "-auto-rollback", "-format=json");
+
+        Assert.EndsWith("\n{\"rolled_back\":true,\"version\":\"v1\"}\n", undone.Output, StringComparison.Ordinal);
+        Assert.EndsWith("\n{\"rolled_back\":false}\n", stuck.Output, StringComparison.Ordinal);
+        AssertEnds(1, "Kept app v1", undone);
+        AssertEnds(1, "v1 has failed on web.\nTo finish the rollback: serf rollback app v1\n", stuck);
+    }
+
+    [Fact]
+    public void A_deploy_that_loses_its_agent_ends_with_what_it_knew_and_the_way_back()
+    {
+        Machine ops = Server("ops");
+        Array.ForEach(["web1", "web2", "web3"], name => Server(name, Web));
+        Ship(ops, "v1", "-batch=3");
+        Write("hold-web2-v2", "");
+        SerfProcess deploy = BeginAs("anna", ops, Words("v2", [Web, "-auto-rollback"]));
+        AwaitRun("web2", "v2");
+
+        ops.Kill();
+
+        AssertEnds(
+            1,
+            "\napp v2 has stopped. Last known: web1 runs v2; web2 may have begun v2; web3 still runs v1.\n"
+            + "To go back: serf rollback app v1\n$",
+            ResultOf(deploy));
+    }
+
+    [Fact]
+    public void A_rollback_whose_files_no_live_node_has_is_refused_without_a_wait_for_those_that_are_down()
+    {
+        Machine[] webs = [Server("web1", Web), Server("web2", Web)];
+        Machine db = Server("db");
+        Ship(webs[0], "v1", "-batch=2");
+        string[] ids = Array.ConvertAll(Directory.GetDirectories(PathOf("web1/events/files")), one => Path.GetFileName(one));
+        Ship(webs[0], "v2", "-batch=2");
+        ShutDown(db, webs[0]);
+        Array.ForEach(webs, web => web.Kill());
+        Array.ForEach(webs, web => Directory.Delete(PathOf($"{web.Name}/events/files/{ids.Single()}"), recursive: true));
+        Array.ForEach(webs, web => web.Start());
+        AwaitRow(webs[0], 0, "app v2 v1 2 of 2");
+
+        // The fetch itself would wait for two minutes, which is longer than the patience of this test.
+        AssertEnds(
+            1, "(?s)web1: failed to fetch: no live node has .*\nNo node has changed. If no live node has the files of v1",
+            Anna(webs[0], "rollback", "app"));
+
+        AwaitRow(webs[0], 0, "app v2 v1 2 of 2");
+        Assert.Equal(("v1 v2", "v1 v2"), (Runs("web1"), Runs("web2")));
     }
 
     [Fact]
@@ -65,7 +126,7 @@ public sealed class RollbackTests : DeployCluster
         Ship(web1, "v2", "-batch=2");
         AssertEnds(1, "web2: failed.*file_store_size", Anna(web1, Words("v3", [Web], size: 200_000)));
 
-        AssertEnds(0, "Rolling app back to v2", Anna(web1, "rollback", "app"));
+        AssertEnds(0, "the last deploy has changed no node, so v2 stays", Anna(web1, "rollback", "app"));
 
         AwaitRow(web1, 0, "app v2 v1 2 of 2");
         Assert.Equal(("v1 v2", "v1 v2"), (Runs("web1"), Runs("web2")));

@@ -10,6 +10,9 @@ namespace Serf.Blackbox.Results;
 /// <summary>Events for some nodes only, batches, and how <c>event -wait</c> ends.</summary>
 public sealed class RolloutTests : MixedTest
 {
+    // A handler outlives its killed agent, so it also ends when the test's directory is removed.
+    private const string AwaitResume = "until [ -e resume ] || [ ! -e deploy.sh ]; do sleep 0.1; done";
+
     private readonly Dictionary<string, string> _addresses = [];
 
     public RolloutTests() => Write("deploy.sh", $"""
@@ -80,7 +83,7 @@ public sealed class RolloutTests : MixedTest
     public void Only_a_newer_rollout_for_one_of_its_nodes_stops_the_rollout_of_a_query(int exitCode, params string[] flags)
     {
         Agent[] agents = Nodes("web1", "web2", "web3");
-        File.AppendAllText(PathOf("deploy.sh"), "\nuntil [ -e resume ] || [ $SERF_SELF_NAME != web1 ]; do sleep 0.1; done\n");
+        File.AppendAllText(PathOf("deploy.sh"), $"\n[ $SERF_SELF_NAME != web1 ] || {AwaitResume}\n");
         SerfProcess rollout = Keep(
             new SerfProcess(Binaries.Ours, ["query", $"-rpc-addr={agents[0].Rpc}", "-tag=role=web", "-batch=1", "deploy"]));
         AwaitRecorded("runs", 2);
@@ -117,7 +120,7 @@ public sealed class RolloutTests : MixedTest
         Agent db = Nodes("web1", "web2")[0];
         Start("idle", $"-join={db.Gossip}");
         db.AwaitStatuses("db=alive idle=alive web1=alive web2=alive", Patience);
-        File.AppendAllText(PathOf("deploy.sh"), "\nsleep 60\n");
+        File.AppendAllText(PathOf("deploy.sh"), $"\n{AwaitResume}\n");
 
         CliResult result = db.Cli("event", "-batch=50%", "-failures=100%", "-wait=1s", "deploy");
 
@@ -450,7 +453,7 @@ public sealed class RolloutTests : MixedTest
         File.AppendAllText(PathOf("deploy.sh"), $"""
 
             '{Binaries.Ours}' leave -rpc-addr={agents[2].Rpc}
-            until '{Binaries.Ours}' members -rpc-addr={agents[0].Rpc} -status=left | grep web2; do sleep 0.1; done
+            until '{Binaries.Ours}' members -rpc-addr={agents[0].Rpc} -status=left | grep web2 || [ ! -e deploy.sh ]; do sleep 0.1; done
             """);
 
         CliResult result = agents[0].Cli("event", "-tag=role=web", "-batch=1", "-expect=alive", "deploy");
@@ -510,7 +513,7 @@ public sealed class RolloutTests : MixedTest
     /// <summary>Starts a rollout whose first handler waits for the file "resume".</summary>
     private SerfProcess PausedRollout(Agent agent, params string[] flags)
     {
-        File.AppendAllText(PathOf("deploy.sh"), "\nuntil [ -e resume ]; do sleep 0.1; done\n");
+        File.AppendAllText(PathOf("deploy.sh"), $"\n{AwaitResume}\n");
         SerfProcess rollout = Keep(
             new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={agent.Rpc}", "-tag=role=web", "-batch=1", .. flags, "deploy"]));
         AwaitRecorded("runs", 2);

@@ -124,7 +124,7 @@ internal sealed class FileFetch : TimedPart
             {
                 End(null, now);
             }
-            else if (now > _progressAt + _lackTime && _sources.ConfirmLack(_progressAt, now))
+            else if (now > _progressAt + _lackTime && _sources.ConfirmLack(Set.Claims, _progressAt, now))
             {
                 End($"no live node has {Set}", now);
             }

@@ -43,8 +43,7 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
         int piece = set.Manifest is null ? -1 : isForManifest ? 0 : Choose(set, request);
         if (piece < 0 || (!isForManifest && request.Start >= set.Manifest!.PieceAt(piece).Size))
         {
-            bool isGrowing = set.Checking is not null || set.Claims.Exists(static claim => claim.IsWaiting);
-            Respond(call, isGrowing ? PieceStatus.NothingYet : PieceStatus.NotFetching);
+            Respond(call, IsGrowing(set) ? PieceStatus.NothingYet : PieceStatus.NotFetching);
             return;
         }
 
@@ -68,6 +67,10 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
         call.OnClosed = () => node.Later(at => _slots.RecordBusy(peer, now, at));
         Respond(call, PieceStatus.Busy);
     }
+
+    // Nodes that all search for the lost files of a kept version must not wait for each other.
+    private static bool IsGrowing(FileSet set) => set.Checking is not null
+        || set.Claims.Exists(claim => claim.IsWaiting && (set.Manifest is not null || claim.Event.Keep is null));
 
     private static bool HasSentItsShare(FileSet set, int piece) =>
         set.IsOrigin && set.SentCounts[piece] > 0 && set.SentSize >= (set.Size * 3 / 2) + OriginAllowance;

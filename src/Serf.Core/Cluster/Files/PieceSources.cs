@@ -42,18 +42,29 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, Absent
     // When all members were last asked again.
     private Instant _doubtedAt = Instant.LongAgo;
 
+    // The transfer before the batches of a kept rollout, for which a client waits; null for none.
+    private FileClaim? _awaited;
+
     /// <summary>A live member that is likely to have pieces, and has not answered; null for none.</summary>
     public ClusterMember? Silent => _selected.Find(static one => one.Delay != default && !one.Lacks)?.Member;
 
-    // Every member is alive, and has said that it cannot help.
-    private bool DoAllLack => members.Failed.Count == 0 && _selected.Count + _others.Count > 0
-        && _selected.TrueForAll(static one => one.Lacks) && _others.TrueForAll(static one => one.Lacks)
-        && !absent.ExpectsAny(node.Swim.Now);
+    // Every live member has said that it cannot help. A client is not kept waiting for those that are down.
+    private bool DoAllLack => _selected.TrueForAll(static one => one.Lacks)
+        && _others.TrueForAll(static one => one.Lacks) && (_awaited is not null || AreAllAlive);
+
+    private bool AreAllAlive =>
+        members.Failed.Count == 0 && _selected.Count + _others.Count > 0 && !absent.ExpectsAny(node.Swim.Now);
 
     /// <summary>A member that was set aside may have got the files since, so all are asked once more.</summary>
     /// <returns>Whether all members have said twice that they cannot help.</returns>
-    public bool ConfirmLack(Instant progressAt, Instant now)
+    public bool ConfirmLack(List<FileClaim> claims, Instant progressAt, Instant now)
     {
+        FileClaim? awaited = claims.FindLast(IsAwaited);
+        if (awaited != _awaited)
+        {
+            (_awaited, _doubtedAt) = (awaited, Instant.LongAgo);
+        }
+
         if (DoAllLack && _doubtedAt < progressAt)
         {
             _doubtedAt = now;
@@ -128,9 +139,18 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, Absent
         }
     }
 
-    private bool IsSender(ClusterMember member) => userEvent.Sender.IsEmpty
-        ? EventOrigin.HashOf(member.Name.Span) == userEvent.Origin.Sender
-        : member.Name == userEvent.Sender;
+    private static bool HasSent(ByteString name, UserEvent sent) =>
+        sent.Sender.IsEmpty ? EventOrigin.HashOf(name.Span) == sent.Origin.Sender : name == sent.Sender;
+
+    private bool IsSender(ClusterMember member) => HasSent(member.Name, userEvent);
+
+    // A sender that seems to be down may have the only copy.
+    private bool IsAwaited(FileClaim claim)
+    {
+        bool IsFrom(Source source) => HasSent(source.Member.Name, claim.Event);
+        return claim is { IsWaiting: true, Event: { Keep: not null, Files.IsFetchOnly: true } }
+            && (HasSent(node.Name, claim.Event) || _selected.Exists(IsFrom) || _others.Exists(IsFrom));
+    }
 
     private Source? PickFrom(List<Source> sources, TimeSpan waited, Instant now)
     {

@@ -52,7 +52,7 @@ internal sealed class AlarmRules(
     private static string Describe(KeptNode node) => node.State switch
     {
         KeptNode.Failed => "the last run has failed",
-        KeptNode.Unsupported or KeptNode.NoHandler or KeptNode.Refused => node.Reason,
+        KeptNode.Unsupported or KeptNode.NoHandler or KeptNode.Refused or KeptNode.Stranded => node.Reason,
         KeptNode.Pending => "no version",
         _ => "version " + node.Version,
     };

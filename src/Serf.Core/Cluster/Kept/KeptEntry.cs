@@ -58,6 +58,10 @@ internal sealed class KeptEntry(ByteString name)
     /// <summary><see cref="LastDeploy"/>, if no version has its content; otherwise null.</summary>
     public UserEvent? NeverKept => LastDeploy is { } last && Find(KeptVersion.ContentOf(last)) is null ? last : null;
 
+    /// <summary><see cref="LastDeploy"/>, if a rollback has followed it; otherwise null.</summary>
+    public UserEvent? Undone =>
+        Record is { Details.IsRollback: true } && LastDeploy?.Keep!.Serial < Serial ? LastDeploy : null;
+
     /// <summary>The latest rollout that has begun with another content than the kept one.</summary>
     public ulong BegunSerial { get; set; }
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
@@ -19,6 +20,9 @@ internal sealed record KeptNode(string Name, string State, string Version)
     public const string NoHandler = "no-handler";
     public const string Refused = "refused";
 
+    /// <summary>The deploy that a rollback has undone was for this node, and the kept version is not.</summary>
+    public const string Stranded = "stranded";
+
     /// <summary>The state in words.</summary>
     public string Reason => State switch
     {
@@ -26,6 +30,7 @@ internal sealed record KeptNode(string Name, string State, string Version)
         Unsupported => "needs a later release of Serf",
         NoHandler => "has no handler",
         Refused => "does not list the signer",
+        Stranded => "left out by the rollback",
         _ => Version.Length > 0 ? $"{State} ({Version})" : State,
     };
 
@@ -44,8 +49,7 @@ internal sealed record KeptNode(string Name, string State, string Version)
                 null => hasRun,
 
                 // A rollout with a wider filter has changed it.
-                _ when hasRun && entry is { IsUnfinished: true, OpenAttempt: { } attempt }
-                    && attempt.Target?.Selects(member.Name, member.Tags) != false => true,
+                _ when hasRun && Selects(BegunAttemptOf(entry), member) => true,
                 { Target: { } target } => target.Selects(member.Name, member.Tags),
 
                 // Without a filter, an event is for the nodes that have its handler.
@@ -56,9 +60,29 @@ internal sealed record KeptNode(string Name, string State, string Version)
             {
                 nodes.Add(new KeptNode(member.Name.ToString(), StateOf(member, entry, canRun, version), version));
             }
+            else if (hasRun && member.Status == MemberStatus.Alive && Selects(entry.Undone, member)
+                && version != KeptEntry.LabelOf(entry.Record!))
+            {
+                nodes.Add(new KeptNode(member.Name.ToString(), Stranded, version));
+            }
         }
 
         return nodes;
+    }
+
+    private static bool Selects(UserEvent? attempt, MemberInfo member) =>
+        attempt is not null && attempt.Target?.Selects(member.Name, member.Tags) != false;
+
+    /// <returns>The open attempt, unless it is known to have changed no node.</returns>
+    private static UserEvent? BegunAttemptOf(KeptEntry entry)
+    {
+        if (entry.OpenAttempt is not { } attempt)
+        {
+            return null;
+        }
+
+        // The table does not note the batches of the kept content.
+        return entry.IsUnfinished || entry.Find(KeptVersion.ContentOf(attempt)) == entry.Record ? attempt : null;
     }
 
     private static bool Lists(MemberInfo member, string tag, KeptEntry entry) =>

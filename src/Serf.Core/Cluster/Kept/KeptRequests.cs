@@ -190,6 +190,7 @@ internal sealed class KeptRequests(
         if (entry is { Record: { } kept, OpenAttempt: null, NeverKept: { } attempt } && !Selects(kept)
             && state.Serial == attempt.Keep!.Serial)
         {
+            tags.Failed.Add(entry.Name);
             return false;
         }
 

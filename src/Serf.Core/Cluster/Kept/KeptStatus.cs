@@ -40,6 +40,9 @@ internal sealed record KeptStatus(
     /// <summary>The last deploy, if its version was never kept; otherwise null.</summary>
     public RememberedVersion? Attempt { get; init; }
 
+    /// <inheritdoc cref="KeptEntry.Undone"/>
+    public UserEvent? Undone { get; init; }
+
     /// <summary>The serial of the version to which a rollback without a version leads; 0 for none.</summary>
     public ulong UndoSerial { get; init; }
 
@@ -59,7 +62,11 @@ internal sealed record KeptStatus(
 
     public bool IsDeleted => Record is null && !IsUnfinished;
 
-    /// <summary>Every live node that is selected has the kept version.</summary>
+    /// <summary>The names of the nodes that are <see cref="KeptNode.Stranded"/>.</summary>
+    public List<string> Stranded =>
+        Nodes.FindAll(static node => node.State == KeptNode.Stranded).ConvertAll(static node => node.Name);
+
+    /// <summary>Every live node that is selected has the kept version, and none is stranded.</summary>
     public bool IsUniform => Record is not null && !IsUnfinished
         && Nodes.TrueForAll(static node => node.State is KeptNode.Current or KeptNode.Down);
 

@@ -53,6 +53,7 @@ internal record struct RpcKept : IRecord
     private bool _isBeforeVerified;
     private RpcKeptVersion _kept;
     private RpcKeptVersion _before;
+    private RpcKeptVersion _undone;
     private string _warning;
     private bool _lacksFiles;
     private long _undoSerial;
@@ -69,6 +70,7 @@ internal record struct RpcKept : IRecord
         (_isUnfinished, _lacksFiles, _undoSerial) = (status.IsUnfinished, status.LacksFiles, (long)status.UndoSerial);
         _kept = RpcKeptVersion.Of(status.Versions.ElementAtOrDefault(0));
         _before = RpcKeptVersion.Of(status.Versions.ElementAtOrDefault(1));
+        _undone.Record = status.Undone?.WireName.Span.ToArray();
         _isBeforeVerified = _before.Signer.Length > 0;
         _goesBack = status.UndoSerial == (status.Before?.Keep!.Serial ?? 0);
         List<RememberedVersion> all = status.Attempt is { } attempt ? [.. status.Versions, attempt] : status.Versions;
@@ -100,6 +102,7 @@ internal record struct RpcKept : IRecord
             _name, (ulong)_serial, _isUnfinished, versions.FindAll(static one => !one.IsAttempt), _warning ?? "", nodes)
         {
             Attempt = versions.Find(static one => one.IsAttempt),
+            Undone = _undone.ToVersion()?.Record,
             UndoSerial =
                 isOfEarlierRelease ? versions.ElementAtOrDefault(_goesBack ? 1 : 0)?.Serial ?? 0 : (ulong)_undoSerial,
             LacksFiles = _lacksFiles,
@@ -120,6 +123,7 @@ internal record struct RpcKept : IRecord
         _serial = fields.Number(8, "Serial"u8, _serial);
         _kept.Signer = fields.Text(9, "Signer"u8, _kept.Signer);
         _undoSerial = fields.Number(13, "UndoSerial"u8, _undoSerial);
+        _undone.Record = fields.Bytes(15, "Undone"u8, _undone.Record);
         _isUnfinished = fields.Flag(10, "Unfinished"u8, _isUnfinished);
         _versions = fields.Records(14, "Versions"u8, _versions);
         _warning = fields.Text(11, "Warning"u8, _warning);

@@ -1,5 +1,7 @@
 using System;
 using System.Collections.Generic;
+using System.Text;
+using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Kept;
@@ -88,7 +90,8 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         VersionFlags.Sign.IsRequired = true;
         RpcClient client = Join(context, "Error deploying: ", _patience);
         ByteString name = ByteString.FromText(Flags.Arguments[0]);
-        KeptRollout kept = new(context, client, VersionFlags.Sign, name);
+        KeptRollout kept = ReadKept(context, client, name);
+        kept.RollsBack = _autoRollback.Value;
         EventTarget target = kept.WithKeptFilters(_target.Read(client.MembersOfCluster()));
         if (!HasCommand)
         {
@@ -100,13 +103,16 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         VersionRollout rollout = NewRollout(context, client, _patience);
         WantedVersion version = HasCommand ? NewVersion(context, name, target, upload) : Again(kept, target, key);
         bool hasVerdict = false;
+        KeptRollout? undoing = null;
+        int status = 1;
         try
         {
-            int status = rollout.Run(kept, version);
+            status = rollout.Run(kept, version);
             hasVerdict = !client.IsInterrupted;
             if (status != 0 && _autoRollback.Value && hasVerdict)
             {
-                Undo(context, new KeptRollout(context, client, VersionFlags.Sign, name), rollout, key);
+                undoing = ReadKept(context, client, name);
+                Undo(context, undoing, rollout, key);
             }
 
             return status;
@@ -117,7 +123,25 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
             {
                 context.Error.Write("No rollback: the deploy has ended without a verdict. See 'serf kept'\n");
             }
+
+            if (_autoRollback.Value && status != 0 && rollout is { IsJson: true, Serial: not 0 })
+            {
+                context.Output.Write(JsonOf(undoing));
+            }
         }
+    }
+
+    /// <param name="undoing">Null if no rollback was tried.</param>
+    private static string JsonOf(KeptRollout? undoing)
+    {
+        using JsonWriter json = new();
+        json.BeginObject().Key("rolled_back"u8).Bool(undoing is { HasKept: true });
+        if (undoing is { HasKept: true })
+        {
+            json.Text("version"u8, undoing.Status!.Versions[0].Label);
+        }
+
+        return Encoding.UTF8.GetString(json.EndObject().Written) + "\n";
     }
 
     private KeptStatus FindKept(KeptRollout kept) => kept.Status is { Record: not null } status

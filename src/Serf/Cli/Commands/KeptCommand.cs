@@ -85,6 +85,14 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
             context.Error.Write($"Warning: {VisibleText.Of(warning)}\n");
         }
 
+        foreach (KeptStatus status in statuses)
+        {
+            if (new KeptAftermath(status, Next).Stranded() is { } text)
+            {
+                context.Error.Write($"Warning: {text}\n");
+            }
+        }
+
         return statuses.TrueForAll(static one => one.IsHealthy) ? 0 : 1;
     }
 

@@ -1,8 +1,12 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
+using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster.Kept;
+using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Kept;
 
@@ -10,7 +14,22 @@ namespace Serf.Cli.Kept;
 /// <param name="name">Of the command.</param>
 internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCommand(flags)
 {
+    private readonly List<string> _lastLines = [];
+
     protected VersionFlags VersionFlags { get; } = new(flags);
+
+    protected NextCommands Next => new(Flags, Words[..^Flags.Arguments.Length]);
+
+    public override int Run(ReadOnlySpan<string> arguments, CliContext context)
+    {
+        int status = base.Run(arguments, context);
+        _lastLines.ForEach(line => context.Error.Write(VisibleText.Of(line) + "\n"));
+        return status;
+    }
+
+    /// <summary>Reads what the agent knows of the name.</summary>
+    protected KeptRollout ReadKept(CliContext context, RpcClient client, ByteString keptName) =>
+        new(context, client, VersionFlags.Sign, keptName) { LastLines = _lastLines };
 
     /// <summary>Connects, and waits until the agent has joined its cluster.</summary>
     protected RpcClient Join(CliContext context, string failure, TimeSpan timeout)
@@ -26,6 +45,7 @@ internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCo
         {
             Connect = () => Connect(context, Failure),
             IsJson = IsJson(VersionFlags.Format),
+            Next = Next,
             Timeout = timeout,
         };
 
@@ -36,7 +56,7 @@ internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCo
         VersionFlags.Check();
         RpcClient client = Join(context, "Error rolling back: ", timeout);
         KeptStatus status = VersionChoice.Find(client.Kept(), keptName);
-        KeptRollout kept = new(context, client, VersionFlags.Sign, status.Name);
+        KeptRollout kept = ReadKept(context, client, status.Name);
         VersionFlags.Sign.IsRequired = status.IsDeploy;
         using SigningKey? key = VersionFlags.IsDryRun.Value ? null : kept.OpenKey();
         return new Rollback(context, VersionFlags, NewRollout(context, client, timeout)).Run(kept, version, key);

@@ -2,7 +2,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
-using Serf.Cli.Run;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Kept;
@@ -14,45 +13,10 @@ using Serf.Wire.Messages;
 
 namespace Serf.Cli.Kept;
 
-/// <summary>Tells the user what a kept rollout will change, or what it has left behind.</summary>
+/// <summary>Tells the user what a kept rollout will change.</summary>
 /// <param name="status">Null for a new name.</param>
 internal sealed class KeptReview(CliContext context, KeptStatus? status, List<RpcMember> members)
 {
-    /// <returns>Who runs what after a failed rollout, and the command to go back.</returns>
-    public static List<string> FailureOf(KeptStatus status, UserEvent version, List<string> failed, NextCommands next)
-    {
-        string text = $"{status.Name} {KeptEntry.LabelOf(version)} has failed";
-        text += failed.Count > 0 ? $" on {NameList.Of(failed)}." : ".";
-        List<string> groups =
-        [
-            .. status.Nodes.Where(node => !failed.Contains(node.Name))
-                .GroupBy(static node => (node.State, node.Version), static node => node.Name)
-                .Select(static same => Describe([.. same], same.Key.State, same.Key.Version)),
-        ];
-        if (groups.Count > 0)
-        {
-            text += $" {string.Join("; ", groups)}.";
-        }
-
-        if (status.Serial > version.Keep!.Serial)
-        {
-            return [text, "Somebody has begun a later rollout; see 'serf kept'"];
-        }
-
-        if (version.Details is { IsRollback: true })
-        {
-            return [text, "To go on in spite of a broken node, repeat the command with -expect, such as -expect=80%"];
-        }
-
-        if (status.Record is not { } kept)
-        {
-            return [text];
-        }
-
-        string arguments = $"{ShellWord.Of(status.Name.ToString())} {ShellWord.Of(KeptEntry.LabelOf(kept))}";
-        return [text, "To go back: " + next.Rollback(arguments)];
-    }
-
     /// <exception cref="CommandException">A node could not show the version.</exception>
     public static void CheckTagRoom(List<RpcMember> selected, UserEvent version)
     {
@@ -127,6 +91,22 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
         }
     }
 
+    /// <summary>A deploy ends the report of the nodes that a rollback has left out.</summary>
+    public void MentionStranded(UserEvent version, List<RpcMember> selected)
+    {
+        if (status is null || version.Details is { IsRollback: true })
+        {
+            return;
+        }
+
+        List<string> left = status.Stranded.FindAll(node => !selected.Exists(one => one.Name.ToString() == node));
+        if (left.Count > 0)
+        {
+            context.Error.Write(VisibleText.Of(
+                $"Warning: what the rollback has left on {NameList.Of(left)} stays, and is no longer reported") + "\n");
+        }
+    }
+
     /// <summary>A load balancer that selects by the tag would have no node.</summary>
     public void WarnOfOutage(UserEvent version, List<RpcMember> selected)
     {
@@ -136,8 +116,8 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
         }
 
         List<string> alive = selected.FindAll(ClusterSelection.IsAlive).ConvertAll(MemberSelection.NameOf);
-        List<KeptNode> serving =
-            status.Nodes.FindAll(static node => node.Version.Length > 0 && node.State != KeptNode.Down);
+        List<KeptNode> serving = status.Nodes.FindAll(
+            static node => node is { Version.Length: > 0, State: not (KeptNode.Down or KeptNode.Stranded) });
         bool isAllAtOnce = serving.Count > 1 && serving.TrueForAll(node => alive.Contains(node.Name))
             && NodeCount.Parse(details.Batch)?.Of(alive.Count) >= serving.Count;
         bool mayLoseTag = details is { IsForced: true } or { Health: not null }
@@ -153,18 +133,6 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
     private static string NamesOf(List<string> nodes) => nodes.Count == 0 ? "no node" : NameList.Of(nodes);
 
     private static string Describe(EventTarget filters) => filters.IsEverybody ? "all nodes" : filters.ToString();
-
-    private static string Describe(List<string> nodes, string state, string version)
-    {
-        (string runs, string has, string be) = nodes.Count == 1 ? ("runs", "has", "is") : ("run", "have", "are");
-        return $"{NameList.Of(nodes)} " + state switch
-        {
-            KeptNode.Down => $"{be} down",
-            KeptNode.Current => $"still {runs} {version}",
-            KeptNode.Failed => $"{has} failed",
-            _ => version.Length > 0 ? $"{runs} {version}" : $"{has} no version",
-        };
-    }
 
     private List<string> SelectedBy(EventTarget filters) => members
         .FindAll(member => ClusterSelection.IsAlive(member) || member.IsExpected)

@@ -44,6 +44,15 @@ internal sealed class KeptRollout
     /// <summary>As it was before this rollout; null for a new name.</summary>
     public KeptStatus? Status { get; }
 
+    /// <summary>Takes the lines that must follow the command's error; null to print them at once.</summary>
+    public List<string>? LastLines { get; init; }
+
+    /// <summary>The caller rolls back after a failure, so the user needs no command for that.</summary>
+    public bool RollsBack { get; set; }
+
+    /// <summary>The record of this rollout is confirmed.</summary>
+    public bool HasKept { get; private set; }
+
     /// <summary>
     /// The nodes that are down run the version together when they return, which <c>-batch</c> was to prevent.
     /// </summary>
@@ -111,6 +120,7 @@ internal sealed class KeptRollout
             review.CheckFilters(request.Target!);
             review.MentionRebuild(version);
             review.MentionDroppedCheck(version);
+            review.MentionStranded(version, members.FindAll(selection.Matches));
             review.WarnOfOutage(version, members.FindAll(selection.Matches));
         }
     }
@@ -138,13 +148,38 @@ internal sealed class KeptRollout
         }
 
         List<RpcMember> selected = selection.All().FindAll(selection.Matches);
-        int status = rollout.Run(() => Keep(rollout, selection, selected, request, follow));
-        if (status != 0 && !_client.IsInterrupted)
+        KeptStatus? after = null;
+        int status;
+        try
         {
-            ExplainFailure(rollout, VersionIn(request), next);
+            status = rollout.Run(() => after = Keep(rollout, selection, selected, request, follow));
+        }
+        catch (RpcClientException exception) when (exception.IsAway || _client.IsInterrupted)
+        {
+            ExplainLoss(rollout, VersionIn(request), next);
+            throw;
         }
 
-        return status;
+        if (status != 0)
+        {
+            ExplainFailure(rollout, VersionIn(request), next);
+            return status;
+        }
+
+        return ReportStranded(after, next);
+    }
+
+    /// <summary>Names the nodes that a rollback has left out.</summary>
+    /// <returns>The exit code.</returns>
+    public int ReportStranded(KeptStatus? status, NextCommands next)
+    {
+        if (new KeptAftermath(status, next).Stranded() is not { } text)
+        {
+            return 0;
+        }
+
+        _context.Error.Write($"Error: {text}\n");
+        return 1;
     }
 
     /// <summary>Sends a record or a deletion, and waits until these nodes have synced it.</summary>
@@ -224,7 +259,8 @@ internal sealed class KeptRollout
         return earlier.Count == 0;
     }
 
-    private void Keep(
+    /// <returns>The status with the record.</returns>
+    private KeptStatus? Keep(
         Rollout rollout, ClusterSelection selection, List<RpcMember> selected, EventRequest request,
         FollowRunsRequest follow)
     {
@@ -250,6 +286,7 @@ internal sealed class KeptRollout
         }
 
         Send(record, follow, nodes, () => selection.GoneSince(selected, selection.All()));
+        HasKept = true;
         KeptStatus? status = AwaitTags(node => node.State is KeptNode.Current or KeptNode.Down, nodes);
         List<RpcMember> down = selection.All().FindAll(
             member => selection.Matches(member) && !ClusterSelection.IsAlive(member) && member.IsExpected);
@@ -260,25 +297,63 @@ internal sealed class KeptRollout
         }
 
         Print($"Kept {_name} {KeptEntry.LabelOf(version)}. New nodes run it when they join.{rest}");
+        return status;
     }
 
     private void ExplainFailure(Rollout rollout, UserEvent version, NextCommands next)
     {
         string label = KeptEntry.LabelOf(version);
-        List<string> failed = rollout.Failed;
+        if (version.Details is { IsRollback: true } && rollout is { HasSentBatch: false, Failed: [_, ..] })
+        {
+            Print($"No node has changed. If no live node has the files of {label}, start one that has them, or deploy "
+                + $"{label} again with its files");
+            return;
+        }
+
+        if (StatusAfter(rollout, label) is not { } status)
+        {
+            ExplainLoss(rollout, version, next);
+            return;
+        }
+
+        KeptAftermath aftermath = new(status, next);
+        Print(aftermath.FailureOf(version, rollout.Failed));
+        if (!RollsBack)
+        {
+            aftermath.AdviceOn(version).ForEach(Print);
+        }
+
+        if (version.Details is { IsRollback: true } && status.Serial <= version.Keep!.Serial)
+        {
+            Print("To go on in spite of a broken node, add -expect, such as -expect=80%");
+        }
+    }
+
+    /// <returns>Null if the agent cannot be asked.</returns>
+    private KeptStatus? StatusAfter(Rollout rollout, string label)
+    {
         try
         {
-            if (AwaitTags(
+            return _client.IsInterrupted ? null : AwaitTags(
                 node => node.State == KeptNode.Down || node.Version.StartsWith(label, StringComparison.Ordinal),
-                rollout.Succeeded) is { } status)
-            {
-                KeptReview.FailureOf(status, version, failed, next).ForEach(Print);
-            }
+                rollout.Succeeded);
         }
         catch (RpcClientException)
         {
-            // The rollout has said what it knows, and its exit code stands.
+            return null;
         }
+    }
+
+    private void ExplainLoss(Rollout rollout, UserEvent version, NextCommands next)
+    {
+        if (!rollout.HasBegun)
+        {
+            return;
+        }
+
+        KeptAftermath aftermath = new(Status, next);
+        List<string> lines = [aftermath.LastKnownOf(version, rollout), .. aftermath.AdviceOn(version)];
+        lines.ForEach(LastLines is null ? Print : LastLines.Add);
     }
 
     private KeptStatus? AwaitTags(Predicate<KeptNode> isShown, List<string> nodes)

@@ -24,17 +24,17 @@ internal sealed class Rollback(CliContext context, VersionFlags flags, VersionRo
         {
             Print($"{status.Name} is already rolled back to {status.Versions[0].Label}, so nothing changes. "
                 + "To go further back, name a version");
-            return 0;
+            return kept.ReportStranded(status, rollout.Next);
         }
 
         EventTarget target = EventTarget.Of([], version.Record.Target?.Filters ?? []);
         WantedVersion wanted = choice.Prepare(version, target, flags, key);
         Print($"Rolling {status.Name} back to {status.NameOf(version)}");
         MentionStranded(status, target, rollout.Members);
-        if (version.Record.Files is not null && status.Versions.IndexOf(version) > 1)
+        if (name is null && version.Record == status.Record && status.IsUniform)
         {
-            Hint.Write(context, "the files of this version stay only while there is room. If they are gone, the fetch "
-                + "fails before any node changes");
+            Hint.Write(context, VisibleText.Of(
+                $"the last deploy has changed no node, so {version.Label} stays. To go further back, name a version"));
         }
 
         // To name the kept version undoes nothing, unless a later rollout has failed.

@@ -24,8 +24,6 @@ internal sealed class VersionFlags(FlagSet flags)
         {SignFlag.AutomaticHelp}
         """;
 
-    public FlagSet All => flags;
-
     public RolloutFlags Rollout { get; } = new(flags, resumes: false);
 
     public SignFlag Sign { get; } = new(flags);

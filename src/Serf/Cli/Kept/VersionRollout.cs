@@ -32,6 +32,8 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
 
     public required bool IsJson { get; init; }
 
+    public required NextCommands Next { get; init; }
+
     /// <summary>The wait for each batch of an event. That of a deploy follows from its timeout.</summary>
     public required TimeSpan Timeout { get; init; }
 
@@ -39,8 +41,6 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
     public ulong Serial { get; private set; }
 
     public List<RpcMember> Members => client.MembersOfCluster();
-
-    private NextCommands Next => new(flags.All, command[1..^flags.All.Arguments.Length]);
 
     /// <returns>The exit code.</returns>
     public int Run(KeptRollout kept, WantedVersion version)

@@ -67,6 +67,18 @@ internal sealed class TargetFlags(FlagSet flags)
         return EventTarget.Of(NamesIn(_nodes.Value, members).ConvertAll(ByteString.FromText), filters);
     }
 
+    /// <returns>The flag that gives this filter where <see cref="MatchesWholeValues"/> holds.</returns>
+    public static string FlagOf(string tag, string filter)
+    {
+        string expression = filter switch
+        {
+            ['^', '(', .. string inner, ')', '$'] when Anchored(inner) == filter => inner,
+            _ when Anchored(filter) == filter => filter,
+            _ => $".*({filter}).*",
+        };
+        return "-tag=" + ShellWord.Of($"{tag}={expression}");
+    }
+
     private static string Anchored(string expression)
     {
         if (expression.Contains('|'))

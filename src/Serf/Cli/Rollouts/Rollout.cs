@@ -46,6 +46,15 @@ internal sealed class Rollout(
 
     public List<string> Failed => Outcome.Nodes(static outcome => outcome == NodeOutcome.Failed);
 
+    /// <summary>The nodes that had a batch, and have no result.</summary>
+    public List<string> Open => Outcome.Nodes(
+        static outcome => outcome is NodeOutcome.Unfinished or NodeOutcome.Down or NodeOutcome.Unknown);
+
+    /// <summary>Some node has a result, or may have begun.</summary>
+    public bool HasBegun => _planner is { Outcome.Reports.Count: > 0 };
+
+    public bool HasSentBatch => _planner.Batches.Count > 0;
+
     /// <inheritdoc cref="RolloutPlanner.Id"/>
     public EventId Id => _planner.Id;
 

@@ -16,6 +16,9 @@ internal sealed class NextCommands(FlagSet flags, string[] words)
     public string Rollback(string arguments) =>
         $"serf rollback{Typed("rpc-addr", "rpc-auth-file", "sign")} {arguments}";
 
+    /// <param name="arguments">Any flags, the name and the version, ready for a shell.</param>
+    public string Deploy(string arguments) => $"serf deploy{Typed("rpc-addr", "rpc-auth-file", "sign")} {arguments}";
+
     private string Typed(params List<string> names)
     {
         List<string> typed = [];

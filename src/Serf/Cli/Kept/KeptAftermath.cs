@@ -1,0 +1,119 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Cli.Rollouts;
+using Serf.Cli.Run;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Kept;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Kept;
+
+/// <summary>Tells the user what a kept rollout has left behind, and the commands that mend it.</summary>
+/// <param name="status">Null for a new name.</param>
+internal sealed class KeptAftermath(KeptStatus? status, NextCommands next)
+{
+    // The state of a node that had its batch, and has no result.
+    private const string Open = "open";
+
+    private List<KeptNode> Nodes => status?.Nodes ?? [];
+
+    /// <summary>For a status from after the failure.</summary>
+    /// <returns>Who runs what.</returns>
+    public string FailureOf(UserEvent version, List<string> failed)
+    {
+        string text = $"{version.Name} {KeptEntry.LabelOf(version)} has failed";
+        text += failed.Count > 0 ? $" on {NameList.Of(failed)}." : ".";
+        List<KeptNode> others = Nodes.FindAll(node => !failed.Contains(node.Name));
+        return others.Count > 0 ? $"{text} {Describe(others)}." : text;
+    }
+
+    /// <summary>For a status from before the rollout, when the agent can no longer be asked.</summary>
+    /// <returns>Who runs what, by the results that have arrived.</returns>
+    public string LastKnownOf(UserEvent version, Rollout rollout)
+    {
+        string label = KeptEntry.LabelOf(version);
+        List<KeptNode> reached =
+        [
+            .. rollout.Succeeded.ConvertAll(node => new KeptNode(node, KeptNode.Differs, label)),
+            .. rollout.Failed.ConvertAll(static node => new KeptNode(node, KeptNode.Failed, "")),
+            .. rollout.Open.ConvertAll(node => new KeptNode(node, Open, label)),
+        ];
+        List<KeptNode> others = Nodes.FindAll(node => !reached.Exists(one => one.Name == node.Name));
+        return $"{version.Name} {label} has stopped. Last known: {Describe([.. reached, .. others])}.";
+    }
+
+    /// <returns>What to do after a rollout of this version has failed.</returns>
+    public List<string> AdviceOn(UserEvent version)
+    {
+        if (status?.Serial > version.Keep!.Serial)
+        {
+            return ["Somebody has begun a later rollout; see 'serf kept'"];
+        }
+
+        if (status?.Versions is not [{ } kept, ..])
+        {
+            return [];
+        }
+
+        ulong content = KeptVersion.ContentOf(version);
+        if (version.Details is { IsRollback: true } && status.Versions.Find(one => one.Content == content) is { } meant)
+        {
+            return ["To finish the rollback: " + next.Rollback(ArgumentsOf(meant))];
+        }
+
+        return ["To go back: " + next.Rollback(ArgumentsOf(kept))];
+    }
+
+    /// <returns>The nodes that a rollback has left out, and what to do; null if there are none.</returns>
+    public string? Stranded()
+    {
+        if (status is not { Stranded: [_, ..] nodes, Versions: [{ } kept, ..], Undone: { } undone })
+        {
+            return null;
+        }
+
+        List<string> flags = [];
+        foreach ((ByteString tag, ByteString filter) in undone.Target!.Filters)
+        {
+            flags.Add(TargetFlags.FlagOf(tag.ToString(), filter.ToString()));
+        }
+
+        // Without any flag, the kept filter would stay.
+        if (flags.Count == 0 && kept.Record.Target?.Filters is [{ } first, ..])
+        {
+            flags.Add(TargetFlags.FlagOf(first.Key.ToString(), "^.*$"));
+        }
+
+        return VisibleText.Of(
+            $"the rollback of {status.Name} has left out {NameList.Of(nodes)}, for which {kept.Label} was not deployed"
+            + $"\nTo install {kept.Label} there too: {next.Deploy($"{string.Join(' ', flags)} {ArgumentsOf(kept)}")}"
+            + $"\nTo leave what is installed there: {next.Deploy(ArgumentsOf(kept))}",
+            hasLines: true);
+    }
+
+    private static string Describe(List<KeptNode> nodes) => string.Join(
+        "; ",
+        nodes.GroupBy(static node => (node.State, node.Version), static node => node.Name)
+            .Select(static same => Describe([.. same], same.Key.State, same.Key.Version)));
+
+    private static string Describe(List<string> nodes, string state, string version)
+    {
+        (string runs, string has, string be) = nodes.Count == 1 ? ("runs", "has", "is") : ("run", "have", "are");
+        return $"{NameList.Of(nodes)} " + state switch
+        {
+            Open => $"may have begun {version}",
+            KeptNode.Down => $"{be} down",
+            KeptNode.Current => $"still {runs} {version}",
+            KeptNode.Failed => $"{has} failed",
+            KeptNode.Stranded => $"{be} left out",
+            _ => version.Length > 0 ? $"{runs} {version}" : $"{has} no version",
+        };
+    }
+
+    private string ArgumentsOf(RememberedVersion version) =>
+        $"{ShellWord.Of(status!.Name.ToString())} {ShellWord.Of(status.NameOf(version))}";
+}
