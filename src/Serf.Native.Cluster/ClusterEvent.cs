@@ -13,6 +13,12 @@ public sealed record ClusterEvent(string Name, ReadOnlyMemory<byte> Payload, str
 {
     /// <summary>The payload, decoded as UTF-8.</summary>
     public string Text => Encoding.UTF8.GetString(Payload.Span);
+
+    /// <summary>
+    /// The first of the event's files, on the agent's machine; null for none. The others are beside it. Only a hosted
+    /// handler of an agent with an event store gets events with files.
+    /// </summary>
+    public string? FilePath { get; init; }
 }
 
 /// <summary>

@@ -100,6 +100,7 @@ internal sealed class ClusterService(
             throw ClusterErrors.NoJobs();
         }
 
+        front?.Feed.Application = services.GetService<IHostEnvironment>()?.ApplicationName ?? "";
         foreach ((string? name, Type handler) in handlers.Distinct())
         {
             _running.Add(await (front ?? throw NoHandlers())

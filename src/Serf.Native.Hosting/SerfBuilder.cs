@@ -16,7 +16,9 @@ public sealed class SerfBuilder
 
     /// <summary>
     /// Adds a scoped service that handles the events since the node's start, once the application has started. An
-    /// embedded node reports its results to <c>serf event -wait</c>.
+    /// embedded node, or an agent with an event store, reports its results to <c>serf event -wait</c>. Such an agent
+    /// also keeps the events while the application restarts. It knows the handler by the names of the application and
+    /// of <typeparamref name="THandler"/>.
     /// </summary>
     /// <param name="name">The name of the events; null for all.</param>
     public SerfBuilder AddEventHandler<

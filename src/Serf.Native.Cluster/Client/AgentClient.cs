@@ -40,8 +40,7 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
     {
         try
         {
-            await (_link.Current?.Streams.UpdateAsync() ?? Task.CompletedTask).WaitOrAbandonAsync(cancel)
-                .ConfigureAwait(false);
+            await _link.ListenAsync().WaitOrAbandonAsync(cancel).ConfigureAwait(false);
         }
         catch (ClusterException exception) when (exception.Error == ClusterError.AgentUnreachable)
         {

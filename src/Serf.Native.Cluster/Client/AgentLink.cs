@@ -22,6 +22,7 @@ internal sealed class AgentLink
     private readonly bool _connectsLater;
     private readonly TaskCompletionSource _connected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TimeSpan _joinTimeout;
+    private AgentListeners? _listeners;
     private volatile bool _awaitsJoin;
     private long _firstConnectedAt;
     private volatile AgentSession? _session;
@@ -56,9 +57,10 @@ internal sealed class AgentLink
     /// <summary>Makes the first connection. Only a client that connects later tries again.</summary>
     public async Task StartAsync(ClusterFeed feed, CancellationToken cancel)
     {
+        _listeners = new AgentListeners(this, feed);
         try
         {
-            AgentSession session = await OpenSessionAsync(feed, cancel).ConfigureAwait(false);
+            AgentSession session = await OpenSessionAsync(feed, isLate: false, cancel).ConfigureAwait(false);
             session.Activate();
             Completion = KeepAsync(session, feed);
         }
@@ -70,6 +72,9 @@ internal sealed class AgentLink
             cancel.ThrowIfCancellationRequested();
         }
     }
+
+    /// <summary>Tells the present session, if there is one, what the application listens for.</summary>
+    public Task ListenAsync() => _session is { } session ? _listeners!.UpdateAsync(session) : Task.CompletedTask;
 
     public Task<AgentConnection> ConnectAsync(CancellationToken cancel) =>
         _address.ConnectAsync(_token, _timeout, cancel);
@@ -91,9 +96,10 @@ internal sealed class AgentLink
         }
     }
 
-    private async Task<AgentSession> OpenSessionAsync(ClusterFeed feed, CancellationToken cancel)
+    private async Task<AgentSession> OpenSessionAsync(ClusterFeed feed, bool isLate, CancellationToken cancel)
     {
-        AgentSession session = new(await ConnectAsync(cancel).ConfigureAwait(false), feed, _position);
+        AgentSession session =
+            new(await ConnectAsync(cancel).ConfigureAwait(false), feed, _position) { IsLate = isLate };
         try
         {
             session.Connection.WatchAgent(_timeout);
@@ -102,13 +108,14 @@ internal sealed class AgentLink
 
             // In this order, a subscription that is added meanwhile is seen either here or by its own call.
             _session = session;
-            await session.Streams.UpdateAsync().WaitOrAbandonAsync(cancel).ConfigureAwait(false);
+            await _listeners!.UpdateAsync(session).WaitOrAbandonAsync(cancel).ConfigureAwait(false);
             return session;
         }
         catch (Exception)
         {
             _session = null;
             await session.CloseAsync().ConfigureAwait(false);
+            await _listeners!.CloseAsync().ConfigureAwait(false);
             throw;
         }
     }
@@ -175,6 +182,7 @@ internal sealed class AgentLink
             _awaitsJoin &= session.JoinError is not null;
             _session = null;
             await session.CloseAsync().ConfigureAwait(false);
+            await _listeners!.CloseAsync().ConfigureAwait(false);
             await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _position.IsBroken = _position.Value is null;
         }
@@ -184,7 +192,7 @@ internal sealed class AgentLink
     {
         try
         {
-            return await OpenSessionAsync(feed, feed.Stopping).ConfigureAwait(false);
+            return await OpenSessionAsync(feed, isLate: true, feed.Stopping).ConfigureAwait(false);
         }
         catch (ClusterException exception)
         {

@@ -43,6 +43,9 @@ internal sealed class AgentSession
     /// <summary>False for HashiCorp Serf, which closes the connection at a command that it does not know.</summary>
     public bool IsNative { get; private set; }
 
+    /// <summary>The application has run without the agent before this session.</summary>
+    public bool IsLate { get; init; }
+
     /// <summary>The first reply to <c>queues</c>, which tells what the agent can do; null until it is needed.</summary>
     public Task<QueueList>? QueueProbe { get; set; }
 

@@ -31,6 +31,9 @@ internal sealed class ClusterFeed(ClusterHooks hooks)
     /// <summary>Empty until the backend has started.</summary>
     public string Name { get; set; } = "";
 
+    /// <summary>Tells the event handlers of this application from those of others that use the same agent.</summary>
+    public string Application { get; set; } = "";
+
     public ClusterState State => _state;
 
     public MemberList Members => _members;
@@ -56,7 +59,7 @@ internal sealed class ClusterFeed(ClusterHooks hooks)
     {
         get
         {
-            EventQueue[] queues = _queues;
+            EventQueue[] queues = Array.FindAll(_queues, static queue => queue.Source is null);
             return new(
                 Array.Exists(queues, static queue => queue.Name is null),
                 queues.Select(static queue => queue.Name).OfType<string>().ToHashSet(),
@@ -111,7 +114,7 @@ internal sealed class ClusterFeed(ClusterHooks hooks)
         int handlerCount = 0;
         foreach (EventQueue queue in _queues)
         {
-            if (queue.Takes(clusterEvent.Name))
+            if (queue.Source is null && queue.Takes(clusterEvent.Name))
             {
                 handlerCount += queue.Label is null ? 0 : 1;
                 queue.Add(clusterEvent, queue.Label is null ? null : ended);
@@ -122,7 +125,8 @@ internal sealed class ClusterFeed(ClusterHooks hooks)
     }
 
     /// <summary>Tells all subscriptions and handlers that events may have been lost.</summary>
-    public void DeliverGap() => Array.ForEach(_queues, static queue => queue.AddGap());
+    public void DeliverGap() =>
+        Array.ForEach(Array.FindAll(_queues, static queue => queue.Source is null), static queue => queue.AddGap());
 
     /// <param name="timeout">The handler is canceled after this time.</param>
     /// <param name="answered">Called once on any thread, perhaps before this returns. It must not throw.</param>

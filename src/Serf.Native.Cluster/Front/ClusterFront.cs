@@ -138,8 +138,9 @@ internal sealed partial class ClusterFront(ClusterHooks hooks) : ISerfCluster
     }
 
     /// <summary>
-    /// Runs a handler for one event or gap at a time, on the thread pool. Its exceptions are logged. An embedded node
-    /// reports its results to <c>serf event -wait</c>. Before the start, this completes at once.
+    /// Runs a handler for one event or gap at a time, on the thread pool. Its exceptions are logged. An embedded node,
+    /// or an agent with an event store, reports its results to <c>serf event -wait</c>. Before the start, this
+    /// completes at once.
     /// </summary>
     /// <param name="name">The name of the events; null for all.</param>
     /// <param name="label">The name of the handler in results and in the log.</param>

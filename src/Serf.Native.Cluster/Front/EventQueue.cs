@@ -17,7 +17,8 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     public const int CountMax = 16_384;
     public const int SizeMax = 8 * 1024 * 1024;
 
-    private const string Stopped = "the handler was stopped";
+    /// <summary>The failure of a run that was canceled by a stop, or has not begun because of it.</summary>
+    public const string Stopped = "the handler was stopped";
 
     private readonly Channel<Item> _items = Channel.CreateUnbounded<Item>();
     private readonly Lock _lock = new();
@@ -30,6 +31,7 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     private int _unhandledCount;
     private bool _endsWithGap;
     private volatile bool _isClosed;
+    private volatile IEventSource? _source;
 
     // Stays set until the buffer is half empty. Otherwise a reader at the limit would get a gap after each event.
     private bool _isDropping;
@@ -41,6 +43,16 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
 
     /// <summary>The label, with a number if another handler of the same events has it too.</summary>
     public string ResultName { get; set; } = label ?? "";
+
+    /// <summary>Null while the feed has the events for it.</summary>
+    public IEventSource? Source
+    {
+        get => _source;
+        set => _source = value;
+    }
+
+    /// <summary>The handler has no more time for its events.</summary>
+    public bool IsCanceled => _disposed.IsCancellationRequested || feed.Stopping.IsCancellationRequested;
 
     /// <summary>It is a handler, and takes further events.</summary>
     public bool IsHandling => label is not null && !_isClosed;
@@ -55,7 +67,8 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     public bool Takes(string eventName) => name is null || name == eventName;
 
     /// <param name="ended">For a handler: called once on any thread, perhaps before this returns.</param>
-    public void Add(ClusterEvent clusterEvent, Action<HandlerRun>? ended)
+    /// <param name="cancel">Cancels the run for this event only.</param>
+    public void Add(ClusterEvent clusterEvent, Action<HandlerRun>? ended, CancellationToken cancel = default)
     {
         string failure = Stopped;
         lock (_lock)
@@ -63,13 +76,13 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
             bool wasDropping = _isDropping;
             int share = wasDropping ? 2 : 1;
             _isDropping = _count >= CountMax / share || _size + SizeOf(clusterEvent) > SizeMax / share;
-            Interlocked.Add(ref _unhandledCount, label is null || _isDropping ? 0 : 1);
+            Interlocked.Add(ref _unhandledCount, label is null || _isDropping || clusterEvent.IsGap ? 0 : 1);
             if (_isDropping)
             {
                 failure = "the event was dropped, because the handler is too slow";
                 Drop(isFirst: !wasDropping);
             }
-            else if (TryWrite(new Item(clusterEvent, ended)))
+            else if (TryWrite(new Item(clusterEvent, ended, cancel)))
             {
                 return;
             }
@@ -78,13 +91,22 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
         ended?.Invoke(new HandlerRun(this, failure, default));
     }
 
+    /// <summary>Runs the handler in its turn, for the <see cref="Source"/>.</summary>
+    /// <returns>Null, or why the handler has failed. A handler that was canceled may have done half its work.</returns>
+    public Task<string?> RunAsync(ClusterEvent clusterEvent, CancellationToken cancel)
+    {
+        TaskCompletionSource<string?> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Add(clusterEvent, run => ended.SetResult(IsCanceled ? Stopped : run.Failure), cancel);
+        return ended.Task;
+    }
+
     public void AddGap()
     {
         lock (_lock)
         {
             if (!_endsWithGap)
             {
-                TryWrite(new Item(new ClusterEvent(name ?? "", default, null, IsGap: true), null));
+                TryWrite(new Item(new ClusterEvent(name ?? "", default, null, IsGap: true), null, default));
             }
         }
     }
@@ -112,15 +134,20 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
         _handling = Task.Run(() => HandleAllAsync(handler));
 
     /// <summary>Takes no more events. Completes when the handler has finished the others, or was canceled.</summary>
-    public Task DrainAsync()
+    public async Task DrainAsync()
     {
+        if (Source is { } source)
+        {
+            await source.StopAsync().ConfigureAwait(false);
+        }
+
         Close(null);
         if (Volatile.Read(ref _unhandledCount) is > 0 and int count)
         {
             feed.Log.Write(LogLevel.Info, $"serf: Waiting for handler {label}. Events left: {count}");
         }
 
-        return _handling;
+        await _handling.ConfigureAwait(false);
     }
 
     public void LogUnhandled()
@@ -191,7 +218,7 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
                 while (TryTake(out Item item))
                 {
                     long start = feed.Time.GetTimestamp();
-                    string? failure = await RunAsync(handler, item.Event, stop.Token).ConfigureAwait(false);
+                    string? failure = await RunAsync(handler, item, stop.Token).ConfigureAwait(false);
                     Interlocked.Add(ref _unhandledCount, item.Event.IsGap || failure == Stopped ? 0 : -1);
                     item.Ended?.Invoke(new HandlerRun(this, failure, feed.Time.GetElapsedTime(start)));
                     Interlocked.Decrement(ref _unfinishedCount);
@@ -206,16 +233,18 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
 
     /// <returns>Null, or why the handler has failed.</returns>
     private async ValueTask<string?> RunAsync(
-        Func<ClusterEvent, CancellationToken, ValueTask> handler, ClusterEvent clusterEvent, CancellationToken stop)
+        Func<ClusterEvent, CancellationToken, ValueTask> handler, Item item, CancellationToken stop)
     {
         if (stop.IsCancellationRequested)
         {
             return Stopped;
         }
 
+        using CancellationTokenSource? both =
+            item.Cancel.CanBeCanceled ? CancellationTokenSource.CreateLinkedTokenSource(stop, item.Cancel) : null;
         try
         {
-            await handler(clusterEvent, stop).ConfigureAwait(false);
+            await handler(item.Event, both?.Token ?? stop).ConfigureAwait(false);
             return null;
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -224,10 +253,10 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
         }
         catch (Exception exception)
         {
-            feed.Log.Write(LogLevel.Err, $"serf: Handler {label} failed for event '{clusterEvent.Name}'", exception);
+            feed.Log.Write(LogLevel.Err, $"serf: Handler {label} failed for event '{item.Event.Name}'", exception);
             return ClusterErrors.Describe(exception);
         }
     }
 
-    private readonly record struct Item(ClusterEvent Event, Action<HandlerRun>? Ended);
+    private readonly record struct Item(ClusterEvent Event, Action<HandlerRun>? Ended, CancellationToken Cancel);
 }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Api;
 using Serf.Agent.Api.Http;
 using Serf.Agent.Configuration;
 using Serf.Agent.Discovery;
@@ -100,6 +101,9 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
 
     /// <summary>Set before the node starts.</summary>
     public InviteRegistry? Invites { get; set; }
+
+    /// <summary>Set before the node starts; null without an event store.</summary>
+    public ApplicationRegistry? Applications { get; set; }
 
     /// <summary>Null without a keyring file.</summary>
     public KeyringWriter? KeyringWriter { get; }
@@ -262,6 +266,7 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
     private void DeliverGap(Instant now)
     {
         Streamed?.RecordLoss();
+        Applications?.RecordLoss();
         for (int index = _eventSessions.Count - 1; index >= 0; index--)
         {
             _eventSessions[index].DeliverGap(now);

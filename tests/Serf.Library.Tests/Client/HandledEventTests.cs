@@ -37,6 +37,12 @@ public sealed class HandledEventTests : IAsyncDisposable
             await TestHost.UntilAsync(() => _mail.Texts.Contains("handled"), "the event");
         }
 
+        if (hasStore)
+        {
+            // Until then the agent keeps the events for the handler.
+            await agent.SucceedAsync("handlers", "-skip=app test/Mail");
+        }
+
         await UntilKeptAsync(seed, sender, isKept: true);
 
         Assert.Equal("probe", await FirstJobAsync(sender));
@@ -47,7 +53,9 @@ public sealed class HandledEventTests : IAsyncDisposable
     {
         (AgentProcess agent, ISerfCluster client) = await StartAsync();
         IEventSubscription events = await client.SubscribeAsync();
-        await ((ClusterFront)client).HandleAsync("mail", "Mail", _mail.HandleAsync);
+
+        // The agent refuses a handler with this name, so it uses the stream, as those of release 1.19 do.
+        await ((ClusterFront)client).HandleAsync("mail", "Mail #1", _mail.HandleAsync);
         await agent.SucceedAsync("reload");
         await client.PublishAsync("mail", "handled");
         await TestHost.UntilAsync(() => _mail.Texts.Contains("handled"), "the event");

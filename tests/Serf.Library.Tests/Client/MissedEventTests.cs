@@ -132,7 +132,9 @@ public sealed class MissedEventTests : IAsyncDisposable
     public async Task Events_that_a_handler_catches_up_on_are_no_longer_kept_as_jobs()
     {
         (ISerfCluster client, IEventSubscription events) = await StartAsync();
-        await ((ClusterFront)client).HandleAsync("mail", "Mail", static (_, _) => default);
+
+        // The agent refuses a handler with this name, so it uses the stream, as those of release 1.19 do.
+        await ((ClusterFront)client).HandleAsync("mail", "Mail #1", static (_, _) => default);
         ISerfCluster sender = await RestartAloneAsync(client);
         await sender.PublishAsync("mail", "missed");
         Assert.Contains("mail", await _agent.SucceedAsync("queue"), StringComparison.Ordinal);

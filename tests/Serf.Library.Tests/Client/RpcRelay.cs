@@ -27,6 +27,9 @@ internal sealed class RpcRelay : IDisposable
     /// <summary>Until this ends, the agent's bytes wait, as if the clients were frozen.</summary>
     public Task Freeze { get; set; } = Task.CompletedTask;
 
+    /// <summary>This key is renamed in requests, so the agent skips it like an older one.</summary>
+    public string? HiddenRequestKey { get; init; }
+
     public string Address => _listener.LocalEndpoint.ToString()!;
 
     public int ConnectionCount => Volatile.Read(ref _connectionCount);
@@ -79,12 +82,15 @@ internal sealed class RpcRelay : IDisposable
     private Task<string> RecordAsync(string bytes)
     {
         _requests.Enqueue(bytes);
-        return Task.FromResult(bytes);
+        return Task.FromResult(Hide(bytes, HiddenRequestKey));
     }
 
     private async Task<string> HideAsync(string bytes)
     {
         await Freeze;
-        return HiddenKey is { } key ? bytes.Replace(key, new string('x', key.Length), StringComparison.Ordinal) : bytes;
+        return Hide(bytes, HiddenKey);
     }
+
+    private static string Hide(string bytes, string? key) =>
+        key is null ? bytes : bytes.Replace(key, new string('x', key.Length), StringComparison.Ordinal);
 }

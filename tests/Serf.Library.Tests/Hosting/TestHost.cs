@@ -19,7 +19,8 @@ internal sealed class TestHost : IAsyncDisposable, ILoggerProvider, ILogger
 {
     public TestHost(string name, Action<SerfBuilder>? add = null, params string[] settings)
     {
-        HostApplicationBuilder builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        HostApplicationBuilder builder =
+            Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(new() { ApplicationName = "test" });
         builder.Configuration.AddCommandLine(
             [$"Serf:Name={name}", "Serf:Bind=127.0.0.1:0", .. settings.Select(setting => $"Serf:{setting}")]);
         builder.Logging.AddProvider(this);

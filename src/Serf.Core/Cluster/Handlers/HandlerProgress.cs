@@ -38,6 +38,9 @@ internal sealed class HandlerProgress
     private const byte LeftMark = 254;
     private const int HasMarksPlace = 5;
 
+    // Earlier releases write zero here.
+    private const int HasGapPlace = 6;
+
     private const byte StoredVersion = 1;
 
     // Earlier releases run the event of each entry that they read, without a look at its target. Entries of events
@@ -80,6 +83,8 @@ internal sealed class HandlerProgress
     public IReadOnlyDictionary<ulong, OpenEvent> Open => _open;
 
     public KeptProgress Kept { get; } = new();
+
+    public HandlerGaps Gaps { get; } = new();
 
     /// <summary>The process of the last run; 0 for none. It may have ended.</summary>
     public int Process { get; private set; }
@@ -280,6 +285,7 @@ internal sealed class HandlerProgress
 
         destination[4] = StoredVersion;
         destination[HasMarksPlace] = 1;
+        destination[HasGapPlace] = Gaps.IsOpen ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteUInt64LittleEndian(destination[8..], next);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[16..], ProcessStart);
         BinaryPrimitives.WriteInt32LittleEndian(destination[24..], Process);
@@ -307,6 +313,11 @@ internal sealed class HandlerProgress
         }
 
         Reset(next);
+        if (source[HasGapPlace] != 0)
+        {
+            Gaps.Add(next);
+        }
+
         Kept.MayBeErased = source[KeptVersionPlace] != KeptFormatVersion;
         Kept.Read(source[KeptVersionPlace] == KeptFormatVersion ? source[KeptStart..StoredSize] : default);
         ProcessStart = BinaryPrimitives.ReadUInt64LittleEndian(source[16..]);

@@ -56,6 +56,12 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <inheritdoc cref="HandlerRule.Client"/>
     public JobClient? Client { get; init; }
 
+    /// <inheritdoc cref="HandlerRule.Application"/>
+    public ApplicationHandler? Application { get; init; }
+
+    /// <summary>Its events wait for an application that is not connected.</summary>
+    public bool IsAbsent => Application is { Client: null };
+
     /// <summary>The outcome of the last run, <c>ok</c> or the reason of its failure; empty before the
     /// first.</summary>
     public string LastStatus { get; set; } = "";
@@ -77,8 +83,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         return text;
     }
 
-    public HandlerKey Key =>
-        new($"{(IsWorker ? "worker " : "")}{FilterText}{(SlotNumber > 0 ? $",{SlotNumber}" : "")}", Command);
+    public HandlerKey Key => Application is not null
+        ? new(ApplicationHandler.Prefix + FilterText, Command)
+        : new($"{(IsWorker ? "worker " : "")}{FilterText}{(SlotNumber > 0 ? $",{SlotNumber}" : "")}", Command);
 
     public int WaitingCount => _waiting.Count;
 

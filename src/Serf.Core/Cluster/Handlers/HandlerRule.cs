@@ -22,6 +22,9 @@ internal sealed record HandlerRule(
     /// <summary>Runs the jobs in place of a process; null for a configured handler.</summary>
     public JobClient? Client { get; init; }
 
+    /// <summary>Null unless an application handles the events in place of a process.</summary>
+    public ApplicationHandler? Application { get; init; }
+
     /// <summary>Rules with the same value make one handler.</summary>
     public (string Command, bool IsWorker, bool TakesJobs) Group => (Command, IsWorker, Filter.IsForJobs);
 

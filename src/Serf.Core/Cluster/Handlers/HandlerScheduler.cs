@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Primitives;
@@ -139,11 +140,22 @@ internal sealed class HandlerScheduler(
             ReadStored(queue);
             if (lostCount > 0)
             {
+                AddGap(queue);
                 Observer.Report(
                     LogLevel.Err,
                     $"agent: Script '{queue.Command}' fell too far behind: the event store dropped up to "
                     + $"{lostCount} events that it had not handled");
             }
+        }
+    }
+
+    /// <summary>A handler misses events. That of an application is told so, after the events until now.</summary>
+    public void AddGap(HandlerQueue queue)
+    {
+        if (queue is { Application: not null, Source.Checkpoint: { } checkpoint })
+        {
+            checkpoint.Progress.Gaps.Add(StoredEnd);
+            Table.Save(checkpoint);
         }
     }
 
@@ -162,6 +174,10 @@ internal sealed class HandlerScheduler(
                 List<HandlerInvocation> dropped = [];
                 count += queue.Skip(StoredEnd, dropped);
                 dropped.ForEach(run => Observer.Dropped(run, command, "skipped"));
+                if (count > 0)
+                {
+                    AddGap(queue);
+                }
             }
         }
 
@@ -251,6 +267,11 @@ internal sealed class HandlerScheduler(
         }
 
         bool isOver = EndStored(script, invocation, ref outcome);
+        if (isOver && script.Application is not null && IsMissed(invocation, outcome))
+        {
+            AddGap(script);
+        }
+
         Observer.Ended(invocation, script.Command, outcome, isOver);
         script.LastStatus = outcome.IsFetched ? script.LastStatus : outcome.Failure ?? "ok";
         Free(script);
@@ -267,6 +288,11 @@ internal sealed class HandlerScheduler(
 
         ActivateNext(script, invocation);
     }
+
+    // The handler has not seen the event, or not to its end. A forged event is no loss.
+    private static bool IsMissed(HandlerInvocation invocation, RunOutcome outcome) =>
+        outcome.IsExpired || outcome.IsInterrupted || outcome.IsDisconnected
+        || (outcome.Kind.IsRefusal && invocation.Event.Admission?.Signer is not null);
 
     private void ActivateNext(HandlerQueue queue, HandlerInvocation invocation)
     {
@@ -582,8 +608,8 @@ internal sealed class HandlerScheduler(
         ReadStored(queue);
 
         // The next run of a busy worker begins in this turn. One write then notes both.
-        bool isBusy =
-            queue.IsWorker && outcome.IsSuccess && !LeavesStored && !isEnding && source.IsReady(Host.Now);
+        bool isBusy = queue is { IsWorker: true, Application: null }
+            && outcome.IsSuccess && !LeavesStored && !isEnding && source.IsReady(Host.Now);
         if (!isBusy && !queue.TakesJobs)
         {
             Table.Save(source.Checkpoint);

@@ -72,6 +72,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                 // A new client may have the name of one that has left a job in its slot.
                 HandlerQueue queue =
                     known.GetValueOrDefault((handler.Group, slot)) is { } old && old.Client == handler.Client
+                    && old.Application == handler.Application
                         ? old
                         : NewQueue(handler, slot);
                 known[(handler.Group, slot)] = queue;
@@ -235,6 +236,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         TakesJobs = handler.Filter.IsForJobs,
         SlotNumber = slot,
         Client = handler.Client,
+        Application = handler.Application,
     };
 
     private List<HandlerCheckpoint> AllCheckpoints()
@@ -276,7 +278,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
             edited?.Source = null;
             queue.Source = taken ?? (queue.TakesJobs
                 ? new JobSlot(host, NewCheckpoint(queue), end, observer.RunOnWorkQueue)
-                : new StoredEventQueue(host, NewCheckpoint(queue), end, InterruptedDelay));
+                : new StoredEventQueue(host, NewCheckpoint(queue), end, InterruptedDelayOf(queue)));
             queue.Source.Filters = queue.Filters;
             queue.Stored?.IsOnce = queue.IsOnce;
             queue.Slot?.StartsProcesses = !queue.IsWorker;
@@ -288,7 +290,8 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         {
             if (queue is { Filters.Count: 0, Source: { } stored })
             {
-                if (!stored.Checkpoint.IsRemoved && queue.Stored?.CountWaiting(end) is > 0 and long count)
+                if (!stored.Checkpoint.IsRemoved && queue.Application is null
+                    && queue.Stored?.CountWaiting(end) is > 0 and long count)
                 {
                     observer.Report(
                         LogLevel.Warn,
@@ -300,6 +303,10 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
             }
         }
     }
+
+    // The end of the agent does not end a run in an application, which then has the result.
+    private TimeSpan InterruptedDelayOf(HandlerQueue queue) =>
+        queue.Application is null ? InterruptedDelay : TimeSpan.FromSeconds(1);
 
     private HandlerCheckpoint NewCheckpoint(HandlerQueue queue) =>
         queue.Client is null ? Checkpoints!.Create(queue.Key) : new UnsavedCheckpoint(queue.Key);

@@ -1,8 +1,8 @@
 namespace Serf.Cluster.Handlers;
 
 /// <summary>
-/// A connected client that runs the jobs of one queue, in place of a persistent handler's process
-/// (<c>docs/protocol/rpc.md#work</c>). Its methods run on the node's thread.
+/// A connected client that runs the jobs of one queue, or the events of an <see cref="ApplicationHandler"/>, in place
+/// of a persistent handler's process (<c>docs/protocol/rpc.md#work</c>). Its methods run on the node's thread.
 /// </summary>
 internal abstract class JobClient
 {
@@ -27,6 +27,9 @@ internal abstract class JobClient
     public virtual void Check(int run)
     {
     }
+
+    /// <summary>Tells the client of an <see cref="ApplicationHandler"/> that events are missing.</summary>
+    public abstract void BeginGap();
 
     /// <summary>The client has stopped, and has finished its last run.</summary>
     public abstract void End();

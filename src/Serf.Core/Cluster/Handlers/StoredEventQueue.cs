@@ -166,6 +166,7 @@ internal sealed class StoredEventQueue : HandlerSource
         }
 
         IsOpening = false;
+        Progress.Gaps.MoveTo(next);
         _resumed.UnionWith(Progress.Open.Keys);
         Cursor = _resumed.Count > 0 ? _resumed.Min : Progress.Next;
         _openedAt = Host.Now;
@@ -407,7 +408,7 @@ internal sealed class StoredEventQueue : HandlerSource
         }
 
         _startErrorCount = 0;
-        int countMax = IsOnce ? 0 : outcome.IsInterrupted ? Math.Max(retries.Count, 1) : retries.Count;
+        int countMax = IsOnce ? 0 : Math.Max(retries.Count, RetryCountMinAfter(outcome));
         if (outcome.IsSuccess || outcome.IsFinal || invocation.Attempt > countMax)
         {
             Progress.End(position);
@@ -503,6 +504,14 @@ internal sealed class StoredEventQueue : HandlerSource
         double pause = _interruptedBackoff.DelayAfter(found.RunCount - 1).TotalMilliseconds;
         return _openedAt + (long)(pause / Math.Pow(2, Math.Max(found.InterruptedAge - 2, 0)));
     }
+
+    // As with a job, the third crash of a client is final: the event may be its cause.
+    private static int RetryCountMinAfter(RunOutcome outcome) => outcome switch
+    {
+        { IsDisconnected: true } => 2,
+        { IsInterrupted: true } => 1,
+        _ => 0,
+    };
 
     private static ulong PositionOf(HandlerInvocation invocation) => ((UserEvent)invocation.Event).Position;
 

@@ -30,6 +30,7 @@ internal static class RpcNames
     public const string NoMajority = "no-majority";
 
     public const string NoJobs = "the agent cannot run jobs: ";
+    public const string BadQueueName = "the name of a queue must have 1 to 255 bytes";
     public const string UnsupportedCommand = "Unsupported command";
     public const string HandshakeRequired = "Handshake required";
     public const string AuthenticationRequired = "Authentication required";

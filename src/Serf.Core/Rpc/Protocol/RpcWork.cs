@@ -30,13 +30,25 @@ internal struct WorkRequest : IRecord
     /// <summary>The client knows <c>confirm-job</c>. Releases before 1.20 skip that key.</summary>
     public bool Confirms { get; set; }
 
+    /// <summary>In place of a queue: <c>user</c> or <c>user:NAME</c>. Releases before 1.20 skip that key.</summary>
+    public string Events { get; set; }
+
+    /// <summary>With <see cref="Events"/>: a random number that the client keeps while it runs.</summary>
+    public ulong Instance { get; set; }
+
+    /// <summary>With <see cref="Events"/>: the instance expects events from before this connection.</summary>
+    public bool Resumes { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         AttemptCount = fields.Number(3, "Attempts"u8, AttemptCount);
         Concurrency = fields.Number(2, "Concurrency"u8, Concurrency);
         Confirms = fields.Flag(5, "Confirms"u8, Confirms, isOptional: true);
+        Events = fields.Text(6, "Events"u8, Events);
         Handler = fields.Text(1, "Handler"u8, Handler);
+        Instance = fields.Number(7, "Instance"u8, Instance);
         Name = fields.Text(0, "Name"u8, Name);
+        Resumes = fields.Flag(8, "Resumes"u8, Resumes);
         Timeout = fields.Duration(4, "Timeout"u8, Timeout);
     }
 }
@@ -48,6 +60,10 @@ internal struct WorkRecord(string kind, int run) : IRecord
     public const string Cancel = "cancel";
     public const string Ping = "ping";
     public const string End = "end";
+    public const string Gap = "gap";
+
+    /// <summary>The <see cref="Run"/> of a gap. The runs of jobs and events begin at 1.</summary>
+    public const int GapRun = 0;
 
     /// <summary>One of the constants.</summary>
     public string Kind { get; set; } = kind;
@@ -56,6 +72,9 @@ internal struct WorkRecord(string kind, int run) : IRecord
     public int Run { get; set; } = run;
 
     public string Id { get; set; } = "";
+
+    /// <summary>That of the queue, or of the event.</summary>
+    public ByteString Name { get; set; }
 
     public int Attempt { get; set; }
 
@@ -77,6 +96,7 @@ internal struct WorkRecord(string kind, int run) : IRecord
         NeedsConfirmation = fields.Flag(7, "Confirm"u8, NeedsConfirmation, isOptional: true);
         File = fields.Text(6, "File"u8, File);
         Id = fields.Text(2, "ID"u8, Id);
+        Name = fields.Text(9, "Name"u8, Name);
         Payload = fields.Bytes(4, "Payload"u8, Payload);
         Reason = fields.Text(8, "Reason"u8, Reason);
         Run = fields.Number(1, "Run"u8, Run);

@@ -97,6 +97,9 @@ internal interface IClientAgent
     /// <summary>Null if the agent has no event store.</summary>
     IJobClients? JobClients => null;
 
+    /// <summary>Null if the agent has no event store.</summary>
+    IApplications? Applications => null;
+
     /// <summary>The setting <c>run_signers</c> in effect, as <c>NAME:KEY</c>.</summary>
     IReadOnlyList<string> CommandSigners => [];
 

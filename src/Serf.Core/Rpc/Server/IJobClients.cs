@@ -3,7 +3,7 @@ using Serf.Cluster.Handlers;
 namespace Serf.Rpc.Server;
 
 /// <summary>The agent's side of the clients that run jobs. Calls take effect in their order.</summary>
-internal interface IJobClients
+internal interface IJobClients : IClientRegistry
 {
     /// <summary>Makes a client a handler. It gets its first job after this call has returned.</summary>
     /// <returns>Null, or the reason for the refusal.</returns>
@@ -16,10 +16,14 @@ internal interface IJobClients
 
     /// <summary>A silent client gets no job, and all members learn of it.</summary>
     void SetSilent(JobClient client, bool isSilent);
+}
 
-    /// <summary>The client wants no further job.</summary>
+/// <summary>The agent's side of the clients that have sent <c>work</c>.</summary>
+internal interface IClientRegistry
+{
+    /// <summary>The client wants no further job, and only the events that are waiting for it now.</summary>
     void Stop(JobClient client);
 
-    /// <summary>The connection has ended. The open runs go to other workers.</summary>
+    /// <summary>The connection has ended. The open runs go to other clients.</summary>
     void Remove(JobClient client);
 }

@@ -19,8 +19,13 @@ internal sealed partial class RpcSession
 
     private static string? RefusalOf(in WorkRequest request) => request switch
     {
-        { Name.Length: 0 or > byte.MaxValue } => "the name of a queue must have 1 to 255 bytes",
+        { Name.Length: 0 or > byte.MaxValue } => RpcNames.BadQueueName,
         _ when request.Name.Span.Contains((byte)0) => "the name of a queue must not contain NUL",
+        _ => RefusalOfOptions(request),
+    };
+
+    private static string? RefusalOfOptions(in WorkRequest request) => request switch
+    {
         { Concurrency: < 0 or > Limits.HandlerCountMax } => "the concurrency must be 1 to 64",
         { AttemptCount: < 0 or > HandlerOptions.RetryCountMax + 1 } => "the attempts must be 1 to 10001",
         { Timeout.Ticks: < 0 } => "the timeout must not be negative",
@@ -32,16 +37,35 @@ internal sealed partial class RpcSession
 
     private void Work(WorkRequest request)
     {
-        WorkStream work = new(this, _header.Sequence, request) { Confirms = request.Confirms };
+        WorkStream work = new(this, _header.Sequence, request)
+        {
+            Confirms = request.Confirms,
+            HandlesEvents = request.Events is { Length: > 0 },
+        };
         HandlerOptions options = new(
             request.Timeout > TimeSpan.Zero ? request.Timeout : null,
             request.AttemptCount > 0 ? request.AttemptCount - 1 : null,
             request.Concurrency > 1 ? request.Concurrency : null);
-        string? refusal = _work is not null ? "this connection has a queue already"
-            : _agent.JobClients is not { } clients ? RpcNames.NoJobs + "it has no event store"
-            : RefusalOf(request) ?? clients.Add(work, new("one", request.Name), request.Handler ?? "", options);
+        string? refusal = AddClient(work, request, options);
         _work = refusal is null ? work : _work;
         Reply(refusal);
+    }
+
+    private string? AddClient(WorkStream work, WorkRequest request, HandlerOptions options)
+    {
+        if (_work is not null)
+        {
+            return "this connection has a queue already";
+        }
+
+        if (work.HandlesEvents)
+        {
+            return AddApplication(work, request, options);
+        }
+
+        return _agent.JobClients is { } clients
+            ? RefusalOf(request) ?? clients.Add(work, new("one", request.Name), request.Handler ?? "", options)
+            : RpcNames.NoJobs + "it has no event store";
     }
 
     private void ConfirmJob(int run) => Reply(_work?.TryConfirm(run) == true ? "" : NoSuchRun);
@@ -51,6 +75,13 @@ internal sealed partial class RpcSession
         if (_work?.TryFinish(request.Run) != true)
         {
             Reply(NoSuchRun);
+            return;
+        }
+
+        if (request.Run == WorkRecord.GapRun)
+        {
+            _agent.Applications!.FinishGap(_work, isHandled: !request.Releases);
+            Reply("");
             return;
         }
 
@@ -73,7 +104,7 @@ internal sealed partial class RpcSession
         if (_work is { IsStopping: false } work && work.Sequence == stream)
         {
             work.IsStopping = true;
-            _agent.JobClients!.Stop(work);
+            RegistryOf(work).Stop(work);
         }
     }
 
@@ -82,9 +113,12 @@ internal sealed partial class RpcSession
         if (_work is { } work)
         {
             _work = null;
-            _agent.JobClients!.Remove(work);
+            RegistryOf(work).Remove(work);
         }
     }
+
+    private IClientRegistry RegistryOf(WorkStream work) =>
+        work.HandlesEvents ? _agent.Applications! : _agent.JobClients!;
 
     private sealed class WorkStream(RpcSession session, ulong sequence, WorkRequest request) : JobClient
     {
@@ -99,6 +133,8 @@ internal sealed partial class RpcSession
         public ulong Sequence => sequence;
 
         public bool IsStopping { get; set; }
+
+        public bool HandlesEvents { get; init; }
 
         private IJobClients Clients => session._agent.JobClients!;
 
@@ -115,6 +151,7 @@ internal sealed partial class RpcSession
             Send(new(WorkRecord.Job, run)
             {
                 Id = job.Id.ToString(),
+                Name = job.Name,
                 Attempt = invocation.Attempt,
                 Payload = job.Payload,
                 Signer = job.Admission?.Signer?.Name ?? "",
@@ -152,6 +189,12 @@ internal sealed partial class RpcSession
                 Forget(unbegun);
                 Clients.Finish(unbegun, new("the client does not answer", IsAttempt: false));
             }
+        }
+
+        public override void BeginGap()
+        {
+            _open.Add(WorkRecord.GapRun);
+            Send(new(WorkRecord.Gap, WorkRecord.GapRun));
         }
 
         public override void End() => Send(new(WorkRecord.End, 0));
@@ -217,10 +260,10 @@ internal sealed partial class RpcSession
         private void Log(LogLevel level, string text)
         {
             string name = request.Handler is { Length: > 0 } handler ? " " + handler : "";
-            session._agent.Log.Write(
-                level,
-                $"agent: 'client{name}' of the queue {GoText.Quote(request.Name.ToString())} "
-                + $"({session._output.ClientText}) {text}");
+            string client = HandlesEvents
+                ? $"'app{name}'"
+                : $"'client{name}' of the queue {GoText.Quote(request.Name.ToString())}";
+            session._agent.Log.Write(level, $"agent: {client} ({session._output.ClientText}) {text}");
         }
 
         // Like a reply, it is neither delayed nor dropped. The concurrency bounds the number of unsent ones.

@@ -64,6 +64,8 @@ internal sealed class ClientApi(
     IJobClients? IClientAgent.JobClients =>
         _hasStore ? field ??= new JobClients(this, _node, settings, router.Handlers) : null;
 
+    IApplications? IClientAgent.Applications => router.Applications;
+
     IStoredEvents? IClientAgent.StoredEvents => router.Streamed;
 
     bool IClientAgent.IsFetchingKept =>
@@ -348,7 +350,11 @@ internal sealed class ClientApi(
         {
             List<ByteString> queues = [];
             long? count = handlers.Skip(command, queues);
-            router.Loop.Post(_ => onCompleted(count, queues));
+            router.Loop.Post(_ =>
+            {
+                router.Applications?.OnSkipped(command);
+                onCompleted(count, queues);
+            });
         });
 
     string? IClientAgent.Once(in OnceParameters parameters, OnceClient client) =>

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
+using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
@@ -12,6 +13,7 @@ namespace Serf.Agent.Handlers;
 /// The files with the progress of each handler in the event store. <c>handler-HASH</c> contains the progress
 /// and then, as text, the filters and the command. A handler that is no longer configured has
 /// <c>removed-HASH</c> instead. <c>copy-HASH</c> has the progress too, in case the first file is damaged.
+/// An application that is no longer expected has <c>idle-HASH</c>.
 /// </summary>
 /// <param name="directory">The directory of the event store.</param>
 /// <param name="end">The position after the last event at the start of the agent.</param>
@@ -20,8 +22,12 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
     /// <summary>Filters and command of a handler, as the event store remembers them.</summary>
     private const int HandlerKeySizeMax = 128 * 1024;
 
+    // The names of an application's handler and of its events are short.
+    private const int ApplicationKeySizeMax = 1024;
+
     private const string Prefix = "handler-";
     private const string RemovedPrefix = "removed-";
+    private const string IdlePrefix = "idle-";
     private const string CopyPrefix = "copy-";
     private const uint FileMode = 0x180; // rw-------
 
@@ -60,11 +66,57 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
         }
     }
 
-    public string PathOf(HandlerKey key, bool isRemoved) =>
-        Path.Join(directory, $"{(isRemoved ? RemovedPrefix : Prefix)}{key.Hash:x16}");
+    /// <summary>Finds the handlers of applications. Call this before the first <see cref="SetAside"/>.</summary>
+    public List<SavedApplication> FindApplications()
+    {
+        List<string> names = [];
+        _ = Libc.ListDirectory(directory, names);
+        List<SavedApplication> found = [];
+        foreach (string name in names)
+        {
+            string path = Path.Join(directory, name);
+            string prefix = name[..(name.IndexOf('-', StringComparison.Ordinal) + 1)];
+            if (prefix is not (Prefix or IdlePrefix or RemovedPrefix)
+                || ReadKey(path, ApplicationKeySizeMax) is not { IsOfApplication: true } key
+                || path != PathOf(prefix, key))
+            {
+                continue;
+            }
+
+            // An earlier release has set it aside, and may have passed the later events to the application.
+            if (prefix == RemovedPrefix)
+            {
+                Libc.RemoveFile(path);
+                Delete(key);
+            }
+
+            HandlerProgress progress = new();
+            _ = progress.TryRead(ReadProgress(path));
+            ByteString events = ByteString.FromText(key.Filters.Split(':', 2) is [_, { } named] ? named : "");
+            found.Add(new(new("user", events), key.Command, progress.ProcessStart, isExpected: prefix == Prefix));
+        }
+
+        return found;
+    }
+
+    /// <summary>Deletes the progress of a handler, whose checkpoint must be closed.</summary>
+    public void Delete(HandlerKey key)
+    {
+        Libc.RemoveFile(CopyOf(key));
+        Libc.RemoveFile(PathOf(key, isRemoved: false));
+        Libc.RemoveFile(PathOf(key, isRemoved: true));
+    }
+
+    public string PathOf(HandlerKey key, bool isRemoved)
+    {
+        string removedPrefix = key.IsOfApplication ? IdlePrefix : RemovedPrefix;
+        return PathOf(isRemoved ? removedPrefix : Prefix, key);
+    }
 
     /// <summary>The path of a second file with the progress.</summary>
-    public string CopyOf(HandlerKey key) => Path.Join(directory, $"{CopyPrefix}{key.Hash:x16}");
+    public string CopyOf(HandlerKey key) => PathOf(CopyPrefix, key);
+
+    private string PathOf(string prefix, HandlerKey key) => Path.Join(directory, $"{prefix}{key.Hash:x16}");
 
     // The disk may have lost or damaged one of the two, or may have restored an older version of it.
     private byte[] ReadNewest(HandlerKey key, string path, string copy)
@@ -117,8 +169,8 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
 
     private static byte[] ReadProgress(string path) => Read(path, 0, HandlerProgress.StoredSize);
 
-    private static HandlerKey? ReadKey(string path) => HandlerKey.Parse(
-        ByteText.FromBytes(Read(path, HandlerProgress.StoredSize, HandlerKeySizeMax)));
+    private static HandlerKey? ReadKey(string path, int sizeMax = HandlerKeySizeMax) => HandlerKey.Parse(
+        ByteText.FromBytes(Read(path, HandlerProgress.StoredSize, sizeMax)));
 
     private static byte[] Read(string path, long offset, int sizeMax)
     {
@@ -169,4 +221,18 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
 
         return found;
     }
+}
+
+/// <summary>What the event store has of an <see cref="ApplicationHandler"/>.</summary>
+internal sealed class SavedApplication(EventFilter filter, string command, ulong instance, bool isExpected)
+{
+    public EventFilter Filter => filter;
+
+    public string Command => command;
+
+    /// <summary>The last one that was connected; 0 if the progress is lost.</summary>
+    public ulong Instance => instance;
+
+    /// <summary>It was among the handlers of the last agent.</summary>
+    public bool IsExpected => isExpected;
 }

@@ -112,8 +112,9 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
         return next;
     }
 
-    /// <summary>The agent stops, and has no more time for the runs.</summary>
-    public void CancelAll() => _runs.ForEach(run => Cancel(run, CancelReason.Shutdown, RunOutcome.Interrupted));
+    /// <summary>The agent stops, and has no more time for the runs of jobs.</summary>
+    public void CancelAll() => _runs.FindAll(static run => run.Queue.TakesJobs)
+        .ForEach(run => Cancel(run, CancelReason.Shutdown, RunOutcome.Interrupted));
 
     /// <param name="outcome">Stands, whatever the client answers.</param>
     private void Cancel(ClientRun run, string reason, RunOutcome outcome)
@@ -158,7 +159,8 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
         {
             observer.Report(
                 LogLevel.Err,
-                $"agent: Job {id} has failed in '{run.Queue.Command}': {GoText.Quote(failure)}");
+                $"agent: {(run.Queue.TakesJobs ? "Job" : "Event")} {id} has failed in '{run.Queue.Command}': "
+                + GoText.Quote(failure));
         }
 
         outcome = outcome with { Duration = Stopwatch.GetElapsedTime(run.BegunAt) };

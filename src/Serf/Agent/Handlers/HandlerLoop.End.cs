@@ -82,7 +82,7 @@ internal sealed partial class HandlerLoop
             queue.CountWaiting(scheduler.StoredEnd),
             queue.Source is null ? -1 : (long)(queue.Stored?.Checkpoint.Progress.Next ?? scheduler.StoredEnd),
             queue.LastStatus,
-            queue.Source?.Pause ?? "",
+            queue.IsAbsent ? "for its application" : queue.Source?.Pause ?? "",
             queue is { TakesJobs: true, Running: UserEvent heldJob } ? heldJob.Id.ToString() : "")
         {
             BegunAt = queue.BegunAt,
@@ -131,7 +131,7 @@ internal sealed partial class HandlerLoop
     {
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue.WaitingCount > 0 || (_drainsToTheEnd && queue.IsActive))
+            if (queue is { WaitingCount: > 0, IsAbsent: false } || (_drainsToTheEnd && queue.IsActive))
             {
                 return true;
             }

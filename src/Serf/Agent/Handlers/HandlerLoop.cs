@@ -51,11 +51,14 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         _pool = new(new ProcessPolicy(this), PooledCountMax);
         Scheduler = new HandlerScheduler(observer, this, queueDepthMax, commandHost: this);
         Clients = new ClientRuns(this, observer);
+        Applications = new ApplicationRuns(this, observer);
     }
 
     public HandlerScheduler Scheduler { get; }
 
     public ClientRuns Clients { get; }
+
+    public ApplicationRuns Applications { get; }
 
     /// <summary>Set before the thread starts.</summary>
     public OutputStore Outputs { get; set; } = new("", static _ => { });
@@ -159,9 +162,14 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
                 continue;
             }
 
+            if (queue.Application is { } application && !Applications.Advance(queue, application, now))
+            {
+                continue;
+            }
+
             if (!IsClosed && queue.IsReady(now, !Scheduler.LeavesStored))
             {
-                queue.Worker ??= queue.Client is not null
+                queue.Worker ??= queue.Client is not null || queue.Application is not null
                     ? null
                     : new Worker(queue.Command, _observer, _environment!, SilentMilliseconds, WatchesByDescriptor);
                 queue.IsActive = true;
@@ -195,6 +203,10 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         if (queue.Client is { } client)
         {
             Clients.Begin(client, queue, invocation, TimeoutOf(invocation.Options));
+        }
+        else if (queue.Application is { } application)
+        {
+            Applications.Begin(application, queue, invocation, TimeoutOf(invocation.Options));
         }
         else if (WorkerOf(queue) is { } worker)
         {

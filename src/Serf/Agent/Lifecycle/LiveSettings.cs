@@ -35,6 +35,9 @@ internal sealed class LiveSettings(
     /// <summary>The clients that take jobs. A reload keeps them.</summary>
     public List<HandlerRule> ClientRules { get; private set; } = [];
 
+    /// <summary>The event handlers of applications. They take effect with the next change.</summary>
+    public List<HandlerRule> ApplicationRules { get; set; } = [];
+
     public Protection Protection { get; private set; } = new(started);
 
     /// <summary>The section <c>reload</c> of the statistics; null before the first reload.</summary>
@@ -55,10 +58,16 @@ internal sealed class LiveSettings(
     public void SetClientRules(List<HandlerRule> rules)
     {
         ClientRules = rules;
-        List<HandlerRule> all = [.. HandlerRules, .. rules];
+        List<HandlerRule> all = [.. HandlerRules, .. rules, .. ApplicationRules];
         Announce();
         leave.Configure(_options, all);
         handlers.Configure(all);
+    }
+
+    public void SetApplicationRules(List<HandlerRule> rules)
+    {
+        ApplicationRules = rules;
+        SetClientRules(ClientRules);
     }
 
     /// <inheritdoc cref="Serf.Rpc.Server.IClientAgent.SetHandlers"/>
@@ -110,7 +119,7 @@ internal sealed class LiveSettings(
 
     private void Announce()
     {
-        List<HandlerRule> all = [.. HandlerRules, .. ClientRules];
+        List<HandlerRule> all = [.. HandlerRules, .. ClientRules, .. ApplicationRules];
         _streamFilters.ForEach(filters => filters.ForEach(filter => all.Add(new(filter, ""))));
         node.ConfigureJobs(all, _options.Get(Settings.HandlerConcurrency), MonotonicClock.Now);
     }

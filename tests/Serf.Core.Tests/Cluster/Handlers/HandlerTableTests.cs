@@ -35,6 +35,8 @@ public sealed class HandlerTableTests
 
         public override void Cancel(int run, string reason) => Assert.Fail("No job runs.");
 
+        public override void BeginGap() => Assert.Fail("No job runs.");
+
         public override void End() => Assert.Fail("No job runs.");
     }
 }

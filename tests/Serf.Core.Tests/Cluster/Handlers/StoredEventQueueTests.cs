@@ -55,16 +55,31 @@ public sealed class StoredEventQueueTests
         Assert.Equal(2, queue.Skip(end: 2, dropped));
 
         Assert.Equal((first.Event, 2), (Assert.Single(dropped).Event, dropped[0].Attempt));
-
-        static HandlerInvocation At(ulong position) => new(
-            new UserEvent(position + 1, ByteString.FromText("deploy"), null, coalesce: false)
-            {
-                Position = position,
-                Delivery = DeliveryKind.Handlers,
-            },
-            default,
-            Tags.Empty);
     }
+
+    [Fact]
+    public void An_event_runs_again_until_the_third_crash_of_its_client()
+    {
+        using HandlerCheckpoint checkpoint =
+            new SimCheckpoints(static () => null, static () => false).Create(new HandlerKey("user", "true"));
+        StoredEventQueue stored = new(new Host(), checkpoint, next: 0, TimeSpan.FromSeconds(1));
+        stored.Filters.Add(new("user", default));
+        stored.Open([], isWorker: true);
+        stored.Fill([At(0)], next: 1, end: 1, keepsOrder: true);
+
+        Assert.Equal([false, false, true], [Crash(), Crash(), Crash()]);
+
+        bool Crash() => stored.End(stored.Begin(), RunOutcome.Disconnected, new(0, KeepsOrder: true, TimeSpan.Zero));
+    }
+
+    private static HandlerInvocation At(ulong position) => new(
+        new UserEvent(position + 1, ByteString.FromText("deploy"), null, coalesce: false)
+        {
+            Position = position,
+            Delivery = DeliveryKind.Handlers,
+        },
+        default,
+        Tags.Empty);
 
     private sealed class Host : IHandlerHost
     {

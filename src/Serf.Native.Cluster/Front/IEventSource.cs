@@ -1,0 +1,10 @@
+using System.Threading.Tasks;
+
+namespace Serf.Native.Front;
+
+/// <summary>Gives one handler its events and gaps, in place of the <see cref="ClusterFeed"/>.</summary>
+internal interface IEventSource
+{
+    /// <summary>Completes when the handler has got the events that wait for it now. It gets no later ones.</summary>
+    Task StopAsync();
+}
