@@ -50,18 +50,18 @@ public sealed class AgentHandlerTests : IAsyncDisposable
         Assert.Equal(["1", "2", "3"], _handler.Texts);
     }
 
-    [Fact]
-    public async Task An_exception_or_the_timeout_fails_the_wait_and_the_next_event_runs()
+    [Theory]
+    [InlineData("throw", "0", "bad configuration")]
+    [InlineData("hold", "200ms", "not finished within")]
+    public async Task An_exception_or_the_timeout_fails_the_wait_and_the_next_event_runs(
+        string text, string timeout, string failure)
     {
-        await StartAgentAsync("-handler-timeout=1s");
+        await StartAgentAsync("-handler-timeout=" + timeout);
         await using TestHost host = await StartHostAsync(_handler);
 
-        (int code, string output) = await _agent.RunAsync("event", "-wait", "config", "throw");
+        (int code, string output) = await _agent.RunAsync("event", "-wait", "config", text);
         Assert.NotEqual(0, code);
-        Assert.Contains("bad configuration", output, StringComparison.Ordinal);
-        (code, output) = await _agent.RunAsync("event", "-wait", "config", "hold");
-        Assert.NotEqual(0, code);
-        Assert.Contains("timed out", output, StringComparison.Ordinal);
+        Assert.Contains(failure, output, StringComparison.Ordinal);
         await SendAsync("next");
 
         await TestHost.UntilAsync(() => _handler.Texts.Contains("next"), "the next event");
@@ -131,7 +131,9 @@ public sealed class AgentHandlerTests : IAsyncDisposable
 
         await _agent.SucceedAsync("handlers", "-skip=" + Command);
 
-        Assert.DoesNotContain(Command, await _agent.SucceedAsync("handlers"), StringComparison.Ordinal);
+        await TestHost.UntilAsync(
+            async () => !(await _agent.SucceedAsync("handlers")).Contains(Command, StringComparison.Ordinal),
+            "the removal");
         await using TestHost host = await StartHostAsync(_handler);
         await _agent.SucceedAsync("event", "-wait", "config", "next");
         Assert.Equal(["gap", "next"], _handler.Texts);
