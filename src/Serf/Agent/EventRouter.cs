@@ -102,8 +102,8 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
     /// <summary>Set before the node starts.</summary>
     public InviteRegistry? Invites { get; set; }
 
-    /// <summary>Set before the node starts; null without an event store.</summary>
-    public ApplicationRegistry? Applications { get; set; }
+    /// <summary>Null without an event store.</summary>
+    public ApplicationRegistry? Applications { get; private set; }
 
     /// <summary>Null without a keyring file.</summary>
     public KeyringWriter? KeyringWriter { get; }
@@ -130,6 +130,17 @@ internal sealed class EventRouter : ISerfEffects, IHandlerLinkHost
     SignatureGate? ISerfEffects.Gate => _gate;
 
     VoteStore? ISerfEffects.Votes => _store?.Votes;
+
+    /// <summary>Finds the handlers of applications. Call this before the settings are first applied.</summary>
+    public void OpenApplications(LiveSettings settings)
+    {
+        if (_store is not null)
+        {
+            Applications = new(Handlers, _store.Checkpoints, settings.SetApplicationRules, _log);
+            settings.ApplicationRules = Applications.Rules;
+            Loop.Add(Applications);
+        }
+    }
 
     public void Attach(RpcSession session) => _eventSessions.Add(session);
 

@@ -138,13 +138,7 @@ internal sealed class SerfAgent
             network, _effects, _node, log, keys.Exist, address => _joins.ChangeAddress(address));
         _leave = new GracefulLeave(_node, _loop, _joins, Handlers, notices, log);
         LiveSettings = new LiveSettings(options, _node, Handlers, gate, _leave, keyring, log);
-        if (_store is not null)
-        {
-            _router.Applications = new(Handlers, _store.Checkpoints, LiveSettings.SetApplicationRules, log);
-            LiveSettings.ApplicationRules = _router.Applications.Rules;
-            _loop.Add(_router.Applications);
-        }
-
+        _router.OpenApplications(LiveSettings);
         LiveSettings.Apply(options, LiveSettings.Protection);
         ReloadRequests = new ReloadRequests(notices, work => _loop.Post(work));
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
