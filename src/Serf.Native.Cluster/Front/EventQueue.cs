@@ -251,6 +251,11 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
         {
             return Stopped;
         }
+        catch (OperationCanceledException) when (Source is not null && feed.ApplicationStopping.IsCancellationRequested)
+        {
+            // The handler has seen the host's stop by itself. The agent keeps the event for the next start.
+            return Stopped;
+        }
         catch (Exception exception)
         {
             feed.Log.Write(LogLevel.Err, $"serf: Handler {label} failed for event '{item.Event.Name}'", exception);

@@ -5,6 +5,7 @@ using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Serf.Library.Tests.Hosting;
 using Serf.Native;
 using Xunit;
@@ -104,6 +105,24 @@ public sealed class AgentHandlerTests : IAsyncDisposable
         await _fixture.RunAsync(stopping);
 
         Assert.Equal(["hold", "hold", "2"], _handler.Texts);
+    }
+
+    [Fact]
+    public async Task A_handler_that_cancels_itself_at_the_stop_gives_its_event_to_the_next_start()
+    {
+        await StartAgentAsync();
+        await using (TestHost first = await StartHostAsync(_handler))
+        {
+            first.Get<IHostApplicationLifetime>().ApplicationStopping.Register(() => _handler.Release.SetCanceled());
+            await SendAsync("hold");
+            await TestHost.UntilAsync(() => !_handler.Texts.IsEmpty, "the run");
+        }
+
+        Handler next = new();
+        next.Release.SetResult();
+        await using TestHost second = await StartHostAsync(next);
+
+        await TestHost.UntilAsync(() => next.Texts.Contains("hold"), "the second run");
     }
 
     [Fact]
