@@ -1,4 +1,4 @@
-# Campaigns and measurements, which are run by hand. The Makefile includes this file; docs/development.md describes them.
+# Campaigns and measurements, which are run by hand. The Makefile includes this file; tests/README.md describes them.
 
 SEEDS ?= 1..100
 JOBS ?= 2
