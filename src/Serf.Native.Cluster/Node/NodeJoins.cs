@@ -1,4 +1,5 @@
 using System;
+using System.Buffers.Binary;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Hosts;
@@ -17,6 +18,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
     private readonly IReadOnlyList<string> _addresses;
     private readonly JoinRetry? _retry;
     private readonly StartupLookups _lookups;
+    private readonly SeedSearch _search;
     private readonly TimeSpan _timeout;
     private Instant _callsWaitUntil = Instant.Never;
     private bool _isResolvingSeeds;
@@ -35,6 +37,9 @@ internal sealed class NodeJoins : JoinRetry.IHost
         (_node, _host, _addresses, Log) = (node, host, options.Addresses, log);
         _retry = _addresses.Count == 0 ? null : new JoinRetry(this, options, isOptional: true);
         _lookups = new StartupLookups(node, () => _addresses, host.Resolve);
+        Span<byte> seed = stackalloc byte[8];
+        host.Entropy.Fill(seed);
+        _search = new SeedSearch(BinaryPrimitives.ReadUInt64LittleEndian(seed));
         _hasNoAddress = _retry is null;
         Keys = new KeyTrial(node);
     }
@@ -53,7 +58,8 @@ internal sealed class NodeJoins : JoinRetry.IHost
     public bool HasJoined => field = field || !IsAlone
         || ((_hasNoAddress || (_hasTried && IsLastMember)) && !_node.IsRejoining && !Keys.IsRejoining);
 
-    public Instant NextDeadline => Instant.Min(_retry?.NextDeadline ?? Instant.Never, _lookups.NextDeadline);
+    public Instant NextDeadline => Instant.Min(
+        _retry?.NextDeadline ?? Instant.Never, Instant.Min(_lookups.NextDeadline, _search.NextDeadline));
 
     public void Start(Instant now)
     {
@@ -74,6 +80,18 @@ internal sealed class NodeJoins : JoinRetry.IHost
     {
         _retry?.Advance(now);
         _lookups.Advance(now);
+        if (_search.Advance(_node.Swim.AliveCount, now) && MayJoin)
+        {
+            JoinSeeds(isQuiet: true);
+        }
+    }
+
+    public void OnMemberChanged(SerfEventKind kind)
+    {
+        if (kind is SerfEventKind.MemberLeave or SerfEventKind.MemberFailed && _retry is not null)
+        {
+            _search.OnMemberGone(_node.Swim.AliveCount, _host.Now);
+        }
     }
 
     public void Begin(IReadOnlyList<string> addresses, CallCompleted onCompleted, bool isConfigured = false) =>
@@ -82,7 +100,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
     public void RecordUnanswered(string error) => _unanswered = error;
 
     /// <summary>Until the retry succeeds, it tries the same addresses itself.</summary>
-    public void JoinSeeds()
+    public void JoinSeeds(bool isQuiet = false)
     {
         if (_retry is { IsActive: false } && !_isResolvingSeeds)
         {
@@ -90,7 +108,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
             _host.Resolve(_addresses, (targets, now) =>
             {
                 _isResolvingSeeds = false;
-                _node.JoinSeeds(targets, now);
+                _node.JoinSeeds(targets, now, isQuiet);
             });
         }
     }

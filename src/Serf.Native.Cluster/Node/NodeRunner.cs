@@ -185,7 +185,11 @@ internal sealed class NodeRunner : ISerfEffects
 
     public void Merging(UserEvent userEvent) => _handlers.Results.Merging(userEvent);
 
-    public void MemberChanged(SerfEventKind kind, MemberInfo member) => _memberChanges.Add((kind, member));
+    public void MemberChanged(SerfEventKind kind, MemberInfo member)
+    {
+        _memberChanges.Add((kind, member));
+        Joins.OnMemberChanged(kind);
+    }
 
     public void SaveKeyring(Keyring keyring, Action<string?, Instant> onSaved, Instant now)
     {
