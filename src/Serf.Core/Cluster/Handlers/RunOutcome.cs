@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.History;
+using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Handlers;
 
@@ -30,6 +31,10 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
 
     /// <summary>The node has decided not to start the program.</summary>
     public static RunOutcome Refused(string reason) => new(FailureText.Refusal(reason));
+
+    /// <summary>The failure reason for a run that timed out.</summary>
+    public static string LimitText(long milliseconds) =>
+        $"not finished within {GoDuration.ToText(TimeSpan.FromMilliseconds(milliseconds))}";
 
     public bool IsSuccess => Failure is null;
 

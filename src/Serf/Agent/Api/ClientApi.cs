@@ -62,7 +62,9 @@ internal sealed class ClientApi(
     IJobQueues IClientAgent.Jobs => _node.Jobs;
 
     IJobClients? IClientAgent.JobClients =>
-        _hasStore ? field ??= new JobClients(this, _node, settings, router.Handlers) : null;
+        _hasStore
+            ? field ??= new JobClients(this, _node, settings, router.Handlers, router.Handlers.Loop.Clients)
+            : null;
 
     IApplications? IClientAgent.Applications => router.Applications;
 

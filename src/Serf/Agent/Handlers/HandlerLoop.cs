@@ -5,8 +5,10 @@ using Microsoft.Extensions.ObjectPool;
 using Serf.Agent.Handlers.Output;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Host;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
+using Serf.Primitives;
 
 namespace Serf.Agent.Handlers;
 
@@ -15,7 +17,7 @@ namespace Serf.Agent.Handlers;
 /// order of the events and never overlap. Different commands run at the same time. Neither handlers nor
 /// gossip wait for each other, and this thread never waits for a file to be synced.
 /// </summary>
-internal sealed unsafe partial class HandlerLoop : IHandlerHost
+internal sealed unsafe partial class HandlerLoop : IClientRunHost
 {
     /// <summary>Shortest time between two changes of <see cref="States"/>.</summary>
     public const int ShownMilliseconds = 50;
@@ -88,6 +90,8 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     public long TimeoutMilliseconds { get; set; }
 
     long IHandlerHost.Now => Environment.TickCount64;
+
+    Instant IClientRunHost.Clock => MonotonicClock.Now;
 
     long IHandlerHost.WallTime => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
@@ -218,6 +222,12 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         {
             RecordProcess(queue, invocation, process.Process);
         }
+    }
+
+    void IClientRunHost.ShowOutput(EventId id, object run, byte[] output)
+    {
+        Outputs.Append(id, run, output);
+        Outputs.Close(id, run);
     }
 
     void IHandlerHost.Post(Action work) => _inbox.Post(work);

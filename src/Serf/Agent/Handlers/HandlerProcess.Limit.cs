@@ -45,10 +45,7 @@ internal sealed unsafe partial class HandlerProcess
     private bool IsLimited => _timeoutMilliseconds > 0 || Script is HandlerQueue { TakesJobs: true };
 
     // A run that timed out has failed, regardless of its exit code.
-    private string? LimitError => IsPastLimit ? _stopReason ?? LimitText(_timeoutMilliseconds) : null;
-
-    /// <summary>The failure reason for a run that timed out.</summary>
-    public static string LimitText(long milliseconds) => $"not finished within {Shown(milliseconds)}";
+    private string? LimitError => IsPastLimit ? _stopReason ?? RunOutcome.LimitText(_timeoutMilliseconds) : null;
 
     /// <summary>
     /// After the timeout, sends SIGTERM to the process group, then SIGKILL, and finally closes the output,

@@ -69,7 +69,7 @@ internal sealed class OrphanedHandler(int process, ulong start, long begin) : IO
 
         if (timeout > 0 && now >= (_signal == 0 ? begin + timeout : _signalAt))
         {
-            Failure ??= HandlerProcess.LimitText(timeout);
+            Failure ??= RunOutcome.LimitText(timeout);
             _signal = _signal == 0 ? Libc.SignalTerminate : Libc.SignalKill;
             _signalAt = now + grace;
             observer.Report(

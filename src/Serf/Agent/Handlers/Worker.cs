@@ -366,7 +366,7 @@ internal sealed class Worker(
         {
             _wasRead = true;
             string hint = isLate && !hasAnswered ? FlushHint : "";
-            string? late = isLate ? HandlerProcess.LimitText(_timeout) : null;
+            string? late = isLate ? RunOutcome.LimitText(_timeout) : null;
             End(
                 $"did not answer for {serfEvent}{hint}",
                 now,

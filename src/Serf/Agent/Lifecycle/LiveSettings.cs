@@ -11,6 +11,7 @@ using Serf.Host;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
 using Serf.Wire.Crypto;
 using Serf.Wire.Messages;
 
@@ -23,7 +24,7 @@ namespace Serf.Agent.Lifecycle;
 /// <param name="keyring">The node's keys; null for none.</param>
 internal sealed class LiveSettings(
     AgentOptions started, SerfNode node, HandlerRunner handlers, SignatureGate gate, GracefulLeave leave,
-    Keyring? keyring, ILog log)
+    Keyring? keyring, ILog log) : IClientRules
 {
     // For each stream that has any: the events that handlers in its client receive.
     private readonly List<List<EventFilter>> _streamFilters = [];
@@ -54,7 +55,6 @@ internal sealed class LiveSettings(
         Protection = protection;
     }
 
-    /// <summary>Applies the configured handlers together with these.</summary>
     public void SetClientRules(List<HandlerRule> rules)
     {
         ClientRules = rules;
@@ -70,7 +70,7 @@ internal sealed class LiveSettings(
         SetClientRules(ClientRules);
     }
 
-    /// <inheritdoc cref="Serf.Rpc.Server.IClientAgent.SetHandlers"/>
+    /// <inheritdoc cref="IClientAgent.SetHandlers"/>
     public void SetStreamFilters(List<EventFilter> filters, bool isOpen)
     {
         _streamFilters.Remove(filters);

@@ -1,16 +1,23 @@
 using System.Collections.Generic;
-using Serf.Agent.Handlers;
-using Serf.Agent.Lifecycle;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Results;
 using Serf.Rpc.Protocol;
-using Serf.Rpc.Server;
 
-namespace Serf.Agent.Api;
+namespace Serf.Rpc.Server;
+
+/// <summary>The handlers of an agent that are its clients. On the node thread.</summary>
+internal interface IClientRules
+{
+    List<HandlerRule> ClientRules { get; }
+
+    /// <summary>Applies the configured handlers together with these.</summary>
+    void SetClientRules(List<HandlerRule> rules);
+}
 
 /// <summary>Makes each client that runs jobs a persistent <c>one:</c> handler. On the node thread.</summary>
-internal sealed class JobClients(IClientAgent agent, SerfNode node, LiveSettings settings, HandlerRunner handlers)
-    : IJobClients
+internal sealed class JobClients(
+    IClientAgent agent, SerfNode node, IClientRules settings, IHandlerThread handlers, ClientRuns runs) : IJobClients
 {
     // The handler thread looks at each slot in each turn.
     private const int SlotCountMax = 1024;
@@ -53,9 +60,9 @@ internal sealed class JobClients(IClientAgent agent, SerfNode node, LiveSettings
         return "there are too many queues";
     }
 
-    public void Confirm(int run) => handlers.Do(_ => handlers.Loop.Clients.Confirm(run));
+    public void Confirm(int run) => handlers.Do(_ => runs.Confirm(run));
 
-    public void Finish(int run, RunOutcome outcome) => handlers.Do(_ => handlers.Loop.Clients.Finish(run, outcome));
+    public void Finish(int run, RunOutcome outcome) => handlers.Do(_ => runs.Finish(run, outcome));
 
     public void SetSilent(JobClient client, bool isSilent)
     {
@@ -85,6 +92,6 @@ internal sealed class JobClients(IClientAgent agent, SerfNode node, LiveSettings
             settings.SetClientRules(others);
         }
 
-        handlers.Do(_ => handlers.Loop.Clients.Stop(client, isGone));
+        handlers.Do(_ => runs.Stop(client, isGone));
     }
 }

@@ -1,18 +1,37 @@
 using System;
 using System.Collections.Generic;
-using System.Diagnostics;
-using Serf.Cluster;
-using Serf.Cluster.Handlers;
+using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
-namespace Serf.Agent.Handlers;
+namespace Serf.Cluster.Handlers;
+
+/// <summary>The handler thread around <see cref="ClientRuns"/>.</summary>
+internal interface IClientRunHost : IHandlerHost
+{
+    HandlerScheduler Scheduler { get; }
+
+    /// <summary>Finer than <see cref="IHandlerHost.Now"/>, for the durations of runs.</summary>
+    Instant Clock { get; }
+
+    /// <summary>How long a client may take to answer.</summary>
+    long SilentMilliseconds { get; }
+
+    /// <summary>How long a canceled run may take to end.</summary>
+    long GraceMilliseconds { get; }
+
+    /// <summary>Passes the whole output of a run to those who follow its event.</summary>
+    void ShowOutput(EventId id, object run, byte[] output);
+}
 
 /// <summary>The runs of jobs in connected clients (<c>docs/protocol/rpc.md#work</c>). On the handler thread.</summary>
-internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
+internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
 {
     private readonly List<ClientRun> _runs = [];
     private int _lastNumber;
+
+    /// <summary>The runs that their clients have not finished. Only for reading.</summary>
+    public List<ClientRun> Open => _runs;
 
     private static RunOutcome Stopped => new("the client has stopped", IsAttempt: false);
 
@@ -21,7 +40,7 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
     {
         if (_runs.Find(one => one.Number == number) is { CanceledAs: null } run)
         {
-            run.StartTimeout();
+            run.StartTimeout(loop.Now);
         }
     }
 
@@ -61,14 +80,14 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
         }
 
         int number = _lastNumber = (_lastNumber % int.MaxValue) + 1;
-        ClientRun run = new(client, queue, invocation, number, timeout);
+        ClientRun run = new(client, queue, invocation, number, timeout) { BegunAt = loop.Clock };
         if (client.Confirms)
         {
-            run.CheckAt = Environment.TickCount64 + loop.SilentMilliseconds;
+            run.CheckAt = loop.Now + loop.SilentMilliseconds;
         }
         else
         {
-            run.StartTimeout();
+            run.StartTimeout(loop.Now);
         }
 
         _runs.Add(run);
@@ -122,7 +141,7 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
         if (run.CanceledAs is null)
         {
             run.CanceledAs = outcome;
-            run.Deadline = Environment.TickCount64 + loop.GraceMilliseconds;
+            run.Deadline = loop.Now + loop.GraceMilliseconds;
             observer.RunOnWorkQueue((_, _) => run.Client.Cancel(run.Number, reason));
         }
     }
@@ -151,8 +170,7 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
         EventId id = ((UserEvent)run.Invocation.Event).Id;
         if (outcome.Output is { Length: > 0 } output)
         {
-            loop.Outputs.Append(id, run, output);
-            loop.Outputs.Close(id, run);
+            loop.ShowOutput(id, run, output);
         }
 
         if (outcome is { Failure: { } failure, IsAttempt: true, IsFinal: false } && !loop.Scheduler.EndsJobs)
@@ -163,7 +181,7 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
                 + GoText.Quote(failure));
         }
 
-        outcome = outcome with { Duration = Stopwatch.GetElapsedTime(run.BegunAt) };
+        outcome = outcome with { Duration = loop.Clock - run.BegunAt };
         observer.Ran(run.Queue.CommandBytes, outcome.Duration);
         loop.Scheduler.Complete(run.Queue, run.Invocation, outcome);
     }
@@ -177,7 +195,7 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
     }
 
     /// <param name="timeout">In milliseconds; 0 for none.</param>
-    private sealed class ClientRun(
+    internal sealed class ClientRun(
         JobClient client, HandlerQueue queue, HandlerInvocation invocation, int number, long timeout)
     {
         public JobClient Client => client;
@@ -188,7 +206,7 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
 
         public int Number => number;
 
-        public long BegunAt { get; } = Stopwatch.GetTimestamp();
+        public Instant BegunAt { get; init; }
 
         public long Deadline { get; set; } = long.MaxValue;
 
@@ -201,8 +219,8 @@ internal sealed class ClientRuns(HandlerLoop loop, IHandlerObserver observer)
         /// <summary>The scheduler has the outcome, although the client has not finished the run.</summary>
         public bool IsCompleted { get; set; }
 
-        public RunOutcome TimedOut => new(HandlerProcess.LimitText(timeout));
+        public RunOutcome TimedOut => new(RunOutcome.LimitText(timeout));
 
-        public void StartTimeout() => Deadline = timeout > 0 ? Environment.TickCount64 + timeout : long.MaxValue;
+        public void StartTimeout(long now) => Deadline = timeout > 0 ? now + timeout : long.MaxValue;
     }
 }
