@@ -23,7 +23,8 @@ RELEASE ?= artifacts/releases/1.19.0
 SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
 
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
-  fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh restart links
+  fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh restart links \
+  samples-test
 
 ##@ Simulator and fuzzer
 
@@ -72,6 +73,9 @@ fuzz: prerequisites-test ## fuzz one target, or all in turn: TARGET= SECONDS=60 
 
 upgrade-test: prerequisites-partition artifacts/releases/1.12.33 artifacts/releases/1.18.0 artifacts/releases/1.19.0 $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of earlier releases, and roll them back; needs the Git history
 	sh build/isolated.sh sh tests/system/upgrade/run.sh '$(or $(SERF_BINARY),out/serf)' $(filter artifacts/releases/%,$^)
+
+samples-test: packages ## build and run the library's samples of release 1.19 with the new packages; needs the Git history
+	sh tests/system/packages/samples.sh out/packages '$(VERSION)'
 
 COMMIT_1.12.33 := 026319d8
 COMMIT_1.18.0 := bdf2613d

@@ -3,12 +3,11 @@
 # the first example of docs/library.md under the JIT and with native AOT. Any warning is a failure.
 set -eu
 
-packages=$(cd "$1" && pwd)
 version=$2
-page=$(cd "$(dirname "$0")/../../.." && pwd)/docs/library.md
-folder=$(mktemp -d)
-trap 'rm -rf "$folder"' EXIT
-trap 'exit 1' INT TERM
+root=$(cd "$(dirname "$0")/../../.." && pwd)
+page=$root/docs/library.md
+# shellcheck source=tests/system/packages/environment.sh
+. "$root/tests/system/packages/environment.sh"
 
 # block LANGUAGE: prints the page's first block in that language
 block() {
@@ -24,22 +23,8 @@ check() {
     echo "$name: the example prints what the page shows"
 }
 
-# An empty cache cannot supply an earlier build of our packages. The user's cache still supplies all others.
-mkdir "$folder/others"
-for cached in "${NUGET_PACKAGES:-$HOME/.nuget/packages}"/*; do
-    case ${cached##*/} in
-    serf.native* | '*') ;;
-    *) ln -s "$cached" "$folder/others/" ;;
-    esac
-done
-export NUGET_PACKAGES="$folder/cache" NUGET_FALLBACK_PACKAGES="$folder/others"
-
-cd "$folder"
 dotnet new console -o example --no-restore --no-update-check >/dev/null
 cd example
-cat >nuget.config <<END
-<configuration><packageSources><add key="serf" value="$packages" /></packageSources></configuration>
-END
 for package in Cluster Hosting Testing; do
     dotnet add package "Serf.Native.$package" --version "$version" --no-restore >/dev/null
 done
