@@ -37,6 +37,12 @@ public sealed class SerfClientOptions
     /// <summary>How long calls wait for the agent's first join. Null if they do not need it.</summary>
     internal TimeSpan? JoinTimeout { get; init; }
 
+    /// <summary>An agent in memory, in place of <see cref="Address"/>.</summary>
+    internal AgentAddress? Agent { get; init; }
+
+    /// <summary>The clock of the agent, for the pauses between questions to it.</summary>
+    internal TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <inheritdoc cref="SerfNodeOptions.LogTo"/>
     public SerfClientOptions LogTo(Action<string> write, TraceLevel level = TraceLevel.Info)
     {

@@ -92,6 +92,7 @@ internal sealed class ClusterService(
     private async Task OpenAsync()
     {
         ClusterFront? front = cluster as ClusterFront;
+        front?.Feed.JobMetrics = services.GetRequiredService<ClusterTelemetry>().Jobs;
         bool isEmbedded = front is { Backend: null }
             ? string.IsNullOrEmpty(options.Value.Agent)
             : front is { Backend: not IJobBackend };

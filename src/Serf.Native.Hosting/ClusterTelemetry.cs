@@ -27,6 +27,8 @@ internal sealed class ClusterTelemetry(ILoggerFactory loggers, IMeterFactory met
     // By metric. The hooks run one at a time.
     private readonly Action<double>?[] _instruments = new Action<double>?[Metric.All.Count];
 
+    public JobMetrics Jobs => field ??= new(_meter);
+
     /// <summary>Returns a cluster that is not started yet.</summary>
     public ClusterFront NewFront()
     {

@@ -20,8 +20,8 @@ internal sealed class JobService(
 
     public async Task StartedAsync(CancellationToken cancellationToken)
     {
-        ClusterFront front = cluster as ClusterFront
-            ?? throw new InvalidOperationException("Job handlers need an ISerfCluster from AddSerf or SerfCluster.");
+        ClusterFront front = cluster as ClusterFront ?? throw new InvalidOperationException(
+            "Job handlers need an ISerfCluster from AddSerf, SerfCluster or TestCluster.");
         foreach ((WorkRequest work, Type handler) in handlers)
         {
             _workers.Add(await front

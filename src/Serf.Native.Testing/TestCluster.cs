@@ -11,14 +11,13 @@ namespace Serf.Native;
 
 /// <summary>A cluster of real nodes in memory, without sockets or files, and with virtual time.</summary>
 /// <remarks>
-/// Time moves only during <see cref="AdvanceAsync"/>, and while a call such as a query, a join or a claim is open.
-/// Before it moves, running handlers and timers get 2 seconds of real time to finish. Packets take no time.
+/// Time moves only during <see cref="AdvanceAsync"/>, and while a call such as a query, a join, a claim or a wait
+/// for a job is open. Before it moves, running handlers and timers get 2 seconds of real time to finish. Packets take
+/// no time. For jobs, each node is the client of an agent with an event store, which is killed and cut off with it.
 /// </remarks>
 /// <param name="seed">Determines the random choices of the nodes and the network.</param>
 public sealed class TestCluster(int seed = 0) : IAsyncDisposable
 {
-    private static readonly TimeSpan _joinTimeout = TimeSpan.FromSeconds(30);
-
     private readonly MemoryWorld _world = new((ulong)seed);
     private readonly Dictionary<string, Machine> _machines = [];
     private readonly Lock _lock = new();
@@ -42,7 +41,7 @@ public sealed class TestCluster(int seed = 0) : IAsyncDisposable
 
     /// <summary>
     /// Starts a node, and returns when it and all nodes that it can reach know each other, or after 30 virtual seconds.
-    /// A node that was killed or disposed returns with its address, its votes and its side of a partition.
+    /// A node that was killed or disposed returns with its address, votes, jobs and side of a partition.
     /// </summary>
     /// <param name="name">The name of the node.</param>
     /// <param name="tags">Its tags; null for none.</param>
@@ -59,7 +58,7 @@ public sealed class TestCluster(int seed = 0) : IAsyncDisposable
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            Machine machine = _machines.GetValueOrDefault(name) ?? new Machine(_machines.Count + 1);
+            Machine machine = _machines.GetValueOrDefault(name) ?? new Machine(_machines.Count + 1, name);
             if (machine.IsRunning)
             {
                 throw new InvalidOperationException($"The node '{name}' is running.");
@@ -77,7 +76,7 @@ public sealed class TestCluster(int seed = 0) : IAsyncDisposable
         }
 
         await front.StartAsync(node, cancel).ConfigureAwait(false);
-        await _world.RunAsync(_joinTimeout, () => _world.IsKnown(node), cancel).ConfigureAwait(false);
+        await _world.RunAsync(MemoryWorld.JoinTimeout, () => _world.IsKnown(node), cancel).ConfigureAwait(false);
         return front;
     }
 

@@ -13,7 +13,7 @@ internal readonly struct SenderMark
     private const int RandomSize = 6;
 
     // A tag that no node has, and the empty expression.
-    private const int Size = 3 + RandomSize + 1;
+    public const int Size = 3 + RandomSize + 1;
 
     private readonly byte[] _bytes;
 
@@ -41,7 +41,7 @@ internal readonly struct SenderMark
         wireName.Length >= EmptyTarget.Length + Size && wireName[^1] == 0 && wireName[^Size..].StartsWith(Start)
         && wireName[..^(Size + 1)].IndexOf(EventTarget.Separator) >= 0;
 
-    /// <returns>The name as it was before <see cref="AddTo"/>.</returns>
+    /// <returns>The name as it was before <see cref="AddTo"/>, and without a <see cref="TraceMark"/>.</returns>
     public static ReadOnlySpan<byte> RemoveFrom(ReadOnlySpan<byte> wireName)
     {
         if (!IsIn(wireName))
@@ -49,7 +49,7 @@ internal readonly struct SenderMark
             return wireName;
         }
 
-        ReadOnlySpan<byte> rest = wireName[..^Size];
+        ReadOnlySpan<byte> rest = TraceMark.RemoveFrom(wireName[..^Size]);
         int targetStart = rest.IndexOf(EventTarget.Separator);
         return rest[targetStart..].SequenceEqual(EmptyTarget) ? rest[..targetStart] : rest;
     }

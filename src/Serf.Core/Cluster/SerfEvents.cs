@@ -140,6 +140,9 @@ internal sealed class UserEvent : SerfEvent
         : new(SignedKind.Event, Name, _parts is null ? default : ByteString.Copy(_parts.Signed.Span[Name.Length..]),
             Payload);
 
+    /// <inheritdoc cref="TraceMark.In"/>
+    public string? Trace => TraceMark.In(WireName.Span);
+
     /// <summary>The name for handlers and clients.</summary>
     public ByteString Name => _parts?.Name ?? WireName;
 

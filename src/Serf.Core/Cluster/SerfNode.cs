@@ -366,10 +366,12 @@ internal sealed partial class SerfNode
     /// store, the call comes once the event is on disk, so a success survives even if all processes die.
     /// Without one, the call comes before this method returns.
     /// </param>
+    /// <param name="trace">Empty, or valid for a <see cref="TraceMark"/>. Only a job that has room keeps it.</param>
     public void SendUserEvent(
         ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime,
-        Action<EventId, EventRejection?> onCompleted, Instant now, bool isAwaited = false) =>
-        _events.Processor.Send(name, payload, coalesce, lifetime, isAwaited, onCompleted, now);
+        Action<EventId, EventRejection?> onCompleted, Instant now, bool isAwaited = false,
+        ByteString trace = default) =>
+        _events.Processor.Send(name, payload, coalesce, lifetime, isAwaited, trace, onCompleted, now);
 
     /// <summary>
     /// Queries the cluster, this node included. The query waits for all members that its filters select and

@@ -13,7 +13,11 @@ internal sealed class AgentAddress
     private const string UnixScheme = "unix://";
 
     private readonly string _text;
-    private readonly EndPoint _endPoint;
+    private readonly EndPoint? _endPoint;
+    private readonly Func<IAgentSocket>? _connect;
+
+    /// <summary>The address of an agent in memory.</summary>
+    public AgentAddress(string text, Func<IAgentSocket> connect) => (_text, _connect) = (text, connect);
 
     private AgentAddress(string text, EndPoint endPoint) => (_text, _endPoint) = (text, endPoint);
 
@@ -66,8 +70,13 @@ internal sealed class AgentAddress
     };
 
     /// <summary>Resolves a name at each call, and tries all its addresses.</summary>
-    public async Task<Socket> ConnectAsync(CancellationToken cancel)
+    public async Task<IAgentSocket> ConnectAsync(CancellationToken cancel)
     {
+        if (_endPoint is null)
+        {
+            return _connect!();
+        }
+
         Socket socket = _endPoint switch
         {
             UnixDomainSocketEndPoint => new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified),
@@ -77,7 +86,8 @@ internal sealed class AgentAddress
         try
         {
             await socket.ConnectAsync(_endPoint, cancel).ConfigureAwait(false);
-            return socket;
+            socket.Blocking = false;
+            return new AgentSocket(socket);
         }
         catch
         {

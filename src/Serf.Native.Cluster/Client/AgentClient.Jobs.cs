@@ -46,7 +46,11 @@ internal sealed partial class AgentClient : IJobBackend
         {
             AgentSession session =
                 await WhenConnectedAsync(CheckAsync, start, JobPatience, cancel).ConfigureAwait(false);
-            EventRequest request = new(job.Name, job.Payload, Coalesce: false) { IsJob = true };
+            EventRequest request = new(job.Name, job.Payload, Coalesce: false)
+            {
+                IsJob = true,
+                Trace = ByteString.FromText(JobActivities.CurrentTrace),
+            };
             return await session.Connection.Call(RpcCommands.Publish, request).ConfigureAwait(false);
         }
 
@@ -184,7 +188,7 @@ internal sealed partial class AgentClient : IJobBackend
     private async Task<RpcJob> AwaitEndAsync(AgentSession session, string id, CancellationToken cancel)
     {
         await ProbeQueuesAsync(session, cancel).ConfigureAwait(false);
-        long knownAt = Stopwatch.GetTimestamp();
+        long knownAt = _link.Time.GetTimestamp();
         for (int pause = 2; ; pause = Math.Min(2 * pause, PauseMillisecondsMax))
         {
             JobList list = await FindJobAsync(session, id, cancel).ConfigureAwait(false);
@@ -193,13 +197,13 @@ internal sealed partial class AgentClient : IJobBackend
                 return ended;
             }
 
-            knownAt = list.Jobs is [_] || list.NotReadyReason is { Length: > 0 } ? Stopwatch.GetTimestamp() : knownAt;
-            if (Stopwatch.GetElapsedTime(knownAt) > JobPatience)
+            knownAt = list.Jobs is [_] || list.NotReadyReason is { Length: > 0 } ? _link.Time.GetTimestamp() : knownAt;
+            if (_link.Time.GetElapsedTime(knownAt) > JobPatience)
             {
                 throw new ClusterException(ClusterError.Rejected, $"The agent does not know the job {id}.");
             }
 
-            await Task.Delay(pause, cancel).ConfigureAwait(false);
+            await PauseAsync(pause, cancel).ConfigureAwait(false);
         }
     }
 

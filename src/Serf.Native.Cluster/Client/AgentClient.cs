@@ -182,7 +182,7 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
     private static void CheckChange(RpcResponse reply) =>
         _ = OperationParts.IsLateBroadcast(reply.Error) ? reply : AgentErrors.Check(reply);
 
-    private static async Task<RpcResponse> RetryOverloadAsync(
+    private async Task<RpcResponse> RetryOverloadAsync(
         SemaphoreSlim gate, Func<Task<RpcResponse>> call, CancellationToken cancel)
     {
         await gate.WaitAsync(cancel).ConfigureAwait(false);
@@ -197,7 +197,7 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
                     return calling.Result;
                 }
 
-                await Task.Delay(pause, cancel).ConfigureAwait(false);
+                await PauseAsync(pause, cancel).ConfigureAwait(false);
             }
         }
         finally
@@ -205,6 +205,9 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
             gate.Release();
         }
     }
+
+    private Task PauseAsync(int milliseconds, CancellationToken cancel) =>
+        Task.Delay(TimeSpan.FromMilliseconds(milliseconds), _link.Time, cancel);
 
     // For a wait that either the caller or the end of the session has stopped.
     private static async Task<ClusterException> LossAsync(AgentSession session, CancellationToken cancel)

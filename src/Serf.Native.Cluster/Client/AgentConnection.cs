@@ -26,7 +26,7 @@ internal sealed class AgentConnection
     private static readonly TimeSpan _tick = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
-    private readonly Socket _socket;
+    private readonly IAgentSocket _socket;
     private readonly AgentAddress _address;
     private readonly RpcClientProtocol _protocol = new();
     private readonly ByteBuffer _unsent = new();
@@ -38,10 +38,9 @@ internal sealed class AgentConnection
     private ClusterException? _failure;
     private long _silenceTicksMax;
 
-    private AgentConnection(Socket socket, AgentAddress address)
+    private AgentConnection(IAgentSocket socket, AgentAddress address)
     {
         (_socket, _address) = (socket, address);
-        socket.Blocking = false;
         new Thread(Run) { IsBackground = true, Name = "Serf client" }.UnsafeStart();
     }
 
@@ -172,7 +171,7 @@ internal sealed class AgentConnection
     {
         if (_failure is null && _unsent.Length > 0)
         {
-            _unsent.Consume(_socket.Send(_unsent.Written, SocketFlags.None, out SocketError error));
+            _unsent.Consume(_socket.Send(_unsent.Written, out SocketError error));
             if (error is not (SocketError.Success or SocketError.WouldBlock))
             {
                 Close(new SocketException((int)error).Message);
@@ -193,7 +192,7 @@ internal sealed class AgentConnection
             try
             {
                 // Wakes the thread.
-                _socket.Shutdown(SocketShutdown.Both);
+                _socket.Shutdown();
             }
             catch (SocketException)
             {
@@ -241,10 +240,10 @@ internal sealed class AgentConnection
         while (Volatile.Read(ref _failure) is null)
         {
             long start = Stopwatch.GetTimestamp();
-            if (_socket.Poll(_tick, SelectMode.SelectRead))
+            if (_socket.Poll(_tick))
             {
                 (silence, isAsked) = (TimeSpan.Zero, false);
-                int size = _socket.Receive(buffer, SocketFlags.None, out SocketError error);
+                int size = _socket.Receive(buffer, out SocketError error);
                 if (size > 0)
                 {
                     Take(buffer.AsSpan(0, size));

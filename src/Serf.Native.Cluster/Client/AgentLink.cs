@@ -36,11 +36,15 @@ internal sealed class AgentLink
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Timeout, _timeoutMax);
         _connectsLater = options.ConnectsLater;
         (_awaitsJoin, _joinTimeout) = (options.JoinTimeout is not null, options.JoinTimeout ?? default);
-        (_address, _token, _timeout) = (AgentSearch.Of(options.Target), options.Token ?? "", options.Timeout);
+        _address = options.Agent is { } agent ? new([agent]) : AgentSearch.Of(options.Target);
+        (_token, _timeout, Time) = (options.Token ?? "", options.Timeout, options.Time);
     }
 
     /// <summary>How long the agent may stay silent.</summary>
     public TimeSpan Timeout => _timeout;
+
+    /// <inheritdoc cref="SerfClientOptions.Time"/>
+    public TimeProvider Time { get; }
 
     /// <summary>When the last session ended, as a timestamp of <see cref="Stopwatch"/>; 0 if none has.</summary>
     public long LostAt => Volatile.Read(ref _lostAt);

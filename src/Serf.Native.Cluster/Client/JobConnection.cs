@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Diagnostics;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Cluster.Handlers;
@@ -177,7 +178,7 @@ internal sealed class JobConnection(
             };
             FinishJobRequest end = _givesBack
                 ? new() { Failure = "", Releases = true }
-                : await JobVerdict.RunAsync(job, handler, feed, stopping, cancel).ConfigureAwait(false);
+                : await RunHandlerAsync(job, record.Trace, cancel).ConfigureAwait(false);
             _ = connection.Call(RpcCommands.FinishJob, end with { Run = record.Run });
         }
 
@@ -186,6 +187,27 @@ internal sealed class JobConnection(
             _runs.Remove(record.Run);
             _ = _isOver && _runs.Count == 0 && _ended.TrySetResult();
         }
+    }
+
+    private async Task<FinishJobRequest> RunHandlerAsync(ClusterJob job, string? trace, CancellationToken cancel)
+    {
+        using Activity? activity = JobActivities.StartRun(job, trace);
+        long start = feed.Time.GetTimestamp();
+        FinishJobRequest end = await JobVerdict.RunAsync(job, handler, feed, stopping, cancel).ConfigureAwait(false);
+        (string outcome, string? error) = end switch
+        {
+            { Releases: true } when cancel.IsCancellationRequested => ("canceled", "the run was canceled"),
+            { Releases: true } => ("released", null),
+            { Failure: "" } => ("succeeded", null),
+            _ => ("failed", end.Failure),
+        };
+        if (error is not null)
+        {
+            activity?.SetStatus(ActivityStatusCode.Error, error);
+        }
+
+        feed.JobMetrics?.CountRun(_queue, outcome, feed.Time.GetElapsedTime(start));
+        return end;
     }
 
     /// <returns>False if another worker may have the job: this process was silent, or has lost the agent.</returns>

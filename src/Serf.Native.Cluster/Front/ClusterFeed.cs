@@ -49,6 +49,9 @@ internal sealed class ClusterFeed(ClusterHooks hooks)
     /// <summary>The host, if there is one, has begun to stop. A handler may notice that before its worker.</summary>
     public CancellationToken ApplicationStopping { get; set; }
 
+    /// <summary>Null without a host.</summary>
+    public JobMetrics? JobMetrics { get; set; }
+
     /// <summary>Events that did not fit into the buffer of a subscription or a handler.</summary>
     public long DroppedEventCount => Interlocked.Read(ref _droppedEventCount);
 

@@ -1,4 +1,5 @@
 using System;
+using System.Diagnostics;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Cluster;
@@ -15,10 +16,23 @@ internal sealed partial class ClusterFront
         string queue, ReadOnlyMemory<byte> payload, CancellationToken cancel = default)
     {
         string id = "";
-        await CallAsync(
-            CallArguments.Event(queue, payload, options: null),
-            async (backend, job, stop) => id = await JobsOf(backend).SendJobAsync(job, stop).ConfigureAwait(false),
-            cancel).ConfigureAwait(false);
+        OutgoingEvent outgoing = CallArguments.Event(queue, payload, options: null);
+        using Activity? activity = JobActivities.StartSend(queue);
+        try
+        {
+            await CallAsync(
+                outgoing,
+                async (backend, job, stop) => id = await JobsOf(backend).SendJobAsync(job, stop).ConfigureAwait(false),
+                cancel).ConfigureAwait(false);
+        }
+        catch (Exception exception)
+        {
+            activity?.SetStatus(ActivityStatusCode.Error, exception.Message);
+            throw;
+        }
+
+        activity?.SetJobId(id);
+        Feed.JobMetrics?.CountSent(queue);
         return id;
     }
 

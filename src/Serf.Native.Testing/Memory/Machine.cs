@@ -7,7 +7,7 @@ using Serf.Primitives;
 namespace Serf.Native.Memory;
 
 /// <summary>What outlives the restart of a node: its address, its files and its side of a partition.</summary>
-internal sealed class Machine(int number) : INodeDirectory
+internal sealed class Machine(int number, string nodeName) : INodeDirectory
 {
     public const ushort Port = 7946;
 
@@ -15,6 +15,13 @@ internal sealed class Machine(int number) : INodeDirectory
     private volatile int _side;
 
     public NodeAddress Address { get; } = NodeAddress.FromIPv4(0x0A00_0000 + (uint)number, Port);
+
+    public NodeAddress AgentAddress => Address.WithPort(Port + 1);
+
+    public string Name => nodeName;
+
+    /// <summary>The event store of its agent.</summary>
+    public MemoryDirectory Store { get; } = new();
 
     /// <summary>Machines reach those of the same side.</summary>
     public int Side { get => _side; set => _side = value; }

@@ -11,16 +11,13 @@ namespace Serf.Native.Memory;
 
 /// <summary>
 /// The thread that runs all nodes of a cluster in memory, and moves their clock while somebody waits. Only
-/// <see cref="Post"/>, <see cref="RunAsync"/> and <see cref="Stop"/> are for other threads.
+/// <see cref="Post"/>, <see cref="Wake"/>, <see cref="RunAsync"/> and <see cref="Stop"/> are for other threads.
 /// </summary>
 internal sealed class MemoryWorld : IEntropy
 {
-    // A handler may wait for virtual time, or for ever.
-    private static readonly TimeSpan _userCodeTimeout = TimeSpan.FromSeconds(2);
-
     private readonly ConcurrentQueue<Action> _items = new();
     private readonly ManualResetEventSlim _changed = new();
-    private readonly List<MemoryNode> _nodes = [];
+    private readonly List<MemoryHost> _hosts = [];
     private readonly List<Waiter> _waiters = [];
     private Prng _random;
     private volatile bool _isStopped;
@@ -32,19 +29,31 @@ internal sealed class MemoryWorld : IEntropy
     public MemoryWorld(ulong seed)
     {
         _random = new Prng(seed);
-        Time = new VirtualTime(_changed.Set);
+        Time = new VirtualTime(Wake);
+        Agents = new MemoryAgents(this);
         new Thread(Run) { Name = "serf test cluster", IsBackground = true }.UnsafeStart();
     }
 
+    /// <summary>The real time for which a handler holds the clock. It may wait for virtual time, or for ever.</summary>
+    public static TimeSpan UserCodeTimeout => TimeSpan.FromSeconds(2);
+
+    public static TimeSpan JoinTimeout => TimeSpan.FromSeconds(30);
+
     public VirtualTime Time { get; }
 
+    public MemoryAgents Agents { get; }
+
     public double PacketLoss { get; set; }
+
+    private IEnumerable<MemoryNode> Nodes => _hosts.Select(static host => host.Process).OfType<MemoryNode>();
 
     public void Post(Action work)
     {
         _items.Enqueue(work);
-        _changed.Set();
+        Wake();
     }
+
+    public void Wake() => _changed.Set();
 
     /// <summary>Moves the clock until a condition holds, or for a limited time.</summary>
     public Task RunAsync(TimeSpan limit, Func<bool> isDone, CancellationToken cancel)
@@ -59,17 +68,17 @@ internal sealed class MemoryWorld : IEntropy
 
     public void Stop() => Post(() => _isStopped = true);
 
-    public void Add(MemoryNode node) => _nodes.Add(node);
+    public void Add(MemoryHost host) => _hosts.Add(host);
 
-    public void Remove(MemoryNode node) => _nodes.Remove(node);
+    public void Remove(MemoryHost host) => _hosts.Remove(host);
 
-    public MemoryNode? NodeAt(NodeAddress address) => _nodes.Find(node => node.Machine.Address == address);
+    public MemoryHost? HostAt(NodeAddress address) => _hosts.Find(host => host.Address == address);
 
     public bool LosesPacket() => PacketLoss > 0 && _random.NextDouble() < PacketLoss;
 
     /// <summary>Whether the node and all that it can reach list each other as alive.</summary>
-    public bool IsKnown(MemoryNode node) => !_nodes.Contains(node)
-        || _nodes.TrueForAll(other => !node.Reaches(other) || (node.Knows(other) && other.Knows(node)));
+    public bool IsKnown(MemoryNode node) => !_hosts.Contains(node.Host) || (Agents.IsKnown(node.Host.Machine)
+        && Nodes.All(other => !node.Host.Reaches(other.Host) || (node.Knows(other) && other.Knows(node))));
 
     public void Fill(Span<byte> destination)
     {
@@ -89,7 +98,7 @@ internal sealed class MemoryWorld : IEntropy
                 continue;
             }
 
-            if (IsUserCodeRunning())
+            if (IsUserCodeRunning() || Agents.HaveBusyClient)
             {
                 _changed.Wait(1);
             }
@@ -99,6 +108,7 @@ internal sealed class MemoryWorld : IEntropy
             }
         }
 
+        Array.ForEach(_hosts.ToArray(), static host => host.End(null));
         _waiters.ForEach(static waiter => waiter.Done?.SetException(new ObjectDisposedException(nameof(TestCluster))));
     }
 
@@ -111,9 +121,9 @@ internal sealed class MemoryWorld : IEntropy
             hasWorked = true;
         }
 
-        foreach (MemoryNode node in _nodes.ToArray())
+        foreach (MemoryHost host in _hosts.ToArray())
         {
-            hasWorked |= node.Advance();
+            hasWorked |= host.Advance();
         }
 
         Time.Fire();
@@ -122,9 +132,9 @@ internal sealed class MemoryWorld : IEntropy
 
     private bool IsUserCodeRunning()
     {
-        int count = Time.BusyCount + _nodes.Sum(static node => node.BusyCount);
+        int count = Time.BusyCount + Nodes.Sum(static node => node.BusyCount);
         _busySince = count <= _stuckCount ? 0 : _busySince != 0 ? _busySince : Stopwatch.GetTimestamp();
-        if (_busySince == 0 || Stopwatch.GetElapsedTime(_busySince) > _userCodeTimeout)
+        if (_busySince == 0 || Stopwatch.GetElapsedTime(_busySince) > UserCodeTimeout)
         {
             (_stuckCount, _busySince) = (count, 0);
         }
@@ -144,8 +154,9 @@ internal sealed class MemoryWorld : IEntropy
         _waiters.RemoveAll(static waiter => waiter.IsOver);
         Instant next = Time.NextDeadline;
         _waiters.ForEach(waiter => next = Instant.Min(next, waiter.End));
-        _nodes.ForEach(node => next = Instant.Min(next, node.NextDeadline));
-        if (_waiters.Count == 0 || next == Instant.Never)
+        _hosts.ForEach(host => next = Instant.Min(next, host.Process.NextDeadline));
+        bool isAwaited = _waiters.Count > 0 || Time.HasAwaitedTimer || Agents.AreAwaited;
+        if (!isAwaited || next == Instant.Never)
         {
             return false;
         }

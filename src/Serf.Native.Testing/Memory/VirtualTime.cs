@@ -28,6 +28,20 @@ internal sealed class VirtualTime(Action changed) : TimeProvider
     /// <summary>Callbacks that have not returned.</summary>
     public int BusyCount => Volatile.Read(ref _busyCount);
 
+    /// <summary>The same clock for the pauses within a call. Time moves until their timers are due.</summary>
+    public TimeProvider Awaited => field ??= new AwaitedTime(this);
+
+    public bool HasAwaitedTimer
+    {
+        get
+        {
+            lock (_timers)
+            {
+                return _timers.Exists(static timer => timer.IsAwaited);
+            }
+        }
+    }
+
     public Instant NextDeadline
     {
         get
@@ -49,13 +63,8 @@ internal sealed class VirtualTime(Action changed) : TimeProvider
 
     public override long GetTimestamp() => Now.Nanoseconds / TimeSpan.NanosecondsPerTick;
 
-    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-    {
-        ArgumentNullException.ThrowIfNull(callback);
-        VirtualTimer timer = new(this, () => callback(state));
-        timer.Change(dueTime, period);
-        return timer;
-    }
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        NewTimer(callback, state, dueTime, period, isAwaited: false);
 
     /// <summary>Starts the callbacks that are due.</summary>
     public void Fire()
@@ -69,6 +78,15 @@ internal sealed class VirtualTime(Action changed) : TimeProvider
                 ThreadPool.UnsafeQueueUserWorkItem(Run, timer.Callback, preferLocal: false);
             }
         }
+    }
+
+    private VirtualTimer NewTimer(
+        TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period, bool isAwaited)
+    {
+        ArgumentNullException.ThrowIfNull(callback);
+        VirtualTimer timer = new(this, () => callback(state)) { IsAwaited = isAwaited };
+        timer.Change(dueTime, period);
+        return timer;
     }
 
     private void Run(Action callback)
@@ -93,11 +111,25 @@ internal sealed class VirtualTime(Action changed) : TimeProvider
         changed();
     }
 
+    private sealed class AwaitedTime(VirtualTime time) : TimeProvider
+    {
+        public override long TimestampFrequency => time.TimestampFrequency;
+
+        public override long GetTimestamp() => time.GetTimestamp();
+
+        public override DateTimeOffset GetUtcNow() => time.GetUtcNow();
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            time.NewTimer(callback, state, dueTime, period, isAwaited: true);
+    }
+
     private sealed class VirtualTimer(VirtualTime time, Action callback) : ITimer
     {
         private bool _isDisposed;
 
         public Action Callback => callback;
+
+        public bool IsAwaited { get; init; }
 
         public Instant DueAt { get; set; }
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Concurrent;
 using System.Collections.Generic;
+using System.Diagnostics;
 using System.IO;
 using System.Linq;
 using System.Text;
@@ -50,6 +51,20 @@ public sealed class JobTests : IAsyncDisposable
         Assert.All(results, static result => Assert.Equal(JobStatus.Succeeded, result.Status));
         Assert.Equal(Enumerable.Range(0, 200).Select(static n => $"did {n}"), results.Select(static one => one.Output));
         Assert.Equal(["a", "b"], results.Select(static result => result.Node).Distinct().Order());
+    }
+
+    [Fact]
+    public async Task A_script_gets_the_trace_of_its_sender_and_a_malformed_trace_is_refused()
+    {
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a", "-event-handler=one:q=echo $TRACEPARENT $(cat)");
+        using Activity request = new Activity("request").Start();
+
+        JobResult result = await ResultAsync(client, await client.SendJobAsync("q", "x"));
+
+        Assert.Matches($"^00-{request.TraceId}-[0-9a-f]{{16}}-0[0-9] x\n$", result.Output);
+        EventRequest job = new(ByteString.FromText("q"), [], false) { IsJob = true, Trace = ByteString.FromText("00-1") };
+        RpcResponse reply = await (await OpenAsync(agent)).Call(RpcCommands.Publish, job);
+        Assert.Contains("traceparent", reply.Error, StringComparison.Ordinal);
     }
 
     [Fact]

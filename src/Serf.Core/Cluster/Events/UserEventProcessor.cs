@@ -56,7 +56,7 @@ internal sealed class UserEventProcessor(
     /// </param>
     /// <param name="onCompleted">See <see cref="SerfNode.SendUserEvent"/>.</param>
     public void Send(
-        ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime, bool isAwaited,
+        ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime, bool isAwaited, ByteString trace,
         Action<EventId, EventRejection?> onCompleted, Instant now)
     {
         UserEventMessage message = new()
@@ -75,7 +75,7 @@ internal sealed class UserEventProcessor(
             return;
         }
 
-        ByteString marked = MarkedName(message);
+        ByteString marked = TracedName(message, MarkedName(message), trace);
         if (stored is not null)
         {
             stored.Send(
@@ -390,6 +390,19 @@ internal sealed class UserEventProcessor(
         ByteString marked = node.Observer.MarkedName(message.Name);
         message.Name = marked.Span;
         return marked.IsEmpty || LongestSizeOf(message) > Limits.UserEventSizeMax ? default : marked;
+    }
+
+    // A target may have no room for another filter. No job fails for the size of its trace.
+    private ByteString TracedName(UserEventMessage message, ByteString marked, ByteString trace)
+    {
+        if (trace.IsEmpty || marked.IsEmpty || message.Name.Contains((byte)0))
+        {
+            return marked;
+        }
+
+        ByteString traced = TraceMark.AddTo(marked.Span, trace.Span);
+        message.Name = traced.Span;
+        return LongestSizeOf(message) > Limits.UserEventSizeMax ? marked : traced;
     }
 
     private string? SizeError(string subject, int size, int exemptSize, string when)

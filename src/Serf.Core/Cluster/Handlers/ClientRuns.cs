@@ -27,6 +27,9 @@ internal interface IClientRunHost : IHandlerHost
 /// <summary>The runs of jobs in connected clients (<c>docs/protocol/rpc.md#work</c>). On the handler thread.</summary>
 internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
 {
+    public const long SilentMillisecondsDefault = 5000;
+    public const long GraceMillisecondsDefault = 2000;
+
     private readonly List<ClientRun> _runs = [];
     private int _lastNumber;
 

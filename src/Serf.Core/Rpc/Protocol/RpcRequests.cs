@@ -49,6 +49,9 @@ internal record struct EventRequest(
     /// <summary>Only for <c>publish</c>: the name must be a queue, and is made one if it is none.</summary>
     public bool IsJob { get; set; }
 
+    /// <summary>Only with <see cref="IsJob"/>: the sender's W3C <c>traceparent</c>; empty for none.</summary>
+    public ByteString Trace { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         if (fields.Includes(IsAwaited))
@@ -70,6 +73,10 @@ internal record struct EventRequest(
 
         Name = fields.Text(0, "Name"u8, Name);
         Payload = fields.Bytes(1, "Payload"u8, Payload);
+        if (fields.Includes(!Trace.IsEmpty))
+        {
+            Trace = fields.Text(7, "Trace"u8, Trace);
+        }
     }
 }
 

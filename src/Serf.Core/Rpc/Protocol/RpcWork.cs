@@ -84,6 +84,9 @@ internal struct WorkRecord(string kind, int run) : IRecord
 
     public string File { get; set; } = "";
 
+    /// <inheritdoc cref="EventRequest.Trace"/>
+    public string Trace { get; set; } = "";
+
     /// <summary>The client may begin the job only after <c>confirm-job</c> has succeeded.</summary>
     public bool NeedsConfirmation { get; set; }
 
@@ -101,6 +104,11 @@ internal struct WorkRecord(string kind, int run) : IRecord
         Reason = fields.Text(8, "Reason"u8, Reason);
         Run = fields.Number(1, "Run"u8, Run);
         Signer = fields.Text(5, "Signer"u8, Signer);
+        if (fields.Includes(Trace is { Length: > 0 }))
+        {
+            Trace = fields.Text(10, "Trace"u8, Trace);
+        }
+
         Kind = fields.Text(0, "Type"u8, Kind);
     }
 }

@@ -176,6 +176,12 @@ internal sealed partial class RpcSession
 
     private void Publish(EventRequest request)
     {
+        if (!request.Trace.IsEmpty && !(request.IsJob && TraceMark.IsTrace(request.Trace.Span)))
+        {
+            Reply("only a job has a trace, which must be a W3C traceparent of version 00", new PublishReply(""));
+            return;
+        }
+
         if ((WouldOvertake(request) ? RpcNames.ChainBroken : request.IsJob ? Queues.Declare(request.Name) : null)
             is { } refusal)
         {

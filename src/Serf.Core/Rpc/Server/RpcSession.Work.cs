@@ -156,6 +156,7 @@ internal sealed partial class RpcSession
                 Payload = job.Payload,
                 Signer = job.Admission?.Signer?.Name ?? "",
                 File = invocation.FilePath ?? "",
+                Trace = job.Trace ?? "",
                 NeedsConfirmation = Confirms,
             });
         }

@@ -101,7 +101,7 @@ internal sealed class ClientApi(
     void IClientAgent.UserEvent(EventRequest request, Action<string?> onCompleted)
     {
         log.Write(LogLevel.Debug, () => Describe(request));
-        Send(request, (_, rejection) => onCompleted(rejection?.Text));
+        Send(request with { Trace = default }, (_, rejection) => onCompleted(rejection?.Text));
     }
 
     void IClientAgent.Join(CallCompleted onCompleted, IReadOnlyList<ByteString> addresses, bool replay)
@@ -421,7 +421,8 @@ internal sealed class ClientApi(
             onCompleted(id, rejection);
         },
         MonotonicClock.Now,
-        request.IsAwaited);
+        request.IsAwaited,
+        request.Trace);
 
     private void RecordRejection(EventRejection? rejection)
     {

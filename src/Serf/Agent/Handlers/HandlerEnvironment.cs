@@ -144,7 +144,14 @@ internal sealed unsafe class HandlerEnvironment
                 || Add("SERF_SIGNER="u8, ByteText.ToBytes(signer.Name)))
             && (!withEvent || invocation.Retry?.Signer is not { } retrier
                 || Add("SERF_RETRY_SIGNER="u8, ByteText.ToBytes(retrier.Name)));
+
+        // The variables from here on replace inherited ones.
         int firstTag = _ownOffsets.Count;
+        if (withEvent && invocation.Event is UserEvent { Trace: { } trace })
+        {
+            valid &= AddText("TRACEPARENT="u8, trace);
+        }
+
         foreach (KeyValuePair<ByteString, ByteString> tag in invocation.SelfTags.Entries)
         {
             valid = valid && AddTag(tag.Key.Span, tag.Value.Span, firstTag);
@@ -318,7 +325,7 @@ internal sealed unsafe class HandlerEnvironment
     private bool IsReplaced(int inheritedOffset, int firstTag)
     {
         ReadOnlySpan<byte> inherited = _inherited.AsSpan(inheritedOffset);
-        if (!inherited.StartsWith("SERF_TAG_"u8))
+        if (!inherited.StartsWith("SERF_TAG_"u8) && !inherited.StartsWith("TRACEPARENT="u8))
         {
             return false;
         }

@@ -78,7 +78,7 @@ internal sealed unsafe partial class HandlerLoop : IClientRunHost
     public long SlowMilliseconds { get; set; } = 1000;
 
     /// <summary>Time after which a worker that does not answer is logged.</summary>
-    public long SilentMilliseconds { get; set; } = 5000;
+    public long SilentMilliseconds { get; set; } = ClientRuns.SilentMillisecondsDefault;
 
     /// <summary>Time between SIGTERM and SIGKILL for a run that timed out.</summary>
     public long GraceMilliseconds { get; set; } = HandlerProcess.GraceMillisecondsDefault;

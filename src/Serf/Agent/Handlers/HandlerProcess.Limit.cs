@@ -12,7 +12,7 @@ namespace Serf.Agent.Handlers;
 // started end with it.
 internal sealed unsafe partial class HandlerProcess
 {
-    public const long GraceMillisecondsDefault = 2000;
+    public const long GraceMillisecondsDefault = ClientRuns.GraceMillisecondsDefault;
 
     private long _timeoutMilliseconds;
     private long _limitAtMilliseconds = long.MaxValue;

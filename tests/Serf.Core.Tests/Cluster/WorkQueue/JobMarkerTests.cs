@@ -135,6 +135,34 @@ public sealed class JobMarkerTests
         Assert.True(received[0].Name.Span.Overlaps(received[1].Name.Span));
     }
 
+    [Theory]
+    [InlineData("1.19.0", 100, true)]
+    [InlineData("1.18.0", 100, true)]
+    [InlineData("1.19.0", 9_100, false)]
+    [InlineData("", 100, false)]
+    public void A_trace_changes_nothing_else_and_is_dropped_if_it_would(string release, int size, bool isKept)
+    {
+        const string Trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+        ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Parse(release), Limits.UserEventSizeMax);
+
+        world.Hosts[1].Serf.SendUserEvent(
+            _name.Span, new byte[size], false, 0, static (_, _) => { }, world.Now, trace: ByteString.FromText(Trace));
+        world.Run(2);
+
+        UserEvent job = Assert.Single(world.Hosts[0].Delivered.OfType<UserEvent>());
+        Assert.Equal((isKept ? Trace : null, _name, null, size), (job.Trace, job.MergeName, job.Target, job.Payload!.Length));
+        Assert.Equal(release != "", SenderMark.IsIn(job.WireName.Span));
+        Assert.True(!isKept || EventTarget.In(job.WireName).Selects(_name, Tags.Empty));
+    }
+
+    [Theory]
+    [InlineData("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-0")]
+    [InlineData("00-0af7651916cd43dd8448eb211c80319c-b7ad6b716920333\0-01")]
+    [InlineData("00-0af7651916cd43dd8448eb211c80319c0b7ad6b7169203331-01")]
+    [InlineData("ff-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")]
+    public void A_malformed_trace_of_a_peer_reaches_no_handler(string trace) => Assert.Null(
+        TraceMark.In(TraceMark.AddTo(new SenderMark(1).AddTo("q"u8).Span, ByteString.FromText(trace).Span).Span));
+
     // The first node has the handler, the second sends, and the third has the given release.
     private static ClusterWorld Cluster(string handler, ProgramRelease release, int sizeMax = 512)
     {

@@ -33,6 +33,22 @@ public sealed class HandlerEnvironmentTests
     }
 
     [Fact]
+    public void The_trace_of_a_job_replaces_that_of_the_agent()
+    {
+        const string Trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+        HandlerEnvironment environment = Inherit("TRACEPARENT=own");
+        ByteString name = TraceMark.AddTo(new SenderMark(1).AddTo("q"u8).Span, Encoding.ASCII.GetBytes(Trace));
+
+        Assert.True(environment.TryBuild(HandlerFixture.Invocation(new UserEvent(1, name, null, coalesce: false))));
+        Assert.Equal(
+            ["SERF_EVENT=user", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_USER_EVENT=q", "SERF_USER_LTIME=1", "TRACEPARENT=" + Trace],
+            Entries(environment));
+
+        Assert.True(environment.TryBuild(HandlerFixture.User("q")));
+        Assert.Contains("TRACEPARENT=own", Entries(environment));
+    }
+
+    [Fact]
     public void Variables_of_other_kinds_of_events_do_not_show_through()
     {
         HandlerEnvironment environment = Inherit(

@@ -1,0 +1,59 @@
+using System;
+using System.Text;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// The W3C <c>traceparent</c> of a job, in its name on the wire (<c>docs/protocol/queue.md#traces</c>). There it
+/// passes through the stores and tables of all releases. Like the <see cref="SenderMark"/> that follows it, it is a
+/// filter that every node matches.
+/// </summary>
+internal static class TraceMark
+{
+    private const int TextSize = 55;
+
+    // A tag that no node has, and the empty expression.
+    private const int Size = 3 + TextSize + 1;
+
+    // The length of the tag, and its first bytes.
+    private static ReadOnlySpan<byte> Start => [2 + TextSize, 0x00, (byte)'%'];
+
+    /// <summary>Whether the text has the form of version 0.</summary>
+    public static bool IsTrace(ReadOnlySpan<byte> text)
+    {
+        if (text.Length != TextSize || !text.StartsWith("00"u8))
+        {
+            return false;
+        }
+
+        for (int index = 0; index < text.Length; index++)
+        {
+            bool isValid = index is 2 or 35 or 52 ? text[index] == '-' : char.IsAsciiHexDigitLower((char)text[index]);
+            if (!isValid)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <param name="marked">A name with a <see cref="SenderMark"/>.</param>
+    /// <param name="trace">See <see cref="IsTrace"/>.</param>
+    public static ByteString AddTo(ReadOnlySpan<byte> marked, ReadOnlySpan<byte> trace) =>
+        new([.. marked[..^SenderMark.Size], .. Start, .. trace, 0, .. marked[^SenderMark.Size..]]);
+
+    /// <param name="name">A name with a target, up to its <see cref="SenderMark"/>.</param>
+    public static ReadOnlySpan<byte> RemoveFrom(ReadOnlySpan<byte> name) => IsAtEnd(name) ? name[..^Size] : name;
+
+    /// <returns>Null if the job has no trace.</returns>
+    public static string? In(ReadOnlySpan<byte> wireName) =>
+        SenderMark.IsIn(wireName) && IsAtEnd(wireName[..^SenderMark.Size])
+            ? Encoding.ASCII.GetString(wireName[..^(SenderMark.Size + 1)][^TextSize..])
+            : null;
+
+    private static bool IsAtEnd(ReadOnlySpan<byte> name) =>
+        name.Length > Size && name[^1] == 0 && name[^Size..].StartsWith(Start) && IsTrace(name[^(TextSize + 1)..^1])
+        && name[..^(Size + 1)].IndexOf(EventTarget.Separator) >= 0;
+}

@@ -1,0 +1,171 @@
+using System;
+using System.Collections.Generic;
+using System.Diagnostics;
+using System.Globalization;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Persistence;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Server;
+
+namespace Serf.Native.Memory;
+
+/// <summary>The handler thread of a <see cref="MemoryAgent"/>, which is its node thread too.</summary>
+internal sealed class MemoryHandlers
+    : IClientRunHost, IClientRules, IHandlerThread, IHandlerLinkHost, IHandlerObserver, IHandlerCheckpoints
+{
+    private const long NanosecondsPerMillisecond = 1_000_000;
+
+    private readonly MemoryHost _host;
+    private readonly SerfNode _node;
+
+    // When each open run was first seen, or first seen canceled, as a timestamp of Stopwatch.
+    private Dictionary<(int Run, bool IsCanceled), long> _seenAt = [];
+
+    public MemoryHandlers(MemoryHost host, SerfNode node, MemoryStore store)
+    {
+        (_host, _node) = (host, node);
+        Scheduler = new HandlerScheduler(this, this, Limits.HandlerQueueDepthMax) { StoredEnd = store.Events.End };
+        Scheduler.Table.Checkpoints = this;
+        Runs = new ClientRuns(this, this);
+        SignatureGate gate = new(
+            static (_, _, _) => false, new UsedSignatures(FileContent.Missing, file: null, host.WallTime), file: null);
+        Link = new HandlerLink(node, this, this, store, gate, store.Events.End);
+    }
+
+    public HandlerScheduler Scheduler { get; }
+
+    public ClientRuns Runs { get; }
+
+    public HandlerLink Link { get; }
+
+    public List<HandlerRule> ClientRules { get; private set; } = [];
+
+    public HandlerMatcher Matcher { get; private set; } = new([], hasStore: true);
+
+    public Instant NextDeadline { get; private set; } = Instant.Never;
+
+    /// <summary>A client that stops waits for its runs.</summary>
+    public bool IsAwaited => Runs.Open.Exists(static run => run.Client.IsStopped);
+
+    public long Now => _host.Now.Nanoseconds / NanosecondsPerMillisecond;
+
+    public long WallTime => _host.WallTime;
+
+    Instant IClientRunHost.Clock => _host.Now;
+
+    Instant IHostClock.Now => _host.Now;
+
+    long IClientRunHost.SilentMilliseconds => ClientRuns.SilentMillisecondsDefault;
+
+    long IClientRunHost.GraceMilliseconds => ClientRuns.GraceMillisecondsDefault;
+
+    bool IHandlerHost.IsEnding => false;
+
+    /// <summary>Whether a run has begun, or was canceled, too recently for the clock to move on without it.</summary>
+    public bool HasNewRun()
+    {
+        Dictionary<(int Run, bool IsCanceled), long> before = _seenAt;
+        _seenAt = [];
+        bool isNew = false;
+        foreach (ClientRuns.ClientRun run in Runs.Open)
+        {
+            (int, bool) key = (run.Number, run.CanceledAs is not null);
+            _seenAt[key] = before.GetValueOrDefault(key, Stopwatch.GetTimestamp());
+            isNew |= Stopwatch.GetElapsedTime(_seenAt[key]) < MemoryWorld.UserCodeTimeout;
+        }
+
+        return isNew;
+    }
+
+    public void SetClientRules(List<HandlerRule> rules)
+    {
+        (ClientRules, Matcher) = (rules, new HandlerMatcher(rules, hasStore: true));
+        _node.ConfigureJobs(rules, Limits.HandlerCountMax, _host.Now);
+        Post(() => Scheduler.Configure(rules, Scheduler.StoredEnd));
+    }
+
+    public void Advance()
+    {
+        foreach (HandlerQueue queue in Scheduler.Table.Queues.FindAll(static queue => !queue.IsActive))
+        {
+            while (!queue.IsActive && queue.IsReady(Now, true))
+            {
+                queue.IsActive = true;
+                Scheduler.Begin(queue);
+            }
+
+            if (!queue.IsActive && queue.Filters.Count == 0)
+            {
+                Scheduler.Table.Remove(queue);
+            }
+        }
+
+        long next = Math.Min(Runs.Watch(Now), Scheduler.ActivateDue());
+        NextDeadline = next == long.MaxValue ? Instant.Never : new(Math.Max(next, Now + 1) * NanosecondsPerMillisecond);
+    }
+
+    public void Post(Action work) => _host.Post(_ => work());
+
+    public void Do(Action<HandlerScheduler> work) => Post(() => work(Scheduler));
+
+    bool IHandlerThread.TryPass(HandlerInvocation invocation, bool isMerging)
+    {
+        Action<HandlerInvocation> take = isMerging ? Scheduler.Merging : Scheduler.Accept;
+        Post(() => take(invocation));
+        return true;
+    }
+
+    void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation) => Runs.Begin(
+        queue.Client!, queue, invocation, (long)Math.Ceiling(invocation.Options.Timeout?.TotalMilliseconds ?? 0));
+
+    string IHandlerHost.TimeText(long moment) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(WallTime + moment - Now).ToString("u", CultureInfo.InvariantCulture);
+
+    void IHandlerLinkHost.Post(Action<Instant> work, bool canWait) => _host.Post(work);
+
+    void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) =>
+        _host.Post(now => work(_node.WorkQueue, now));
+
+    void IHandlerObserver.Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver) =>
+        Link.Ended(invocation, command, outcome, isOver);
+
+    void IHandlerObserver.Report(LogLevel level, string text) => _host.Log.Write(level, text);
+
+    // The rest concerns scripts, the history and live output, none of which an agent in memory has.
+    HandlerCheckpoint IHandlerCheckpoints.Create(HandlerKey key) => new UnsavedCheckpoint(key);
+
+    byte[] IHandlerCheckpoints.Open(HandlerCheckpoint checkpoint, IReadOnlyCollection<HandlerKey> configured) => [];
+
+    IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) => null;
+
+    OutputHolder? IHandlerThread.HolderOf(EventId id) => null;
+
+    void IHandlerCheckpoints.SetAside(IReadOnlyCollection<HandlerKey> configured)
+    {
+    }
+
+    void IHandlerObserver.Respond(QueryEvent query, byte[] output)
+    {
+    }
+
+    void IHandlerObserver.Drained()
+    {
+    }
+
+    void IHandlerLinkHost.RunEnded(HistoryEntry run)
+    {
+    }
+
+    void IClientRunHost.ShowOutput(EventId id, object run, byte[] output)
+    {
+    }
+
+    void IHandlerThread.RemoveOutput(EventId id)
+    {
+    }
+}
