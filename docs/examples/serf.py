@@ -1,6 +1,7 @@
 import os
 import socket
 import struct
+import threading
 
 # The size in bytes of the length field that follows each of these type codes.
 LENGTHS = {0xC4: 1, 0xC5: 2, 0xC6: 4, 0xD9: 1, 0xDA: 2, 0xDB: 4, 0xDC: 2, 0xDD: 4, 0xDE: 2, 0xDF: 4}
@@ -57,8 +58,10 @@ class Serf:
     """A connection to an agent. Supports one open stream at a time."""
 
     # Commands whose reply has a body.
-    WITH_BODY = {"get-coordinate", "install-key", "join", "list-keys", "members", "members-filtered",
-                 "remove-key", "stats", "use-key"}
+    WITH_BODY = {"alarms", "cancel-job", "create-queue", "delete-queue", "drain", "get-coordinate", "handlers",
+                 "install-key", "invite", "jobs", "join", "kept", "list-keys", "members", "members-filtered",
+                 "once", "publish", "publish-to", "queues", "reload", "remove-key", "reset-voters", "resume",
+                 "retry-jobs", "rotate-keys", "skip-handler", "stats", "upload", "use-key"}
 
     def __init__(self):
         address = os.environ.get("SERF_RPC_ADDR") or "127.0.0.1:7373"
@@ -69,7 +72,9 @@ class Serf:
             host, port = address.rsplit(":", 1)
             self.socket = socket.create_connection((host.strip("[]"), int(port)))
         self.file = self.socket.makefile("rb")
+        self.lock = threading.RLock()
         self.last = 0
+        self.stream = None
         self.waiting = []
         self.call("handshake", {"Version": 1})
         token = os.environ.get("SERF_RPC_AUTH")
@@ -85,28 +90,43 @@ class Serf:
             raise ConnectionError("the agent closed the connection")
         return data
 
+    def close(self):
+        self.file.close()
+        self.socket.close()
+
+    def send(self, command, body=None):
+        """Sends a command and returns its number. Any thread may use it for a command whose reply has no body."""
+        with self.lock:
+            self.last += 1
+            request = pack({"Command": command, "Seq": self.last})
+            self.socket.sendall(request if body is None else request + pack(body))
+            return self.last
+
+    def receive(self):
+        """Reads the next header, and keeps the record if it has one."""
+        header = unpack(self.read)
+        if header["Seq"] == self.stream:
+            self.waiting.append(unpack(self.read))
+        elif header["Error"]:
+            self.close()
+            raise RuntimeError(header["Error"])
+        return header["Seq"]
+
     def call(self, command, body=None):
         """Sends a command and returns the body of its reply. After an error, open a new connection."""
-        self.last += 1
-        request = pack({"Command": command, "Seq": self.last})
-        self.socket.sendall(request if body is None else request + pack(body))
-        reply = unpack(self.read)
-        while reply["Seq"] != self.last:
-            self.waiting.append(unpack(self.read))
-            reply = unpack(self.read)
-        if reply["Error"]:
-            self.socket.close()
-            raise RuntimeError(reply["Error"])
+        number = self.send(command, body)
+        while self.receive() != number:
+            pass
         return unpack(self.read) if command in self.WITH_BODY else None
 
     def records(self, command, body):
-        """Sends a command that opens a stream, and yields its records."""
+        """Sends a command that opens a stream, and returns an iterator over its records."""
         self.call(command, body)
-        while True:
-            if not self.waiting:
-                unpack(self.read)
-                self.waiting.append(unpack(self.read))
-            record = self.waiting.pop(0)
-            if record.get("Type") == "done":
-                return
-            yield record
+        self.stream = self.last
+        return iter(self.next_record, None)
+
+    def next_record(self):
+        while not self.waiting:
+            self.receive()
+        record = self.waiting.pop(0)
+        return None if record.get("Type") == "done" else record

@@ -113,7 +113,7 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     /// up to 30 seconds for a lost agent.
     /// </summary>
     /// <returns>The ID of the job, once the agent has accepted it.</returns>
-    /// <exception cref="ArgumentException">The job is too large.</exception>
+    /// <exception cref="ArgumentException">The job has more than about 9,100 bytes.</exception>
     /// <exception cref="ClusterException">
     /// <see cref="ClusterError.Unsupported"/>: jobs need a Serf.Native agent, and an event store in the cluster.
     /// </exception>

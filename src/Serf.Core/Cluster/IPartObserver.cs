@@ -34,6 +34,9 @@ internal interface IPartObserver
     /// <returns>Whether events of this name are jobs of a declared queue.</returns>
     bool IsQueue(ByteString name);
 
+    /// <returns>Whether an event that this node sends now is a job.</returns>
+    bool IsJob(UserEvent unsent);
+
     /// <summary>A user event is about to be delivered. This comes first, because jobs are never coalesced.</summary>
     void OnEventAccepted(UserEvent userEvent, Instant now);
 

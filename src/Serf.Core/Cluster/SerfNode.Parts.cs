@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.Members;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Cluster;
@@ -40,6 +41,8 @@ internal sealed partial class SerfNode : IPartObserver
     ByteString IPartObserver.MarkedName(ReadOnlySpan<byte> wireName) => _workQueue.MarkedName(wireName);
 
     bool IPartObserver.IsQueue(ByteString name) => _workQueue.IsQueue(name);
+
+    bool IPartObserver.IsJob(UserEvent unsent) => JobClassifier.CanBeJob(unsent) && Jobs.IsQueue(unsent.Name);
 
     void IPartObserver.OnEventAccepted(UserEvent userEvent, Instant now)
     {

@@ -39,7 +39,7 @@ internal sealed partial class AgentClient : IJobBackend
         long start = Stopwatch.GetTimestamp();
         RpcResponse reply = await RetryOverloadAsync(_publishes, PublishAsync, cancel).ConfigureAwait(false);
         return AgentErrors.IsTooLarge(reply)
-            ? throw ClusterErrors.Invalid(job, reply.Error)
+            ? throw ClusterErrors.Invalid("job", job.Name.Length + job.Payload.Length, reply.Error)
             : AgentConnection.Read<PublishReply>(AgentErrors.Check(reply).Body).Id;
 
         async Task<RpcResponse> PublishAsync()

@@ -160,7 +160,7 @@ internal static class CallArguments
     private static byte[] Copy(string kind, ByteString name, ReadOnlyMemory<byte> payload) =>
         name.Length + (long)payload.Length is > Limits.PacketSizeMax and long size
             ? throw ClusterErrors.Invalid(
-                kind, size, "the limit is 512 bytes for events and 1024 for queries by default, and always below "
-                    + $"{Limits.PacketSizeMax} bytes")
+                kind, size, $"the limit is {Limits.UserEventSizeMax} bytes for jobs, and by default 512 for events and "
+                    + "1024 for queries. Store the data elsewhere, and send its key")
             : payload.ToArray();
 }

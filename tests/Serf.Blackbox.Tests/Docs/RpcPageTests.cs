@@ -41,6 +41,28 @@ public sealed class RpcPageTests : BlackboxTest
     }
 
     [Fact]
+    public void The_worker_runs_jobs_reports_failures_and_finishes_its_job_at_a_stop()
+    {
+        Require.Tool("python3");
+        Examples.CopyTo(Folder);
+        Agent agent = Start("web1", $"-event-store={PathOf("events")}");
+        Dictionary<string, string> variables = new() { ["SERF_RPC_ADDR"] = agent.Rpc, ["PYTHONDONTWRITEBYTECODE"] = "1" };
+        SerfProcess worker = Keep(new SerfProcess("python3", [PathOf("worker.py")], variables));
+        Eventually.True(
+            "the worker is known", TimeSpan.FromSeconds(30), () => agent.Run("queue").Contains("sleep", StringComparison.Ordinal), worker.Describe);
+
+        Assert.Contains("slept", agent.Run("event", "-wait", "sleep", "0"), StringComparison.Ordinal);
+        Assert.Contains("failed: ValueError", agent.Cli("event", "-wait", "sleep", "long").Output, StringComparison.Ordinal);
+        string id = agent.Run("event", "-print-id", "sleep", "0.5").Trim();
+        worker.WaitForOutput($"begin {id}\n");
+        worker.Send(Signal.Terminate);
+
+        Assert.Equal((0, ""), (worker.WaitForExit(), worker.Error));
+        Eventually.True(
+            "the job has succeeded", TimeSpan.FromSeconds(30), () => agent.Run("queue", $"-id={id}").Contains("succeeded", StringComparison.Ordinal), worker.Describe);
+    }
+
+    [Fact]
     public void The_client_uses_a_Unix_socket_and_a_token_file()
     {
         Require.Tool("python3");

@@ -54,6 +54,16 @@ public sealed class PrefetchTests : QueueTest
     }
 
     [Fact]
+    public void An_empty_answer_fails_with_a_reason()
+    {
+        Agent agent = Life("n0", null, "-event-worker=one:queue,prefetch:8=while read -r line; do echo; done");
+
+        Send(agent, "a", 1);
+
+        AwaitOutput(agent, "the answer is empty", "queue", "-state=failed");
+    }
+
+    [Fact]
     public void A_program_that_dies_fails_one_job_and_the_later_ones_run_once()
     {
         Agent sender = Backlog();

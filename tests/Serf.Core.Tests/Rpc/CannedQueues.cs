@@ -15,6 +15,11 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public List<JobInfo> Open { get; } = [];
 
+    public Dictionary<EventId, JobCompletion> Ends { get; } = [];
+
+    /// <summary>Runs before a job is looked up, and may change it.</summary>
+    public Action<EventId>? OnFind { get; set; }
+
     /// <summary>Why a job is not retried, by its ID.</summary>
     public Dictionary<EventId, string> Refusals { get; } = [];
 
@@ -52,9 +57,13 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
         return jobs[..Math.Min(jobs.Count, countMax)];
     }
 
-    public JobInfo? Find(EventId id) => Open.Find(job => job.Id == id);
+    public JobInfo? Find(EventId id)
+    {
+        OnFind?.Invoke(id);
+        return Open.Find(job => job.Id == id);
+    }
 
-    public JobCompletion? FindEnd(EventId id) => null;
+    public JobCompletion? FindEnd(EventId id) => Ends.TryGetValue(id, out JobCompletion end) ? end : null;
 
     public bool MayBeOpen(EventId id) => false;
 

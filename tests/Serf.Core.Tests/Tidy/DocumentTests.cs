@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Text.RegularExpressions;
+using Serf.Rpc.Protocol;
 using Xunit;
 
 namespace Serf.Core.Tests.Tidy;
@@ -48,6 +49,17 @@ public sealed class DocumentTests
 
         Assert.True(lines.Length > 20, $"{lines.Length} lines");
         Assert.All(lines, line => Assert.Contains(LongestPart(line), source, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void The_Python_client_knows_which_replies_have_a_body()
+    {
+        string client = File.ReadAllText(Path.Combine(SourceFile.RepositoryRoot, "docs", "examples", "serf.py"));
+        IEnumerable<string> listed = client.Split("WITH_BODY = {")[1].Split('}')[0].Split(',').Select(name => name.Trim().Trim('"'));
+        IEnumerable<string> expected = typeof(RpcCommands).GetFields().Select(field => (RpcCommand)field.GetValue(null)!)
+            .Where(command => command.Response == RpcResponseForm.Body).Select(command => command.Name.ToString());
+
+        Assert.Equal(expected.Order(StringComparer.Ordinal), listed);
     }
 
     private static string Section(string page, string heading) =>

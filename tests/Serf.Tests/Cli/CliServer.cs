@@ -60,6 +60,8 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
     /// <summary>The error for one event, or null. A <see cref="SocketException"/> ends the connection.</summary>
     public Func<EventRequest, string?>? Judge { get; set; }
 
+    public Func<EventRequest, EventId> IdOf { get; set; } = static _ => new(5, 6);
+
     /// <summary>Does not know the field <c>Chained</c>, like an earlier release.</summary>
     public bool IgnoresChains { get; set; }
 
@@ -210,7 +212,7 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
     {
         Calls.Add("publish " + request.Name);
         sent(
-            new EventId(5, 6),
+            IdOf(request),
             Judge?.Invoke(request) is { } full
                 ? new(EventRejectionKind.Overload, full)
                 : EventRejection.Invalid(Refusal));

@@ -340,25 +340,8 @@ internal sealed class UserEventProcessor(
     /// <returns>The reason why an event of this node is refused; null for none.</returns>
     private EventRejection? Error(in UserEventMessage message)
     {
-        int size = message.Name.Length + message.Payload.Length;
         int encodedSize = WireCodec.SizeOf(message);
-
-        // The configured limit is for what users write. A list of nodes, a plan and details have only the limit
-        // of the protocol. So has a kept event, whose batches were within the limit of their sender, and so has
-        // the closing event of a rollout.
-        UserEvent? large =
-            encodedSize > node.Options.UserEventSizeMax ? new(0, ByteString.Copy(message.Name), null, false) : null;
-        int exemptSize = large is { Keep.Step: KeepStep.Record } or { IsClosing: true }
-            ? encodedSize
-            : (large?.Target?.NodesSize ?? 0) + (large?.Plan?.Size ?? 0) + (large?.Details?.Size ?? 0);
-        string? error = SizeError("user event", size, exemptSize, "before")
-            ?? SizeError("encoded user event", encodedSize, exemptSize, "after");
-        if (error is null && stored is not null)
-        {
-            error = SaneSizeError("encoded user event", LongestSizeOf(message), "after");
-        }
-
-        if (error is not null)
+        if (SizeError(message, encodedSize) is { } error)
         {
             return EventRejection.Invalid(error);
         }
@@ -371,6 +354,36 @@ internal sealed class UserEventProcessor(
             ? new EventRejection(
                 EventRejectionKind.Overload, "event queue is full: too many events wait to be sent")
             : null;
+    }
+
+    private string? SizeError(in UserEventMessage message, int encodedSize)
+    {
+        int size = message.Name.Length + message.Payload.Length;
+        int longestSize = stored is null ? encodedSize : LongestSizeOf(message);
+        if (encodedSize <= node.Options.UserEventSizeMax && longestSize <= Limits.UserEventSizeMax)
+        {
+            return null;
+        }
+
+        // The configured limit is HashiCorp Serf's, which has no jobs.
+        UserEvent large = new(0, ByteString.Copy(message.Name), null, false);
+        if (node.Observer.IsJob(large))
+        {
+            return longestSize > Limits.UserEventSizeMax
+                ? $"job exceeds limit of {Limits.UserEventSizeMax} bytes: it has {longestSize} when encoded. Store "
+                    + "the data elsewhere and send its key, or send it with 'serf event -file'"
+                : null;
+        }
+
+        // The configured limit is for what users write. A list of nodes, a plan and details have only the limit
+        // of the protocol. So has a kept event, whose batches were within the limit of their sender, and so has
+        // the closing event of a rollout.
+        int exemptSize = large is { Keep.Step: KeepStep.Record } or { IsClosing: true }
+            ? encodedSize
+            : (large.Target?.NodesSize ?? 0) + (large.Plan?.Size ?? 0) + (large.Details?.Size ?? 0);
+        return SizeError("user event", size, exemptSize, "before")
+            ?? SizeError("encoded user event", encodedSize, exemptSize, "after")
+            ?? SaneSizeError("encoded user event", longestSize, "after");
     }
 
     private int LongestSizeOf(UserEventMessage message)

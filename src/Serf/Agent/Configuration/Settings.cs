@@ -289,7 +289,7 @@ internal static class Settings
     public static readonly NumberSetting UserEventSizeMax = new("user_event_size_limit", Events)
     {
         Default = 512,
-        Help = "Maximum size of an encoded user event, in bytes. At most 9216.",
+        Help = "Maximum bytes of an encoded user event. At most 9216, which jobs always get.",
     };
 
     public static readonly ListSetting StartJoin = new("start_join", Joining)

@@ -305,7 +305,7 @@ internal sealed class Worker(
     private void HandleResponse(string response, long now)
     {
         // With several lines in the pipe, one answer too many or too few would shift the verdicts of all later jobs.
-        if (_invocation is { Options.Prefetch: not null, Event: UserEvent job })
+        if (_invocation is { Options.Prefetch: not null, Event: UserEvent job } && response.Length > 0)
         {
             string prefix = $"{job.Id} ";
             if (!response.StartsWith(prefix, StringComparison.Ordinal))
@@ -331,7 +331,7 @@ internal sealed class Worker(
         }
         else
         {
-            Refuse("ok or error", response, now);
+            Refuse("ok or error", string.IsNullOrWhiteSpace(response) ? "the answer is empty" : response, now);
         }
     }
 

@@ -289,10 +289,14 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     }
 
     /// <summary>Writes an event, which <see cref="AwaitReply"/> sends together with the others.</summary>
+    /// <param name="wantsId">The reply is a <see cref="PublishReply"/>, which HashiCorp Serf does not have.</param>
     /// <returns>The number of the request.</returns>
-    public ulong Enqueue(in EventRequest request) => request.Target is { } target
+    public ulong Enqueue(in EventRequest request, bool wantsId = false) => request.Target is { } target
         ? Write(RpcCommands.PublishTo, Targeted(request, target))
-        : Write(RpcCommands.Event, request);
+        : Write(wantsId ? RpcCommands.Publish : RpcCommands.Event, request);
+
+    /// <summary>Writes a question about jobs. The replies to such questions keep their order.</summary>
+    public void Enqueue(JobsRequest request) => Write(RpcCommands.Jobs, request);
 
     /// <summary>Sends what is written, and waits for the reply to any request. It may be an error.</summary>
     /// <param name="delay">How long the agent itself may wait before it responds.</param>

@@ -97,9 +97,11 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
           -stdin                    Send one uncoalesced event for each line of stdin,
                                     in order. Skips empty lines. Waits while the agent
                                     is full. Exits with 0 only if all are confirmed.
-                                    Default: false.
+                                    With -wait, NAME must be a queue, and all its jobs
+                                    must succeed. Default: false.
           -wait=TIME                Wait up to this long for the handlers on all live
-                                    nodes; -wait alone means 5m. Default: do not wait.
+                                    nodes; -wait alone means 5m, or no limit with
+                                    -stdin. Default: do not wait.
         {{ConnectionHelp}}
 
         Examples:
@@ -127,8 +129,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
           $ serf event compress a.log
           $ serf event -- compress -v
 
-          Add a job for each file:
-            $ find . -name '*.log' | serf event -stdin compress
+          Add a job for each file, and wait for all of them:
+            $ find . -name '*.log' | serf event -stdin -wait compress
         """;
 
     // As a payload, each of these would send the event to more nodes than was meant, or without its files or lines.
@@ -201,7 +203,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         using SigningKey? key =
             _dryRun.Value || _keep.Value ? null : _sign.Open(context, () => SharedClient(context, Failure));
-        bool waits = isRetry || isRollout || _wait.IsSet || _follow.Value;
+        bool waits = !_stdin.Value && (isRetry || isRollout || _wait.IsSet || _follow.Value);
         if (!waits && expectation is not null)
         {
             throw Misuse("-expect needs -wait.");
@@ -312,7 +314,6 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     {
         string? conflict = _payload is not null ? "a payload"
             : _coalesce is { IsSet: true, Value: true } ? "-coalesce=true"
-            : _wait.IsSet ? "-wait"
             : _follow.Value ? "-follow"
             : _expect.IsSet ? "-expect"
             : _retry.IsSet ? "-retry"
@@ -355,7 +356,12 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         EventRequest request = Request(target);
         EventBatches batches = new(context, client, request, default, _sign, isJson);
         Rollout? rollout = _rollout.IsWanted() ? NewRollout(context, client, expectation, selection, batches) : null;
-        DryRun dryRun = new(context, isJson, request, _sign.Size) { Files = upload?.Manifest, Health = _health.Wait };
+        DryRun dryRun = new(context, isJson, request, _sign.Size)
+        {
+            Files = upload?.Manifest,
+            Health = _health.Wait,
+            IsJob = () => IsQueue(client, request.Name),
+        };
         return dryRun.Print(selection, rollout);
     }
 
@@ -431,13 +437,29 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private int SendLines(CliContext context, EventTarget target)
     {
         RpcClient client = SharedClient(context, "Error sending event: ");
+        NameCheck check = new(context, client, ByteString.FromText(_name));
+        JobWaiter? waiter = null;
+        if (_wait.IsSet)
+        {
+            TimeSpan? timeout = _wait.Value.Length > 0 ? TimeoutOf(_wait) : null;
+            waiter = new(client, () => Connect(context, Failure), new(context, IsJson(_format)), timeout);
+            ClusterSelection.AwaitJoin(context, client, TimeoutOf(_wait), PollInterval);
+            check.RequireQueue();
+        }
+
         List<RpcMember> members = client.MembersOfCluster();
+        if (waiter is null)
+        {
+            check.WarnIfUnhandled(members);
+        }
+
         new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
         WarnOfNoSignature(context, client);
         LineReader reader = new(context, _endsWithNul.Value);
         LineSender sender = new(context, client, reader, Request(target) with { Coalesce = false }, _sign)
         {
             Pacer = new(context, client, members),
+            Waiter = waiter,
         };
         using Interrupt interrupt = new(sender.Interrupt, onAnySignal: true);
         return sender.Run().Print(context, _name, IsJson(_format));

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cli.Client;
+using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Queues;
 using Serf.Cli.Signing;
@@ -151,6 +152,13 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
         if (_state.IsSet && RpcJob.PhaseOf(_state.Value) is null)
         {
             throw Misuse("-state must be waiting, running or failed.");
+        }
+
+        // The prefix belongs to the handler's filter, and no worker would ever take jobs of this name.
+        if (_create.Value && !Flags.HasSeparator && Flags.Arguments is [['o', 'n', 'e', ':', _, ..] name])
+        {
+            throw new CommandException(VisibleText.Of(
+                $"Error: the name of a queue has no 'one:' prefix. Run: serf queue -create {ShellWord.Of(name[4..])}"));
         }
 
         if (_limit.Value is < 1 or > Limits.RpcJobCountMax)

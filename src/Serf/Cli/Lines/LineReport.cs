@@ -1,4 +1,5 @@
 using Serf.Agent.Json;
+using Serf.Cli.Formatting;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Lines;
@@ -18,6 +19,9 @@ internal sealed class LineReport
 
     /// <summary>The agent has accepted neither this line nor a later one.</summary>
     public long UnsentFrom { get; set; }
+
+    /// <summary>Null without <c>-wait</c>.</summary>
+    public JobTally? Jobs { get; set; }
 
     public static string Name(long line) => $"line {line}";
 
@@ -43,7 +47,32 @@ internal sealed class LineReport
         string tooLong = TooLongCount > 0 ? $", {TooLongCount} too long" : "";
         string end = Error is null ? "\n" : $"; ended early, nothing was sent from {Name(UnsentFrom)} on\n";
         context.Output.Write(isJson ? Json(name) : $"Event '{name}': {ConfirmedCount} confirmed{tooLong}{end}");
-        return Error is null && TooLongCount == 0 ? 0 : 1;
+        if (Jobs is not null)
+        {
+            PrintJobs(context, Jobs, isJson);
+        }
+
+        return Error is null && TooLongCount == 0 && Jobs is null or { IsSuccess: true } ? 0 : 1;
+    }
+
+    private static void PrintJobs(CliContext context, JobTally jobs, bool isJson)
+    {
+        context.Output.Write(isJson ? "" : $"{jobs}\n");
+        context.Output.Flush();
+        if (jobs.Error is not null)
+        {
+            WriteError(context, jobs.Error);
+        }
+
+        if (jobs.UnknownCount > 0)
+        {
+            Hint.Write(context, "no live node knows whether the unknown jobs have succeeded");
+        }
+
+        if (jobs.UnfinishedCount > 0)
+        {
+            Hint.Write(context, "the unfinished jobs stay in their queue; see 'serf queue'");
+        }
     }
 
     private string Json(string name)
@@ -60,6 +89,7 @@ internal sealed class LineReport
             }
         }
 
+        Jobs?.Write(json);
         return json.EndObject().ToString() + "\n";
     }
 }

@@ -50,10 +50,14 @@ internal sealed class LineSender(
     /// <summary>Null to send as fast as the agent accepts.</summary>
     public GossipPacer? Pacer { get; init; }
 
+    /// <summary>Receives each confirmed line; null if nobody waits for the jobs.</summary>
+    public JobWaiter? Waiter { get; init; }
+
     /// <summary>Stops sending, and closes the connection if the replies do not come. For another thread.</summary>
     public void Interrupt()
     {
         _isInterrupted = true;
+        Waiter?.Interrupt();
         Thread.Sleep(GraceMilliseconds);
         client.Interrupt();
     }
@@ -84,17 +88,25 @@ internal sealed class LineSender(
             _report.UnsentFrom = Math.Max(_report.UnsentFrom, line.Sequence == 0 ? 0 : line.Number + 1);
         }
 
+        // After an error, the caller needs to know at once where to resume.
+        if (_report.Error is null)
+        {
+            Waiter?.Wait();
+        }
+
+        _report.Jobs = Waiter?.Conclude();
         return _report;
     }
 
-    private bool IsStopped() => (_report.Error ??= _isInterrupted ? "interrupted" : null) is not null;
+    private bool IsStopped() => (_report.Error ??= _isInterrupted ? "interrupted" : Waiter?.StopReason) is not null;
 
     private bool IsDone() => _lines.Count == 0 && reader.IsAtEnd;
 
     private void Step()
     {
         bool isPaced = false;
-        while (_fullReason is null && _openCount < _window && !IsStopped() && HasUnsentLine())
+        bool mustPoll = Waiter is { IsDue: true };
+        while (!mustPoll && _fullReason is null && _openCount < _window && !IsStopped() && HasUnsentLine())
         {
             isPaced = Pacer?.HasRoom(isIdle: _openCount == 0) == false;
             if (isPaced)
@@ -111,6 +123,10 @@ internal sealed class LineSender(
             {
                 Take(reply);
             }
+        }
+        else if (mustPoll)
+        {
+            Waiter!.Poll();
         }
         else if (_fullReason is not null)
         {
@@ -134,7 +150,10 @@ internal sealed class LineSender(
             {
                 if (payload is null)
                 {
-                    SkipTooLong(reader.Number, $"the limit of any agent is {LineReader.LineSizeMax} bytes");
+                    SkipTooLong(
+                        reader.Number,
+                        $"the limit of any agent is {LineReader.LineSizeMax} bytes. Store the data elsewhere, and "
+                        + "send its key");
                 }
                 else
                 {
@@ -158,8 +177,8 @@ internal sealed class LineSender(
     {
         try
         {
-            line.Sequence =
-                client.Enqueue(sign.Sign(template with { Payload = line.Payload, IsChained = _openCount > 0 }));
+            EventRequest request = sign.Sign(template with { Payload = line.Payload, IsChained = _openCount > 0 });
+            line.Sequence = client.Enqueue(request, wantsId: Waiter is not null);
             _openCount++;
             Pacer?.CountEvent();
         }
@@ -186,6 +205,7 @@ internal sealed class LineSender(
             case RpcErrorKind.None:
                 Confirm(line, index);
                 _lines.RemoveAt(index);
+                Waiter?.Add(line.Number, RpcClient.Read<PublishReply>(reply).Id);
                 break;
             case RpcErrorKind.TooLarge:
                 SkipTooLong(line.Number, reply.Error);

@@ -32,6 +32,9 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
         return list with { Queues = found };
     }
 
+    public static JsonWriter Write(JsonWriter json, RpcJob job) =>
+        job.ToInfo() is { } open ? QueueJson.Job(json, open) : QueueJson.Job(json, job.ToEnd());
+
     public int ShowQueues(ByteString name)
     {
         QueueList list = Select(client, name);
@@ -109,9 +112,6 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
 
     private static RpcClientException Absent(string text, string notReadyReason) =>
         new(notReadyReason.Length > 0 ? RpcNames.NotJoined + notReadyReason : text);
-
-    private static JsonWriter Write(JsonWriter json, RpcJob job) =>
-        job.ToInfo() is { } open ? QueueJson.Job(json, open) : QueueJson.Job(json, job.ToEnd());
 
     private void WriteTable(string[] heading, List<string[]> rows) =>
         context.Output.Write(rows.Count == 0 ? "" : OutputFormat.Columns([heading, .. rows]) + "\n");

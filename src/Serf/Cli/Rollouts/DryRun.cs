@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Text;
 using Serf.Agent.Json;
@@ -5,6 +6,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
 using Serf.Cluster.Files;
+using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
@@ -29,6 +31,9 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
     /// <summary>Null for none.</summary>
     public HealthWait? Health { get; init; }
 
+    /// <summary>Asks whether the name is a queue; null for a command.</summary>
+    public Func<bool>? IsJob { get; init; }
+
     private string Payload => ByteText.FromBytes(request.Payload);
 
     /// <param name="rollout">Null if all nodes would get it at once.</param>
@@ -46,7 +51,11 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
         context.Output.Write(isJson ? Json(plan) : Text(plan, isRollout: rollout is not null));
         int size = signatureSize + request.Name.Length + (request.Payload?.Length ?? 0)
             + (request.Target is { } target ? target.Bytes.Length - target.NodesSize - (target.Details?.Size ?? 0) : 0);
-        if (size > EventBatches.EventRoom)
+        if (size > Limits.UserEventSizeMax)
+        {
+            Hint.Write(context, $"this is too long for any agent: the limit is {Limits.UserEventSizeMax} bytes");
+        }
+        else if (size > EventBatches.EventRoom && IsJob?.Invoke() != true)
         {
             Hint.Write(context, "this is too long for an agent with the default user_event_size_limit");
         }

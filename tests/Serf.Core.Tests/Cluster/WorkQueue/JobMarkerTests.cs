@@ -83,9 +83,9 @@ public sealed class JobMarkerTests
     [Fact]
     public void The_mark_takes_nothing_from_the_size_limit()
     {
-        foreach (int limit in (int[])[512, Limits.UserEventSizeMax])
+        foreach ((string handler, int limit) in ((string, int)[])[("user:other=work", 512), ("one:queue=work", Limits.UserEventSizeMax)])
         {
-            ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Current, limit);
+            ClusterWorld world = Cluster(handler, ProgramRelease.Current);
             int size = limit;
             while (!Accepts(world.Hosts[1], size))
             {
@@ -105,6 +105,23 @@ public sealed class JobMarkerTests
             host.Serf.SendUserEvent(_name.Span, new byte[size], false, 0, (_, rejection) => isAccepted = rejection is null, host.Now);
             return isAccepted;
         }
+    }
+
+    [Theory]
+    [InlineData("one:queue=work", 9100, null)]
+    [InlineData("one:queue=work", 9200, "^job exceeds limit of 9216 bytes: it has 92.. when encoded.*-file")]
+    [InlineData("user:queue=work", 600, "^user event exceeds configured limit of 512 bytes before encoding$")]
+    [InlineData("user:other=work", 600, "^user event exceeds configured limit of 512 bytes before encoding$")]
+    public void Only_a_job_may_exceed_the_configured_size(string handler, int size, string? error)
+    {
+        ClusterWorld world = Cluster(handler, ProgramRelease.Current);
+        List<string> errors = [];
+
+        world.Hosts[1].Serf.SendUserEvent(_name.Span, new byte[size], false, 0, (_, rejection) => errors.Add(rejection?.Text ?? ""), world.Now);
+        world.Run(2);
+
+        Assert.Matches(error ?? "^$", Assert.Single(errors));
+        Assert.Equal(error is null ? 1 : 0, world.Hosts[0].Serf.Jobs.CountOpen(_name));
     }
 
     [Theory]
@@ -164,12 +181,12 @@ public sealed class JobMarkerTests
         TraceMark.In(TraceMark.AddTo(new SenderMark(1).AddTo("q"u8).Span, ByteString.FromText(trace).Span).Span));
 
     // The first node has the handler, the second sends, and the third has the given release.
-    private static ClusterWorld Cluster(string handler, ProgramRelease release, int sizeMax = 512)
+    private static ClusterWorld Cluster(string handler, ProgramRelease release)
     {
         ClusterWorld world = new(1);
         foreach (ProgramRelease own in (ProgramRelease[])[ProgramRelease.Current, ProgramRelease.Current, release])
         {
-            SerfOptions options = ClusterWorld.Plain with { AnnouncedRelease = own, UserEventSizeMax = sizeMax };
+            SerfOptions options = ClusterWorld.Plain with { AnnouncedRelease = own };
             SerfHost host = world.Add($"n{world.Hosts.Count}", options, store: new MemoryDirectory());
             host.Serf.ConfigureJobs(world.Hosts.Count == 1 ? [.. HandlerRule.Parse(handler)] : [], 1, world.Now);
             if (world.Hosts.Count > 1)

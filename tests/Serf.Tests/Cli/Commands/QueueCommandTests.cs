@@ -168,6 +168,7 @@ public sealed class QueueCommandTests : IDisposable
     [InlineData("-retry-failed -limit=5 job", "-limit cannot be used with -retry-failed.")]
     [InlineData("-drain job", "-drain cannot be used with the name of a queue.")]
     [InlineData("-delete", "The name of a queue must be specified.")]
+    [InlineData("-create one:q2", "has no 'one:' prefix. Run: serf queue -create q2")]
     [InlineData("job -delete", "Only one queue can be named.")]
     [InlineData("-state=done", "-state must be waiting, running or failed.")]
     [InlineData("-limit=0", "-limit must be between 1 and 10000.")]

@@ -165,7 +165,7 @@ public sealed class LineSenderTests : IDisposable
     [InlineData("-stdin job payload")]
     [InlineData("job -stdin")]
     [InlineData("-stdin -coalesce=true job")]
-    [InlineData("-stdin -wait job")]
+    [InlineData("-stdin -wait -expect=1 job")]
     [InlineData("-stdin -follow job")]
     [InlineData("-stdin -batch=1 job")]
     [InlineData("-stdin -file=a job")]
