@@ -244,6 +244,12 @@ internal sealed class JobWaiter(RpcClient client, Func<RpcClient> connect, JobPr
     // A worker's event store still has a run whose outcome the agent has forgotten or never heard.
     private bool TryAskWorkers()
     {
+        // Each question makes the nodes search their stores.
+        if (_tally.UnknownCount > RequestCountMax)
+        {
+            printer.Tell($"the agent lacks the outcomes of {_tally.UnknownCount} jobs; asking the workers takes time");
+        }
+
         foreach (SentJob job in _jobs.FindAll(static job => job.Outcome == Outcome.Unknown))
         {
             if (StopReason is not null)

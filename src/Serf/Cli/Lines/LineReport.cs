@@ -66,7 +66,7 @@ internal sealed class LineReport
 
         if (jobs.UnknownCount > 0)
         {
-            Hint.Write(context, "no live node knows whether the unknown jobs have succeeded");
+            Hint.Write(context, "the unknown jobs may have succeeded; see 'serf history -id=ID'");
         }
 
         if (jobs.UnfinishedCount > 0)

@@ -61,11 +61,14 @@ internal sealed class NameCheck(CliContext context, RpcClient client, ByteString
     {
         string probe = HandlerProbe.For(name, isQuery: false).ToString();
         bool mayHave = false;
+        bool hasAnswer = false;
         try
         {
-            client.ReadReports(
-                new FollowRunsRequest { Id = probe, Timeout = ProbeTimeout },
-                (_, report) => mayHave |= report.State is not (RunState.NoHandler or RunState.Down));
+            client.ReadReports(new FollowRunsRequest { Id = probe, Timeout = ProbeTimeout }, (_, report) =>
+            {
+                hasAnswer = true;
+                mayHave |= report.State is not (RunState.NoHandler or RunState.Down);
+            });
         }
         catch (RpcClientException exception) when (!exception.IsAway)
         {
@@ -73,7 +76,7 @@ internal sealed class NameCheck(CliContext context, RpcClient client, ByteString
             return true;
         }
 
-        return mayHave;
+        return mayHave || !hasAnswer;
     }
 
     private void WarnOfNoWorker(QueueSummary queue)
