@@ -160,7 +160,7 @@ public sealed class JobMarkerTests
     public void A_trace_changes_nothing_else_and_is_dropped_if_it_would(string release, int size, bool isKept)
     {
         const string Trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
-        ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Parse(release), Limits.UserEventSizeMax);
+        ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Parse(release));
 
         world.Hosts[1].Serf.SendUserEvent(
             _name.Span, new byte[size], false, 0, static (_, _) => { }, world.Now, trace: ByteString.FromText(Trace));
