@@ -23,7 +23,7 @@ public sealed class MemoryJobTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _test.DisposeAsync();
 
     [Fact(Timeout = Limit)]
-    public async Task Each_job_runs_once_although_packets_are_lost()
+    public async Task Each_job_runs_once_although_packets_are_lost_and_may_have_9_kB()
     {
         ISerfCluster a = await _test.AddAsync("a"), b = await _test.AddAsync("b");
         ConcurrentQueue<string> runs = [];
@@ -31,7 +31,7 @@ public sealed class MemoryJobTests : IAsyncDisposable
         await b.HandleJobsAsync("q", Handle);
         ISerfCluster c = await _test.AddAsync("c");
         _test.PacketLoss = 0.1;
-        int[] sizes = [.. Enumerable.Range(0, 31).Select(static number => number * 15)];
+        int[] sizes = [.. Enumerable.Range(0, 31).Select(static number => number * 300)];
 
         string[] ids = await Task.WhenAll(sizes.Select(size => c.SendJobAsync("q", new byte[size]).AsTask()));
         JobResult[] results = await Task.WhenAll(ids.Select(id => c.WaitForJobAsync(id).AsTask()));
