@@ -1,4 +1,5 @@
 using System;
+using System.IO.Hashing;
 using System.Buffers;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -44,4 +45,7 @@ internal static class TokenText
 
         return null;
     }
+
+    /// <summary>The four bytes at the end of a token.</summary>
+    public static byte[] ChecksumOf(ReadOnlySpan<byte> content) => Crc32.Hash(content);
 }

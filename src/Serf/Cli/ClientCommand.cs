@@ -4,7 +4,6 @@ using Serf.Agent.Configuration;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
-using Serf.Cli.Setup;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli;
@@ -55,7 +54,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
         ],
         static given => given.Length > 0);
 
-    public static AgentSearch NewSearch(CliContext context) => new(NodePlace.Defaults(context), DefaultPort);
+    public static AgentSearch NewSearch(CliContext context) => AgentSearch.Of(context, DefaultPort);
 
     public override int Run(ReadOnlySpan<string> arguments, CliContext context)
     {

@@ -28,12 +28,19 @@ internal sealed class CliContext
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public required Func<string, string?> Environment { get; init; }
 
-    /// <summary>Whether stderr goes to another place than stdout.</summary>
-    public bool IsErrorApart { get; init; }
+    /// <summary>Whether stderr goes to another place than stdout; null if the system does not tell.</summary>
+    public bool? IsErrorApart { get; init; } = false;
 
     /// <summary>Prints a fatal error: to stdout, as HashiCorp Serf does, and to stderr if that is elsewhere.</summary>
     public void Fail(string text)
     {
+        if (IsErrorApart is null)
+        {
+            // A copy could appear in the same place.
+            Error.Write(text);
+            return;
+        }
+
         Output.Write(text);
         CopyToError(text);
     }
@@ -41,7 +48,7 @@ internal sealed class CliContext
     /// <summary>Repeats a fatal error that is on stdout, which may be a file that nobody reads.</summary>
     public void CopyToError(string text)
     {
-        if (IsErrorApart)
+        if (IsErrorApart is true)
         {
             Error.Write(text);
         }

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using System.Threading;
 using Serf.Linux.Interop;
+using Serf.Linux.Runtime;
 
 namespace Serf.Cli;
 
@@ -15,7 +16,7 @@ internal sealed class Interrupt : IDisposable
     // treated as one.
     private const int LaterMilliseconds = 500;
 
-    private readonly List<PosixSignalRegistration> _registrations = [];
+    private readonly List<IDisposable> _registrations = [];
     private readonly Action<int> _action;
     private long _first;
 
@@ -37,7 +38,7 @@ internal sealed class Interrupt : IDisposable
         // Any other signal that is ignored, as by nohup, stays ignored.
         foreach (int signal in onAnySignal ? Libc.FatalSignals() : [Libc.SignalInterrupt])
         {
-            _registrations.Add(PosixSignalRegistration.Create((PosixSignal)signal, context => Handle(context, signal)));
+            _registrations.Add(CommandSignals.Register(signal, context => Handle(context, signal)));
         }
     }
 

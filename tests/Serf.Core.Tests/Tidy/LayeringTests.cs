@@ -11,7 +11,8 @@ public sealed partial class LayeringTests
 {
     private static readonly string[] _layers =
     [
-        "Primitives", "Coordinates", "Wire", "Swim", "Cluster", "Rpc", "Rollouts", "Hosts", "Linux", "Net", "Host", "Agent", "Cli",
+        "Primitives", "Coordinates", "Wire", "Swim", "Cluster", "Rpc", "Rollouts", "Hosts", "Platform", "Linux", "Net", "Host",
+        "Agent", "Cli",
     ];
 
     private static readonly string[] _clusterLayers =

@@ -32,6 +32,9 @@ internal sealed class SourceFile
     /// <summary>Whether the file belongs to a package for .NET programs, and not to the executable.</summary>
     public bool IsOfLibrary => Path.StartsWith("src/Serf.Native.", StringComparison.Ordinal);
 
+    /// <summary>Whether the file belongs only to the client for macOS and Windows, which is not compiled ahead of time.</summary>
+    public bool IsOfPortableClient => Path.StartsWith("src/Serf.Portable/", StringComparison.Ordinal);
+
     public static string RepositoryRoot { get; } = FindRoot();
 
     /// <summary>Every C# file below a folder of the repository, in the order of names.</summary>

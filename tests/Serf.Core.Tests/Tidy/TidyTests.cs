@@ -67,7 +67,7 @@ public sealed class TidyTests
     [Fact]
     public void Nothing_is_used_that_the_shipped_program_must_not_use()
     {
-        AssertTidy(_sources.Where(file => !file.IsOfLibrary).SelectMany(Rules.HostileApi));
+        AssertTidy(_sources.Where(file => !file.IsOfLibrary && !file.IsOfPortableClient).SelectMany(Rules.HostileApi));
     }
 
     [Fact]

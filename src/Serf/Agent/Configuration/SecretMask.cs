@@ -43,7 +43,8 @@ internal static class SecretMask
         || Path.GetExtension(text) is ".json" or ".key" or ".keys" or ".pub" or ".token" or ".txt";
 
     private static bool BeginsWithDirectory(string text) =>
-        text.Length > 1 && text.IndexOf('/', 1) is > 0 and int end && ConfigFile.IsDirectory(text[..end]);
+        text.Length > 1 && text.IndexOf('/', 1) is > 0 and int end
+        && Libc.TryStat(text[..end], out FileStat stat) && stat.IsDirectory;
 
     private static bool HasKey(string text) => KeyText.IsIn(text, BeginsWithDirectory);
 }

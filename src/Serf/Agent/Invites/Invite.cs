@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using Serf.Rpc.Protocol;
 
@@ -10,8 +9,6 @@ namespace Serf.Agent.Invites;
 /// <param name="expiresAt">Milliseconds since 1970.</param>
 internal sealed class Invite(byte[] key, byte[] inviterSeed, long expiresAt, int uses)
 {
-    public const int UsesMax = 10_000;
-
     public byte[] Key => key;
 
     public byte[] InviterSeed => inviterSeed;
@@ -27,12 +24,9 @@ internal sealed class Invite(byte[] key, byte[] inviterSeed, long expiresAt, int
 
     public List<InviteUse> Admitted { get; } = [];
 
-    public string Id => IdOf(key);
+    public string Id => InviteToken.IdOf(key);
 
     public BoxKey InviterKey => field ??= new(inviterSeed);
-
-    /// <param name="inviteKey">The public half of the invite key.</param>
-    public static string IdOf(byte[] inviteKey) => Convert.ToHexStringLower(inviteKey.AsSpan(0, 4));
 
     public InviteState Describe(long now) => new(
         Id,

@@ -83,12 +83,12 @@ internal sealed class InviteFile(string path, string node, Action<Action<Instant
         {
             Invite invite = new(
                 reader.Text().ToArray(), reader.Text().ToArray(), (long)reader.Number(long.MaxValue),
-                (int)reader.Number(Invite.UsesMax))
+                (int)reader.Number(InviteToken.UsesMax))
             {
                 IsCanceled = reader.Number(1) == 1,
                 IsEphemeral = hasEphemeral && reader.Number(1) == 1,
             };
-            for (ulong count = reader.Number(Invite.UsesMax); count > 0; count--)
+            for (ulong count = reader.Number(InviteToken.UsesMax); count > 0; count--)
             {
                 if (AdmissionRequest.Read(reader.Text()) is not { } request)
                 {

@@ -157,7 +157,7 @@ internal sealed class InviteRegistry(
     }
 
     private string? ErrorOf(InviteRequest request) =>
-        request.Uses is < 1 or > Invite.UsesMax ? $"an invite has 1 to {Invite.UsesMax} uses"
+        request.Uses is < 1 or > InviteToken.UsesMax ? $"an invite has 1 to {InviteToken.UsesMax} uses"
         : request.Expires < TimeSpan.FromSeconds(1) || request.Expires > _expiresMax
             ? "an invite expires after a second at the earliest, and after a year at the latest"
         : request.Address is { Length: > 0 } address && AddressOf(address) is null

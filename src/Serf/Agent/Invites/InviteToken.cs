@@ -1,5 +1,4 @@
 using System;
-using System.IO.Hashing;
 using Serf.Agent.Files;
 using Serf.Hosts;
 using Serf.Linux.Interop;
@@ -15,6 +14,7 @@ internal sealed record InviteToken(byte[] InviterKey, byte[] Seed, string Addres
 {
     public const string Prefix = TokenText.Prefix;
     public const int AddressSizeMax = 262;
+    public const int UsesMax = 10_000;
 
     private const int KeysSize = BoxKey.Size + Sodium.SeedSize;
     private const int ChecksumSize = 4;
@@ -24,13 +24,16 @@ internal sealed record InviteToken(byte[] InviterKey, byte[] Seed, string Addres
         get
         {
             byte[] content = [.. InviterKey, .. Seed, .. ByteText.ToBytes(Address)];
-            return Prefix + Convert.ToBase64String([.. content, .. Crc32.Hash(content)])
+            return Prefix + Convert.ToBase64String([.. content, .. TokenText.ChecksumOf(content)])
                 .TrimEnd('=').Replace('+', '-').Replace('/', '_');
         }
     }
 
     /// <summary>The ID under which the inviter lists the invite.</summary>
-    public string InviteId => Invite.IdOf(new BoxKey(Seed).Public);
+    public string InviteId => IdOf(new BoxKey(Seed).Public);
+
+    /// <param name="inviteKey">The public half of the invite key.</param>
+    public static string IdOf(byte[] inviteKey) => Convert.ToHexStringLower(inviteKey.AsSpan(0, 4));
 
     /// <summary>A host may be named <c>serf1</c> too, but its port is a short number.</summary>
     public static bool Resembles(string text) => text.StartsWith(Prefix, StringComparison.Ordinal)
@@ -59,7 +62,7 @@ internal sealed record InviteToken(byte[] InviterKey, byte[] Seed, string Addres
 
         ReadOnlySpan<byte> content = bytes.AsSpan(..^ChecksumSize);
         string address = ByteText.FromBytes(content[KeysSize..]);
-        return bytes.AsSpan().EndsWith(Crc32.Hash(content)) && IsAddress(address)
+        return bytes.AsSpan().EndsWith(TokenText.ChecksumOf(content)) && IsAddress(address)
             ? new(bytes[..BoxKey.Size], bytes[BoxKey.Size..KeysSize], address)
             : null;
     }

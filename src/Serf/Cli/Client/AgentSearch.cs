@@ -14,6 +14,8 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
     // A command that reconnects must not go on with another agent while its own restarts.
     private string? _found;
 
+    public static AgentSearch Of(CliContext context, string port) => new(NodePlace.Defaults(context), port);
+
     /// <param name="connect">Connects to an address, or throws <see cref="RpcClientException"/>.</param>
     /// <param name="warnings">Is told if an agent was passed over that is closed to the user, or stopped.</param>
     /// <param name="advice">Ends the error if there is no such agent to name either.</param>

@@ -1,5 +1,6 @@
 using System;
 using System.Threading;
+using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
@@ -28,7 +29,8 @@ internal sealed class OnceReporter : IDisposable
         _request = new(call.Key, call.NameSize, call.Keep, ticket, OnceRunRequest.Running, "");
         if (ticket.Length > 0)
         {
-            client.ShareWithChildren();
+            // Programs that this process starts keep the connection open, even if it is killed.
+            _ = Libc.DescriptorControl(client.Descriptor, Libc.DescriptorSetFlags, 0);
         }
 
         _thread = new Thread(KeepReporting) { IsBackground = true };

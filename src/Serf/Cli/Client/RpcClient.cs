@@ -11,7 +11,6 @@ using Serf.Cluster.Kept;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Results;
 using Serf.Coordinates;
-using Serf.Linux.Interop;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -50,7 +49,7 @@ internal enum QueryEnd
 }
 
 /// <summary>A blocking connection to an agent, for one command of the program.</summary>
-internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisposable
+internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout) : IDisposable
 {
     /// <summary>
     /// The message for <see cref="QueryEnd.Lost"/>. HashiCorp Serf treats this case as a normal end.
@@ -92,6 +91,11 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     private TimeSpan _reminderDelay;
     private Action? _reminder;
 
+    public RpcClient(Socket socket, TimeSpan responseTimeout)
+        : this(new SocketConnection(socket), responseTimeout)
+    {
+    }
+
     private delegate ReadStatus BodyReader<T>(ReadOnlySpan<byte> body, out T value);
 
     /// <summary>Whether <see cref="Interrupt"/> or <see cref="HandOver"/> was called.</summary>
@@ -101,9 +105,9 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public SshProcess? Ssh { get; private set; }
 
     /// <summary>For <c>poll</c>. While no request is open, it is readable only if the connection has ended.</summary>
-    public int Descriptor => (int)socket.Handle;
+    public int Descriptor => connection.Descriptor;
 
-    private (Socket, SshProcess?, RpcClientProtocol) Connection => (socket, Ssh, _calls);
+    private (IConnection, SshProcess?, RpcClientProtocol) Connection => (connection, Ssh, _calls);
 
     /// <summary>Connects, performs the handshake, and authenticates if there is a token.</summary>
     /// <exception cref="RpcClientException">Also thrown by the other calls of this class.</exception>
@@ -112,7 +116,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
 
     /// <inheritdoc cref="Connect(string, string, TimeSpan?)"/>
     public static RpcClient Connect(SshProcess ssh, string token, TimeSpan? responseTimeout) =>
-        Begin(new(ssh.Socket, responseTimeout ?? _responseTimeoutDefault) { Ssh = ssh }, token);
+        Begin(new(ssh.Connection, responseTimeout ?? _responseTimeoutDefault) { Ssh = ssh }, token);
 
     private static RpcClient Begin(RpcClient client, string token)
     {
@@ -139,7 +143,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         {
             if (!_isHandedOver)
             {
-                socket.Dispose();
+                connection.Dispose();
                 Ssh?.Dispose();
                 _calls.Dispose();
             }
@@ -158,7 +162,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
             }
 
             Dispose();
-            (socket, Ssh, _calls) = other.Connection;
+            (connection, Ssh, _calls) = other.Connection;
             (_reminder, _recordsEnd, _reportsSequence) = (null, long.MaxValue, 0);
             _records.Clear();
         }
@@ -187,7 +191,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
                 _calls.Send(RpcCommands.Stop, new(_reportsSequence));
             }
 
-            return new RpcClient(socket, responseTimeout) { Ssh = Ssh, _calls = _calls };
+            return new RpcClient(connection, responseTimeout) { Ssh = Ssh, _calls = _calls };
         }
     }
 
@@ -206,10 +210,6 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         }
     }
 
-    /// <summary>Programs that this process starts keep the connection open, even if it is killed.</summary>
-    public void ShareWithChildren() =>
-        _ = Libc.DescriptorControl((int)socket.Handle, Libc.DescriptorSetFlags, 0);
-
     /// <summary>
     /// Closes the connection, even while <see cref="TryTakeRecord"/> is waiting. Safe on any thread.
     /// </summary>
@@ -218,7 +218,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         _isInterrupted = true;
         try
         {
-            socket.Shutdown(SocketShutdown.Both);
+            connection.Shutdown();
         }
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {
@@ -404,7 +404,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     {
         ulong sequence = Write(RpcCommands.Leave);
         Send();
-        for (int missCount = 0; !socket.Poll(responseTimeout, SelectMode.SelectRead);)
+        for (int missCount = 0; !connection.Poll(responseTimeout);)
         {
             missCount = responds() ? 0 : missCount + 1;
             if (missCount >= _longResponseTimeout / _responseTimeoutDefault)
@@ -619,7 +619,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         using Lock.Scope use = Use();
         try
         {
-            StreamSocket.SendAll(socket, _calls.Outgoing);
+            connection.Send(_calls.Outgoing);
         }
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {
@@ -661,7 +661,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     private void Receive()
     {
         using Lock.Scope use = Use();
-        int size = socket.Receive(_buffer);
+        int size = connection.Receive(_buffer);
         if (size == 0)
         {
             throw Ended();
@@ -682,7 +682,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
                 wait = Math.Clamp((long)_reminderDelay.TotalMilliseconds, 1, wait);
             }
 
-            bool isReadable = socket.Poll(TimeSpan.FromMilliseconds(wait), SelectMode.SelectRead);
+            bool isReadable = connection.Poll(TimeSpan.FromMilliseconds(wait));
             long now = Environment.TickCount64;
             _reminderDelay -= TimeSpan.FromMilliseconds(now - start);
             if (isReadable || _isHandedOver)
@@ -713,17 +713,6 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         return new(reason.Length > 0 ? $"{text} ({reason})" : text, isAway: true);
     }
 
-    private RpcClientException Timeout(string operation)
-    {
-        if (Ssh is not null)
-        {
-            return new($"{operation} {Ssh.Name}: i/o timeout", isAway: true);
-        }
-
-        NodeAddress local = SocketText.Address(socket.LocalEndPoint);
-        string connection = socket.RemoteEndPoint is UnixEndPoint file
-            ? "unix @->" + file.Path
-            : $"tcp {local}->{SocketText.Address(socket.RemoteEndPoint)}";
-        return new($"{operation} {connection}: i/o timeout", isAway: true);
-    }
+    private RpcClientException Timeout(string operation) =>
+        new($"{operation} {Ssh?.Name ?? connection.ToString()}: i/o timeout", isAway: true);
 }

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Threading;
-using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Linux.Runtime;
 using Serf.Primitives.Text;
@@ -130,7 +129,7 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
             int count = -1;
             if (ssh.AwaitOutput(InstructionMilliseconds))
             {
-                _ = Libc.Read((int)ssh.Socket.Handle, output.AsSpan(size), out count);
+                count = ssh.ReadOutput(output.AsSpan(size));
                 size += count;
             }
 

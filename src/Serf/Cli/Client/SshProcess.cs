@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using System.Threading;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
+using Serf.Net.Sockets;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Client;
@@ -73,27 +74,35 @@ internal sealed unsafe class SshProcess : IDisposable
             throw new RpcClientException($"dial {name}: cannot start ssh: {Errno.Text(error)}");
         }
 
-        Socket = new Socket(new SafeSocketHandle(own, ownsHandle: true)) { SendTimeout = SendMilliseconds };
+        Connection = new SocketConnection(
+            new Socket(new SafeSocketHandle(own, ownsHandle: true)) { SendTimeout = SendMilliseconds });
     }
 
     /// <inheritdoc cref="SshAddress.Name"/>
     public string Name { get; }
 
-    public Socket Socket { get; }
+    public IConnection Connection { get; }
 
     /// <summary>The agent's address on the server; empty before the greeting.</summary>
     public string AgentAddress { get; set; } = "";
 
-    /// <summary>Waits until <see cref="Socket"/> or stderr is readable, or the time has passed.</summary>
+    /// <summary>Waits until <see cref="Connection"/> or stderr is readable, or the time has passed.</summary>
     /// <returns>Whether the socket is readable.</returns>
     public bool AwaitOutput(int milliseconds)
     {
         PollEntry* entries = stackalloc PollEntry[]
         {
-            new() { Descriptor = (int)Socket.Handle, Events = Libc.PollIn },
+            new() { Descriptor = Connection.Descriptor, Events = Libc.PollIn },
             new() { Descriptor = _errors, Events = Libc.PollIn },
         };
         return Libc.Poll(entries, 2, milliseconds) > 0 && entries[0].Returned != 0;
+    }
+
+    /// <returns>0 at the end, and after an error.</returns>
+    public int ReadOutput(Span<byte> buffer)
+    {
+        _ = Libc.Read(Connection.Descriptor, buffer, out int count);
+        return count;
     }
 
     /// <summary>What ssh and the server have written to stderr since the last call.</summary>
@@ -166,7 +175,7 @@ internal sealed unsafe class SshProcess : IDisposable
     /// </summary>
     public void Dispose()
     {
-        Socket.Dispose();
+        Connection.Dispose();
         _ = AwaitEnd();
         lock (_lock)
         {

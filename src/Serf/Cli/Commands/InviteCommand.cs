@@ -1,13 +1,14 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using System.Net;
 using System.Threading;
-using Serf.Agent.Addressing;
 using Serf.Agent.Invites;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
 using Serf.Cli.Setup;
 using Serf.Hosts;
+using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -73,7 +74,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
         string? misuse = !Flags.Arguments.IsEmpty ? "This command takes no arguments."
             : modeCount > 1 ? "-list and -cancel cannot be combined with other options."
             : _cancel is { IsSet: true, Value: "" } ? "-cancel needs a token, or an ID from -list."
-            : _uses.Value is < 1 or > Invite.UsesMax ? $"-uses must be 1 to {Invite.UsesMax}."
+            : _uses.Value is < 1 or > InviteToken.UsesMax ? $"-uses must be 1 to {InviteToken.UsesMax}."
             : null;
         if (misuse is not null)
         {
@@ -114,7 +115,8 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
 
         context.Error.Write($"Invite {token.InviteId}: new nodes will contact {token.Address}.\n");
         if (HostPort.Read(token.Address, out string host, out ushort port) is null
-            && JoinAddress.TryParseLiteral(host, port, out NodeAddress address) && AgentNetwork.IsLoopback(address))
+            && JoinAddress.TryParseLiteral(host, port, out NodeAddress address)
+            && IPAddress.IsLoopback(SocketText.EndPoint(address).Address))
         {
             context.Error.Write("Warning: other hosts cannot reach a loopback address. To correct it, run "
                 + $"'serf init -advertise=ADDRESS'{(isRemote ? " on that server" : "")}\n");

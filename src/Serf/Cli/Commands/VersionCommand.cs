@@ -1,7 +1,6 @@
 using System;
 using Serf.Cli.Parsing;
-using Serf.Linux.Interop;
-using Serf.Wire.Crypto;
+using Serf.Linux.Runtime;
 
 namespace Serf.Cli.Commands;
 
@@ -40,9 +39,7 @@ internal sealed class VersionCommand() : Command(new FlagSet())
         // With another command, "-v" prints the version only.
         if (arguments is ["version", "-v", ..])
         {
-            context.Output.Write(
-                $"  .NET {Environment.Version}\n  OpenSSL {Encryption.LibraryVersion}\n"
-                + $"  libsodium {Sodium.Version()}\n  glibc {Libc.Version()}\n");
+            context.Output.Write($"  .NET {Environment.Version}\n{BundledLibraries.Versions}");
         }
 
         return 0;

@@ -51,7 +51,7 @@ internal sealed class FileUpload : IDisposable
             paths.ForEach(path => Open(SigningKey.ExpandHome(path, context)));
             if (input is not null)
             {
-                Add(input.Name, Libc.DescriptorControl(input.Descriptor, Libc.DescriptorDuplicateCloseOnExec, 0));
+                Add(input.Name, Descriptors.Duplicate(input.Descriptor));
             }
 
             long? storeSize = StoreSizeOf(client);

@@ -30,7 +30,7 @@ internal static class Hint
             "json" => "format",
             "l" or "limit" or "H" or "host" or "hosts" when Array.IndexOf([.. known], "dry-run") >= 0 => "node",
             "i" => "sign",
-            _ => Settings.Find(given)?.FlagName,
+            _ => SettingNames.FlagOf(given),
         };
         return Meant(other is not null && Array.IndexOf([.. known], other) >= 0 ? other : given, known, "-");
     }

@@ -104,7 +104,7 @@ internal sealed class SigningKey : IDisposable
         }
 
         // The permissions of a pipe or a terminal say nothing about the key.
-        if (SigningKeyFile.IsOne(text) && stat.IsRegular && (stat.Permissions & ReadableByOthers) != 0)
+        if (Libc.HasModes && SigningKeyFile.IsOne(text) && stat.IsRegular && (stat.Permissions & ReadableByOthers) != 0)
         {
             context.Error.Write(
                 $"Warning: other users can read the signing key '{source}'. Run chmod 600 on the file.\n");

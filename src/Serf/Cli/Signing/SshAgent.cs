@@ -110,15 +110,18 @@ internal sealed class SshAgent(CliContext context)
         return bytes;
     }
 
-    private static byte[] Receive(Socket socket, int size, long deadline)
+    private static byte[] Receive(IConnection connection, int size, long deadline)
     {
         byte[] bytes = new byte[size];
         for (int done = 0; done < size;)
         {
             long left = deadline - Environment.TickCount64;
-            socket.ReceiveTimeout =
-                left > 0 ? (int)left : throw new SocketException((int)SocketError.TimedOut);
-            int count = socket.Receive(bytes.AsSpan(done));
+            if (left <= 0 || !connection.Poll(TimeSpan.FromMilliseconds(left)))
+            {
+                throw new SocketException((int)SocketError.TimedOut);
+            }
+
+            int count = connection.Receive(bytes.AsSpan(done));
             done += count > 0 ? count : throw new SerfException("the ssh agent closed the connection");
         }
 
@@ -130,17 +133,14 @@ internal sealed class SshAgent(CliContext context)
     /// <returns>The reply without its type.</returns>
     private ReadOnlySpan<byte> Ask(ReadOnlySpan<byte> request, byte replyType, int milliseconds)
     {
-        string path = context.Environment("SSH_AUTH_SOCK") is { Length: > 0 } given
-            ? given
-            : throw new SerfException("no ssh agent: SSH_AUTH_SOCK is not set");
         try
         {
-            using Socket socket = AgentDialer.Connect("unix://" + path);
+            using IConnection connection = SshAgentDialer.Connect(context);
             long deadline = Environment.TickCount64 + milliseconds;
-            StreamSocket.SendAll(socket, Counted(request));
-            int size = BinaryPrimitives.ReadInt32BigEndian(Receive(socket, sizeof(int), deadline));
+            connection.Send(Counted(request));
+            int size = BinaryPrimitives.ReadInt32BigEndian(Receive(connection, sizeof(int), deadline));
             byte[] reply =
-                size is > 0 and <= ReplySizeMax ? Receive(socket, size, deadline) : throw Malformed();
+                size is > 0 and <= ReplySizeMax ? Receive(connection, size, deadline) : throw Malformed();
             string causes = replyType == SignReply ? SignRejectionCauses : "";
             return reply[0] == replyType
                 ? reply.AsSpan(1)

@@ -43,14 +43,14 @@ internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Fu
         AgentPoll<TopState> poll = new(connect, look);
         _state = poll.Need();
         using Interrupt interrupt = new(() => _isOver = true);
-        List<PosixSignalRegistration> signals = [];
+        List<IDisposable> signals = [];
         foreach (int signal in (ReadOnlySpan<int>)
         [
             Libc.SignalHangup, Libc.SignalQuit, Libc.SignalTerminate, Libc.SignalUser1, Libc.SignalUser2,
             Libc.SignalAlarm, Libc.SignalTerminalStop, Libc.SignalContinue,
         ])
         {
-            signals.Add(PosixSignalRegistration.Create((PosixSignal)signal, Receive));
+            signals.Add(CommandSignals.Register(signal, Receive));
         }
 
         new Thread(() => Follow(poll)) { IsBackground = true }.Start();

@@ -39,6 +39,10 @@ internal static unsafe class Descriptors
         return isOpen ? 0 : Marshal.GetLastPInvokeError();
     }
 
+    /// <summary>A second descriptor of the same file, which no child inherits.</summary>
+    public static int Duplicate(int descriptor) =>
+        Libc.DescriptorControl(descriptor, Libc.DescriptorDuplicateCloseOnExec, 0);
+
     public static void SetNonBlocking(int descriptor) =>
         _ = Libc.DescriptorControl(descriptor, Libc.DescriptorSetStatusFlags, Libc.OpenNonBlocking);
 

@@ -3,16 +3,6 @@ using System.Runtime.InteropServices;
 
 namespace Serf.Linux.Interop;
 
-/// <summary><c>struct pollfd</c>: one descriptor to wait for.</summary>
-[StructLayout(LayoutKind.Sequential)]
-internal struct PollEntry
-{
-    /// <summary>The kernel ignores a negative one.</summary>
-    public int Descriptor;
-    public short Events;
-    public short Returned;
-}
-
 /// <summary><c>struct timespec</c>: a time span for the kernel.</summary>
 [StructLayout(LayoutKind.Sequential)]
 internal struct KernelTime

@@ -1,0 +1,7 @@
+namespace Serf.Linux.Runtime;
+
+/// <summary>Without <c>/proc</c>, only the user can say for whom stdin was made.</summary>
+internal static class InputOrigins
+{
+    public static InputOrigin Of(WaitingInput _) => InputOrigin.Unknown;
+}

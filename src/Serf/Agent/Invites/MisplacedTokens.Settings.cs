@@ -1,0 +1,32 @@
+using Serf.Agent.Configuration;
+using Serf.Primitives;
+
+namespace Serf.Agent.Invites;
+
+// Tokens in the settings of an agent.
+internal static partial class MisplacedTokens
+{
+    /// <exception cref="SerfException">A setting other than <c>join_token</c> has a token.</exception>
+    public static void Refuse(AgentConfig config)
+    {
+        foreach (Setting setting in Settings.All)
+        {
+            if (setting != Settings.JoinToken && config.Has(setting))
+            {
+                Refuse(setting.TextOf(config), setting.Key + config.PlaceOf(setting));
+            }
+        }
+    }
+
+    /// <param name="place">Where the text is from.</param>
+    /// <exception cref="SerfException">The text has a token.</exception>
+    public static void Refuse(string text, string place)
+    {
+        if (IsIn(text))
+        {
+            throw new SerfException(
+                $"Invalid {place}: it has a token from 'serf invite'. Put the token into "
+                + $"{TokenAdmission.TokenVariable}, or into the file of join_token_file, or run 'serf join TOKEN'");
+        }
+    }
+}
