@@ -31,12 +31,15 @@ SIZE_MAX := 12999999
 VERSION := $(or $(shell sh build/version.sh),$(error Cannot determine the version))
 PROGRAM := -r linux-$(PROCESSOR) -p:CppCompilerAndLinker=$(LINKER) -p:ProgramVersion=$(VERSION)
 QUIET := --nologo -v quiet
+NATIVE := $(or $(SERF_BINARY),out/serf)
+CLIENT := artifacts/bin/Serf.Portable/debug
 
 # Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src dist/serf.service rd.xml build/static-link.targets build/substitutions.xml build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
 .PHONY: all help run demo build test test-long lint aot order blackbox image deb model check clean install uninstall \
-  dist packages install-test tool-package texts prerequisites-aot prerequisites-test prerequisites-partition \
+  client-smoke dist dist-client dist-test packages install-test tool-package texts \
+  prerequisites-client prerequisites-wine prerequisites-aot prerequisites-test prerequisites-partition \
   prerequisites-deb prerequisites-dist FORCE
 
 ##@ Every day
@@ -82,6 +85,10 @@ model: ## check the models of the voters of serf once with spin
 install-test: prerequisites-aot packages ## install the library's packages into a new project, and run it with the JIT and native AOT
 	@sh tests/system/packages/run.sh out/packages '$(VERSION)'
 
+client-smoke: prerequisites-test prerequisites-client $(if $(SERF_BINARY),,out/serf) ## deploy and roll back with the portable client, through sshd; needs root
+	dotnet build src/Serf.Portable $(QUIET)
+	@sh tests/system/client/run.sh short '$(NATIVE)' $(CLIENT)
+
 build: prerequisites-test ## compile everything, including the tests
 	dotnet build Serf.Native.sln $(QUIET)
 
@@ -110,8 +117,16 @@ packages: prerequisites-test ## build the three NuGet packages of the .NET libra
 	    -p:LibraryVersion=$(VERSION) || exit 1; \
 	done
 
-dist: prerequisites-dist ## build all packages for both architectures into out/dist
+dist: prerequisites-dist ## build all packages, for both architectures and for workstations, into out/dist
 	@sh build/dist.sh '$(VERSION)'
+
+dist-client: prerequisites-test ## build only the client for macOS and Windows into out/dist: ARGS='any osx-arm64 osx-x64 win-x64'
+	@sh build/client.sh '$(VERSION)' out/dist $(ARGS)
+
+dist-test: prerequisites-client prerequisites-wine ## after `make dist`, deploy with its .NET tool and, under Wine, its Windows archive; needs root
+	@sh tests/system/client/run.sh tool out/dist/serf-$$(uname -m) out/dist linux-$(HOST)
+	@sh tests/system/client/run.sh tool out/dist/serf-$$(uname -m) out/dist osx-arm64
+	@sh tests/system/client/run.sh wine out/dist/serf-$$(uname -m) out/dist
 
 order: prerequisites-aot prerequisites-partition ## regenerate build/order.txt, the function order for the linker; run after large changes
 	@# This build has symbols and the normal build does not, so neither may reuse the other's output.
@@ -144,7 +159,8 @@ artifacts/settings: FORCE | prerequisites-aot
 	@cksum "$$($(LINKER) -print-file-name=libsodium.a)" >>$@.new 2>&1 || :
 	@cmp -s $@.new $@ || cp $@.new $@
 
-prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist: prerequisites-%:
+prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist prerequisites-client \
+  prerequisites-wine: prerequisites-%:
 	@sh build/prerequisites.sh $*
 
 FORCE:

@@ -24,7 +24,7 @@ SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
 
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
   fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh restart links \
-  samples-test
+  samples-test client-test
 
 ##@ Simulator and fuzzer
 
@@ -129,6 +129,14 @@ ssh-test: CLIENTS := Cli Commands Events Files Membership Results WorkQueue
 ssh-test: prerequisites-test $(if $(SERF_BINARY),,out/serf) ## run the end-to-end tests of the client commands through a fake ssh
 	SERF_THROUGH_SSH=1 SERF_BINARY="$(abspath $(or $(SERF_BINARY),out/serf))" sh build/test.sh tests/Serf.Blackbox.Tests \
 	  --filter "Route!=Direct&($$(printf 'FullyQualifiedName~Blackbox.%s.\n' $(CLIENTS) | paste -sd '|'))"
+
+client-test: AREAS := Commands. Deploys. Files. Remote. Security.Signing
+client-test: client-smoke prerequisites-wine ## run the end-to-end tests of run, deploy, files, signing and ssh with the portable client; then deploy under Wine
+	sh tests/system/client/run.sh blackbox '$(NATIVE)' $(CLIENT) sh build/test.sh tests/Serf.Blackbox.Tests \
+	  --filter "Client!=Native&($$(printf 'FullyQualifiedName~Blackbox.%s\n' $(AREAS) | paste -sd '|'))"
+	rm -rf artifacts/windows
+	sh build/client.sh '$(VERSION)' artifacts/windows win-x64
+	sh tests/system/client/run.sh wine '$(NATIVE)' artifacts/windows
 
 balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
 	$(SCENARIO) tests/system/balancer/scenario.py out/serf

@@ -1,6 +1,6 @@
 #!/bin/sh
 # dist.sh VERSION: builds all packages for both architectures into out/dist: archive, Debian package and .NET tool, plus
-# an SBOM for each executable, the library's packages and SHA256SUMS.
+# each bare executable and its SBOM, the client for macOS and Windows, the library's packages and SHA256SUMS.
 set -eu
 
 version=$1
@@ -17,14 +17,18 @@ rm -rf "$dist"
 mkdir -p "$dist"
 for processor in $other $host; do
     make --no-print-directory ARCH="$processor" aot texts
+    # Named as `uname -m` prints it, so that one command can serve both.
+    case $processor in
+    x64) cp out/serf "$dist/serf-x86_64" ;;
+    arm64) cp out/serf "$dist/serf-aarch64" ;;
+    esac
     sh build/archive.sh out "$dist" "$version" "$processor"
     sh build/deb.sh out "$dist" "$version" "$processor"
     sh build/sbom.sh "$version" out/texts/components >"$dist/serf-native-$version-linux-$processor.cdx.json"
     # shellcheck disable=SC2086
     make --no-print-directory ARCH="$processor" PACK="$tool" tool-package
 done
-# shellcheck disable=SC2086
-dotnet pack src/Serf -c Release $tool
+sh build/client.sh "$version" "$dist"
 make --no-print-directory packages
 cp out/packages/*.nupkg "$dist"
 (cd "$dist" && sha256sum ./* | sed 's: \./: :' >SHA256SUMS)

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|brokers|model|deb|dist
+# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|brokers|model|client|wine|deb|dist
 #
 #   aot        the C compiler that links the program (LINKER), and the static C library, OpenSSL and libsodium
 #   test       what the tests need besides the SDK
@@ -12,8 +12,10 @@
 #   tools      the other programs that single tests need, such as strace, nginx and Node.js
 #   brokers    NATS, and Valkey or Redis, for the benchmark
 #   model      spin and gcc, for the model of `serf once`
+#   client     sshd, Python and curl, for the tests of the portable client
+#   wine       Wine, for the test of the client for Windows
 #   deb        what builds the Debian package
-#   dist       what `aot` needs for both architectures, and `deb`
+#   dist       what `aot` needs for both architectures, `deb`, and zip
 #
 # Prints nothing if nothing is missing. Installs Debian packages where that is possible without a question
 # (root, or sudo that asks for no password); otherwise names what is missing and exits with code 1.
@@ -233,7 +235,8 @@ install() {
         ;;
     esac
     # shellcheck disable=SC2086
-    if [ "$step" = peer ] || [ "$step" = recipes ] || [ "$step" = tools ] || [ "$step" = brokers ]; then
+    if [ "$step" = peer ] || [ "$step" = recipes ] || [ "$step" = tools ] || [ "$step" = brokers ] ||
+        [ "$step" = client ]; then
         without_services apt_install $packages
         # These packages enable a service at boot. The tests only need the programs.
         for package in $packages; do
@@ -314,12 +317,22 @@ check() {
     model)
         need_commands spin:spin gcc:gcc
         ;;
+    client)
+        check_namespaces
+        need_commands ssh-agent:openssh-client sshd:openssh-server python3:python3 curl:curl pgrep:procps sudo:sudo \
+            script:bsdutils strace:strace zsh:zsh fish:fish
+        ;;
+    wine)
+        need_commands wine:wine zip:zip unzip:unzip
+        command -v wine >/dev/null 2>&1 || need wine64
+        ;;
     deb)
         check_packaging
         ;;
     dist)
         check_tls
         check_packaging
+        need_commands zip:zip
         linker=gcc
         check_linker
         linker=aarch64-linux-gnu-gcc
@@ -327,7 +340,7 @@ check() {
         check_linker
         ;;
     *)
-        echo "usage: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|brokers|model|deb|dist" >&2
+        echo "usage: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|brokers|model|client|wine|deb|dist" >&2
         exit 2
         ;;
     esac

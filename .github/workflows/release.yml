@@ -20,7 +20,7 @@ jobs:
         run: |
           dpkg --add-architecture arm64
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates curl gh git make binutils gcc libc6-dev \
+          apt-get install -y --no-install-recommends ca-certificates curl gh git make binutils zip gcc libc6-dev \
             gcc-aarch64-linux-gnu libc6-dev-arm64-cross libssl-dev libssl-dev:arm64 libsodium-dev libsodium-dev:arm64
       - uses: actions/checkout@v4
       - uses: actions/setup-dotnet@v4
