@@ -22,7 +22,7 @@ SOURCE = os.environ.get("RECORD")
 
 # The bytes of each command's reply after its header, in hexadecimal.
 replies: dict[str, str] = {} if SOURCE else json.loads(RECORDING.read_text())
-requests: list[object] = []
+requests: list[dict] = []
 
 
 class RecordedAgent(socketserver.StreamRequestHandler):
@@ -34,14 +34,18 @@ class RecordedAgent(socketserver.StreamRequestHandler):
             pass
 
     def answer(self) -> None:
-        header = unpack(self.rfile.read)
+        request = bytearray()
+
+        def read(size: int) -> bytes:
+            request.extend(part := self.rfile.read(size))
+            return part
+
+        header = unpack(read)
         command = header["Command"]
-        request = pack(header)
         if command not in ["members", "stats"]:
-            requests.append(unpack(self.rfile.read))
-            request += pack(requests[-1])
+            requests.append(unpack(read))
         if SOURCE and command not in replies:
-            replies[command] = record(command, request)
+            replies[command] = record(command, bytes(request))
         error = "" if command in replies else f"{command} was not recorded"
         self.wfile.write(pack({"Seq": header["Seq"], "Error": error}) + bytes.fromhex(replies.get(command, "")))
 
@@ -88,7 +92,8 @@ def main(*client: str) -> None:
         expect(0, "", *client, "keygen", f"-sign={folder}/own.key")
         expect(0, "", *client, "event", f"-sign={folder}/own.key", "deploy", "v2")
 
-    signed = [request for request in requests if len(request.get("Payload") or b"") > 64]
+    # The signature follows the name.
+    signed = [request for request in requests if request.get("Name", "").startswith("deploy\0")]
     if len(signed) != 2:
         sys.exit(f"FAILED: the agent must get two signed events, and has got {requests}")
 

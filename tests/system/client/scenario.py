@@ -119,6 +119,7 @@ def deploys(client: list[str], root: Path) -> None:
     Path("deploy.sh").write_text(
         f'set -eu\napp={root}/$SERF_SELF_NAME.app\nmkdir -p "$app"\ntar -xzf app.tar.gz -C "$app"\necho déployé\n')
     line = re.search(r"^serf (deploy .*\\\n.*)", README.read_text(), re.M)[1].replace("\\\n", "")
+    line = re.sub(r"-pause=\S+", "-pause=10ms", line)
 
     build("v1")
     expect(attempt(*client, *shlex.split(line)), 0, r"web3 \| déployé\n.*3 of 3 nodes succeeded")
@@ -191,7 +192,7 @@ def faults(client: list[str], is_windows: bool) -> None:
     process = begin_sleep(client)
     for server in run("pgrep", "-f", "^serf dial-stdio").split():
         os.kill(int(server), signal.SIGKILL)
-    expect(result_of(process), 1, "lost the connection to ssh://web1.*may still be running")
+    expect(result_of(process), 1, "may still be running.*lost the connection to ssh://web1")
     say("a lost connection is a failure")
 
 
