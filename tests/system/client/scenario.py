@@ -84,10 +84,10 @@ def start_stand_ins(root: Path) -> None:
         def handle(self) -> None:
             with socket.socket(socket.AF_UNIX) as agent:
                 agent.connect(os.environ["SSH_AUTH_SOCK"])
-                size = self.rfile.read(4)
-                agent.sendall(size + self.rfile.read(int.from_bytes(size, "big")))
-                size = agent.recv(4, socket.MSG_WAITALL)
-                self.wfile.write(size + agent.recv(int.from_bytes(size, "big"), socket.MSG_WAITALL))
+                while size := self.rfile.read(4):
+                    agent.sendall(size + self.rfile.read(int.from_bytes(size, "big")))
+                    size = agent.recv(4, socket.MSG_WAITALL)
+                    self.wfile.write(size + agent.recv(int.from_bytes(size, "big"), socket.MSG_WAITALL))
 
     serve(socketserver.ThreadingTCPServer(("127.0.0.1", 2201), Ssh))
     serve(socketserver.ThreadingTCPServer(("127.0.0.1", 2202), SshAgent))

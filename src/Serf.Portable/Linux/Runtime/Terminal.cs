@@ -1,5 +1,7 @@
 using System;
+using System.Globalization;
 using System.IO;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Threading;
 using Serf.Linux.Interop;
@@ -16,16 +18,17 @@ internal sealed class Terminal : IDisposable
     private const string Device = "/dev/tty";
     private const int LineSizeMax = 4096;
 
+    // The output of `stty size`; null after the window has changed.
+    private static volatile string? _sizeText;
+    private static PosixSignalRegistration? _resize;
+
     private readonly bool _hasKeys = !Console.IsInputRedirected;
 
     /// <summary>Takes over the keyboard, if there is one.</summary>
     public Terminal() => Take();
 
     /// <summary>The number of rows and columns, or a default size if it is unknown.</summary>
-    public static (int Rows, int Columns) Size =>
-        !Console.IsOutputRedirected && (Console.WindowHeight, Console.WindowWidth) is ( > 0, > 0) size
-            ? size
-            : (24, 80);
+    public static (int Rows, int Columns) Size => Measure() is ( > 0, > 0) size ? size : (24, 80);
 
     /// <summary>Whether the process has a controlling terminal.</summary>
     public static bool HasControlling()
@@ -96,6 +99,28 @@ internal sealed class Terminal : IDisposable
         {
             Console.TreatControlCAsInput = false;
         }
+    }
+
+    private static (int Rows, int Columns) Measure()
+    {
+        if (Console.IsOutputRedirected)
+        {
+            return default;
+        }
+
+        if (OperatingSystem.IsWindows())
+        {
+            return (Console.WindowHeight, Console.WindowWidth);
+        }
+
+        // The runtime's console would switch the cursor keys to other codes, and leave them so.
+        _resize ??= PosixSignalRegistration.Create(PosixSignal.SIGWINCH, static _ => _sizeText = null);
+        string text = _sizeText ??= Shell.Run($"stty size <{Device}") ?? "";
+        return text.Split(' ') is [string first, string second]
+            && int.TryParse(first, CultureInfo.InvariantCulture, out int rows)
+            && int.TryParse(second, CultureInfo.InvariantCulture, out int columns)
+                ? (rows, columns)
+                : default;
     }
 
     private static FileStream? Open()
