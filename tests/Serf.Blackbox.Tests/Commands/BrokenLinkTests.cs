@@ -24,6 +24,7 @@ public sealed class BrokenLinkTests : CommandCluster
     }
 
     [Fact]
+    [Trait("Client", "Native")]
     public void Ctrl_C_stops_the_command_after_the_link_has_broken()
     {
         Require.Isolation("ip", "nft");

@@ -7,6 +7,7 @@ using Xunit;
 namespace Serf.Blackbox.Commands;
 
 /// <summary>What <c>serf run</c> does with its stdin.</summary>
+[Trait("Client", "Native")]
 public sealed class InputTests : CommandCluster
 {
     private const string Keep = "'cat >$D/$SERF_SELF_NAME.in; ls'";

@@ -70,7 +70,7 @@ public sealed class LateCommandTests : CommandCluster
         Agent[] webs = Webs(2);
         End(webs[1], Signal.Kill);
         AwaitStatus(webs[0], webs[1], "failed");
-        string fits = Regex.Match(RunAsAnna(webs[0], new string('x', 600)).Output, @"about (\d+) fit").Groups[1].Value;
+        string fits = Regex.Match(RunAsAnna(webs[0], new string('x', 600)).Error, @"about (\d+) fit").Groups[1].Value;
         string command = $"{Mark} #".PadRight(int.Parse(fits, CultureInfo.InvariantCulture), 'x');
 
         AssertEnds(1, "Error: .* web2 could start it late.*-expires", RunAsAnna(webs[0], "-expect=alive", command));

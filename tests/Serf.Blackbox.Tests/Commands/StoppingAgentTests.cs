@@ -92,6 +92,7 @@ public sealed class StoppingAgentTests : CommandCluster
     }
 
     [Fact]
+    [Trait("Client", "Native")]
     public void A_leave_waits_for_commands_but_not_for_the_one_that_has_asked_for_it()
     {
         Agent[] webs = Webs(2);

@@ -57,6 +57,7 @@ public sealed class WholeOutputTests : CommandCluster
     [InlineData("-format=text", 4)]
     [InlineData("-format=json", 6)]
     [InlineData("-group", 4)]
+    [Trait("Client", "Native")]
     public void A_long_line_takes_little_memory(string flag, int growth)
     {
         Agent web = Webs(1)[0];
@@ -79,6 +80,7 @@ public sealed class WholeOutputTests : CommandCluster
     }
 
     [Fact]
+    [Trait("Client", "Native")]
     public void A_long_line_takes_little_memory_in_an_agent_that_serves_it_over_http()
     {
         Agent[] webs = Webs(3);

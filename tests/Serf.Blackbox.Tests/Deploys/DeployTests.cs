@@ -141,6 +141,7 @@ public sealed class DeployTests : DeployCluster
     }
 
     [Fact]
+    [Trait("Client", "Native")]
     public void A_terminal_shows_the_progress_of_a_slow_reading_upload_and_fetch()
     {
         Require.Tool("strace");

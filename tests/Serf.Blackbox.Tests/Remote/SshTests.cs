@@ -38,6 +38,7 @@ public sealed class SshTests : BlackboxTest
         "anna ssh-keygen -q -t ed25519 -N '' -f other; anna ssh-add -q other; anna serf run -- true");
 
     [Fact]
+    [Trait("Client", "Native")]
     public void Input_arrives_through_ssh_and_an_idle_session_does_not_block() => Expect(
         @"web2 \| text\n.*nothing has arrived.*1 of 1 nodes succeeded (?!.*status)",
         """

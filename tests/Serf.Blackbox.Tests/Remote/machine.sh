@@ -104,5 +104,5 @@ serf init -dir=/run/serf -node=web1 -bind=127.0.0.1 -signer=- <anna/.ssh/id_ed25
 start_web1
 anna serf invite 2>/run/invite.log | serf join -dir=/run/web2 -node=web2 -bind=127.0.0.2 - >/run/join.log 2>&1
 serf agent -config-dir=/run/web2 >/run/web2.log 2>&1 &
-serf wait -alive=2 >/dev/null
+serf wait -alive=2 -rpc-addr=unix:///run/serf/serf.sock >/dev/null
 set +e

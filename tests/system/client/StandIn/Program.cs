@@ -1,4 +1,5 @@
 using System;
+using System.Buffers.Binary;
 using System.IO;
 using System.IO.Pipes;
 using System.Net;
@@ -19,43 +20,73 @@ internal static class Program
 
     private static void Main(string[] arguments)
     {
-        if (arguments is not ["agent"])
+        if (arguments is ["agent"])
         {
-            Relay(Console.OpenStandardInput(), Console.OpenStandardOutput(), SshPort, string.Join('\0', arguments) + "\n");
-            return;
+            ServeAgent();
         }
 
+        // Not disposed of, because the other thread may use it until the process ends.
+        NetworkStream link = Connect(SshPort).GetStream();
+        link.Write(Encoding.UTF8.GetBytes(string.Join('\0', arguments) + "\n"));
+        new Thread(SendInput) { IsBackground = true }.Start();
+        Copy(link, Console.OpenStandardOutput());
+
+        void SendInput()
+        {
+            if (Copy(Console.OpenStandardInput(), link))
+            {
+                link.Socket.Shutdown(SocketShutdown.Send);
+            }
+        }
+    }
+
+    // The client makes one connection for each request.
+    private static void ServeAgent()
+    {
+        using TcpClient agent = Connect(AgentPort);
+        NamedPipeServerStream next = Listen();
+        Console.WriteLine("listening");
         while (true)
         {
-            NamedPipeServerStream pipe = new(
-                "openssh-ssh-agent", PipeDirection.InOut, NamedPipeServerStream.MaxAllowedServerInstances,
-                PipeTransmissionMode.Byte, PipeOptions.Asynchronous);
-            Console.WriteLine("listening");
+            using NamedPipeServerStream pipe = next;
             pipe.WaitForConnection();
-            new Thread(() => Relay(pipe, pipe, AgentPort, "")) { IsBackground = true }.Start();
+            next = Listen();
+            agent.GetStream().Write(ReadMessage(pipe));
+            pipe.Write(ReadMessage(agent.GetStream()));
+            _ = pipe.ReadByte();
         }
     }
 
-    private static void Relay(Stream input, Stream output, int port, string greeting)
+    private static TcpClient Connect(int port)
     {
-        using TcpClient client = new() { NoDelay = true };
+        TcpClient client = new() { NoDelay = true };
         client.Connect(IPAddress.Loopback, port);
-        NetworkStream link = client.GetStream();
-        link.Write(Encoding.UTF8.GetBytes(greeting));
-        new Thread(() => Copy(input, link, () => link.Socket.Shutdown(SocketShutdown.Send))) { IsBackground = true }.Start();
-        Copy(link, output, output.Dispose);
+        return client;
     }
 
-    private static void Copy(Stream from, Stream to, Action end)
+    private static NamedPipeServerStream Listen() =>
+        new("openssh-ssh-agent", PipeDirection.InOut, NamedPipeServerStream.MaxAllowedServerInstances);
+
+    private static byte[] ReadMessage(Stream stream)
+    {
+        byte[] size = new byte[sizeof(int)];
+        stream.ReadExactly(size);
+        byte[] body = new byte[BinaryPrimitives.ReadInt32BigEndian(size)];
+        stream.ReadExactly(body);
+        return [.. size, .. body];
+    }
+
+    /// <returns>False if the connection has failed.</returns>
+    private static bool Copy(Stream from, Stream to)
     {
         try
         {
             from.CopyTo(to);
-            end();
+            return true;
         }
-        catch (Exception exception) when (exception is IOException or SocketException or ObjectDisposedException)
+        catch (IOException)
         {
-            // The other direction has ended the connection.
+            return false;
         }
     }
 }
