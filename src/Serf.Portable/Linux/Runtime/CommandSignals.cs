@@ -13,6 +13,7 @@ internal static class CommandSignals
     private const int BrokenPipeStatus = 128 + Libc.SignalBrokenPipe;
 
     private static readonly List<Registration> _ofBrokenPipe = [];
+    private static bool _isPipeBroken;
 
     /// <summary>Calls the handler on another thread at each signal, until the result is disposed of.</summary>
     public static IDisposable Register(int signal, Action<PosixSignalContext> handler)
@@ -40,6 +41,13 @@ internal static class CommandSignals
         List<Registration> registrations;
         lock (_ofBrokenPipe)
         {
+            // Each further write fails too. As a second signal, that would end a command that is still stopping.
+            if (_isPipeBroken)
+            {
+                return;
+            }
+
+            _isPipeBroken = true;
             registrations = [.. _ofBrokenPipe];
         }
 
