@@ -56,7 +56,7 @@ public sealed class SshTests : BlackboxTest
         Expect(@"Permission denied \(publickey\).*status 1", $"{Wait} -rpc-addr=ssh://anna@web1");
         Expect("guest may not open the agent's socket.*status 1", $"{Wait} -rpc-addr=ssh://guest@web1");
         Expect("web2 .*alive", $"""
-            {Wait} -rpc-addr=ssh://guest@web1 | grep NOPASSWD >/run/line
+            {Wait} -rpc-addr=ssh://guest@web1 2>&1 | grep NOPASSWD >/run/line
             cat /run/line >>/etc/sudoers
             {Wait} -rpc-addr=ssh://guest@web1
             """);
