@@ -207,6 +207,7 @@ public sealed class RunFaultTests : CommandCluster
     }
 
     [Fact]
+    [Trait("Client", "Native")]
     public void A_stop_reaches_a_node_that_was_cut_off_after_the_client_has_exited()
     {
         Require.Isolation("ip", "nft");

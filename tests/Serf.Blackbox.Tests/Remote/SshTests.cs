@@ -183,6 +183,7 @@ public sealed class SshTests : BlackboxTest
     }
 
     [Fact]
+    [Trait("Client", "Native")]
     public void A_command_that_polls_survives_a_restart_of_the_server()
     {
         Expect(@"web1 .*role=new", """
