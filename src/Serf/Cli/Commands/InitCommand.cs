@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Serf.Cli.Parsing;
 using Serf.Cli.Setup;
 
@@ -6,6 +7,9 @@ namespace Serf.Cli.Commands;
 /// <summary><c>serf init</c>: sets this host up as the first node of an encrypted cluster.</summary>
 internal sealed class InitCommand(FlagSet flags) : Command(flags)
 {
+    private readonly Flag<bool> _dryRun = flags.AddBool("dry-run");
+    private readonly Flag<string> _onlyKey = flags.AddText("only-key");
+    private readonly Flag<string> _onlySigners = flags.AddText("only-signers");
     private readonly SetupFlags _setup = new(flags);
 
     public override string Help => $$"""
@@ -24,6 +28,17 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
 
         {{SetupFlags.Help}}
 
+          On a node that is set up, and with no other option but -dir:
+
+          -only-signers=FILE        Let exactly these people use "serf run" here. FILE,
+                                    or - for stdin, has one [NAME:]KEY on each line.
+                                    Default: none.
+          -dry-run                  With -only-signers, only print the changes and the
+                                    warnings. Default: false.
+          -only-key=-               Read a gossip key from stdin, make it this node's
+                                    only key, cancel its invites, and restart the
+                                    service. Default: none.
+
         Examples:
 
           Install a copied binary as a service that starts at boot:
@@ -31,6 +46,12 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
 
           Let yourself use "serf run" here, and on the nodes that join:
             $ ssh web1 sudo serf init -signer=- < ~/.ssh/id_ed25519.pub
+
+          Add and remove people on all servers that run as root:
+            $ serf deploy -file=team team v1 -- serf init -only-signers=team
+
+          Shut out a stolen server, by running this for each of the others:
+            $ ssh web1 sudo serf init -only-key=- < new.key
 
           Start the agent yourself:
             $ serf init -event-handler=user:deploy=/opt/deploy.sh
@@ -45,8 +66,43 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
             throw Misuse("This command takes no arguments.");
         }
 
-        Failure = "Error creating the cluster: ";
-        new NodeSetup(_setup, context).Init();
+        CheckFlags();
+        if (_onlySigners.IsSet)
+        {
+            Failure = "Error replacing the signers: ";
+            List<string> entries = SignerArgument.ResolveList(_onlySigners.Value, context);
+            new SignerReplacement(NodePlace.Choose(_setup.Directory, context), entries, context).Run(_dryRun.Value);
+        }
+        else if (_onlyKey.IsSet)
+        {
+            Failure = "Error replacing the key: ";
+            new KeyReplacement(NodePlace.Choose(_setup.Directory, context), context).Run();
+        }
+        else
+        {
+            Failure = "Error creating the cluster: ";
+            new NodeSetup(_setup, context).Init();
+        }
+
         return 0;
+    }
+
+    private void CheckFlags()
+    {
+        if (_dryRun.IsSet && !_onlySigners.IsSet)
+        {
+            throw Misuse("-dry-run needs -only-signers.");
+        }
+
+        if ((_onlySigners.IsSet && _onlyKey.IsSet) || ((_onlySigners.IsSet || _onlyKey.IsSet) && _setup.HasChanges))
+        {
+            throw Misuse("-only-signers and -only-key can each be combined only with -dir.");
+        }
+
+        // sudo logs its arguments, and every user can list them.
+        if (_onlyKey.IsSet && _onlyKey.Value != "-")
+        {
+            throw Misuse("Write -only-key=-, and pass the key on stdin.");
+        }
     }
 }

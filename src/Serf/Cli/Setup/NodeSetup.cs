@@ -152,6 +152,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         new ChangeCheck(_before!, options, context).Run();
         files.DataOf(options).ThrowIfForeign();
         using RpcClient? agent = TryConnect(files.Existing, options);
+        _signers.WarnOfKeptVersions(agent);
         _needsRestart |= NodeUpgrade.Run(_place, options.Config, update.Config, agent, context);
         return options;
     }
@@ -342,7 +343,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         }
 
         flags.Service.End(_place, context);
-        AgentOptions options = _place.IsService ? ServiceConfig.Load(context) : files.Load();
+        AgentOptions options = files.LoadAsAgent(context);
         if (SetupAddress.WarningOf(options) is { } warning)
         {
             context.Error.Write($"Warning: {warning}\n");

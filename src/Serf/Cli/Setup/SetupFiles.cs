@@ -82,6 +82,13 @@ internal sealed class SetupFiles : IDisposable
 
     private string PendingPath => PendingPathOf(_place);
 
+    /// <summary>For a change that must never create a cluster.</summary>
+    /// <exception cref="SerfException">No node is set up there.</exception>
+    public static SetupFiles OfNode(NodePlace place) => place.IsSetUp
+        ? new(place, [])
+        : throw new SerfException(
+            $"'serf init' or 'serf join' has set up no node in {place.ConfigDirectory}. Nothing was changed");
+
     public static string PendingPathOf(NodePlace place) => place.ConfigDirectory + "/join.key";
 
     /// <returns>The descriptor that holds the lock; negative if the directory cannot be opened.</returns>
@@ -154,6 +161,9 @@ internal sealed class SetupFiles : IDisposable
 
     /// <summary>The existing files alone.</summary>
     public AgentOptions Load() => AgentOptions.Load(new AgentArguments(new(), [_place.ConfigDirectory]), Machine);
+
+    /// <summary>The existing files, and for the machine's service also its flags.</summary>
+    public AgentOptions LoadAsAgent(CliContext context) => _place.IsService ? ServiceConfig.Load(context) : Load();
 
     /// <param name="options">The settings that the node will have.</param>
     public StoredData DataOf(AgentOptions options) => new(options.Config, KeyringPath, _place.WorkingDirectory)

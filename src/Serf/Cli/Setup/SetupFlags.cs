@@ -66,7 +66,10 @@ internal sealed class SetupFlags(FlagSet flags)
         _tags.IsSet ? Settings.Tags : null,
     }.FindAll(static setting => setting is not null)!;
 
-    public bool IsAnySet => Given.Count > 0 || _directory.IsSet || _signers.IsSet || Service.IsAnySet
+    public bool IsAnySet => _directory.IsSet || HasChanges;
+
+    /// <summary>Whether any flag but <c>-dir</c> is given.</summary>
+    public bool HasChanges => Given.Count > 0 || _signers.IsSet || Service.IsAnySet
         || _addedHandlers.IsSet || _removedHandlers.IsSet || _removedSigners.IsSet;
 
     public HandlerEdits HandlerEdits => new(_addedHandlers.Value, _removedHandlers.Value);

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Agent.Configuration;
 using Serf.Agent.Invites;
 using Serf.Agent.Signing;
+using Serf.Cli.Client;
 using Serf.Cli.Setup.Service;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -19,6 +20,7 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
     private const string Advice = " To add signers, see \"Commands\" in the manual's security page.";
 
     private readonly List<(string Name, string Path)> _removals = [];
+    private readonly List<SignerListing> _lost = [];
     private List<string> _inherited = [];
     private string _note = "";
 
@@ -58,12 +60,23 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
 
                 isListed = true;
                 _removals.Add((name, path));
+                _lost.AddRange(listings.FindAll(
+                    listing => !own.Exists(entry => Signer.Of(entry).Key == listing.Signer.Key)));
             }
 
             if (!isListed)
             {
                 context.Error.Write($"Warning: this node has no signer {GoText.Quote(name)}\n");
             }
+        }
+    }
+
+    /// <param name="agent">Null if none runs.</param>
+    public void WarnOfKeptVersions(RpcClient? agent)
+    {
+        if (_lost.Count > 0)
+        {
+            KeptSigners.Warn(KeptSigners.Read(agent), _lost, context);
         }
     }
 

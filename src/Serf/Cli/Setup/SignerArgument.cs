@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
@@ -11,40 +12,82 @@ using Serf.Primitives.Text;
 
 namespace Serf.Cli.Setup;
 
-/// <summary>The value of <c>-signer</c>: a public key or its file, perhaps after <c>NAME:</c>.</summary>
+/// <summary>Reads the public keys of <c>-signer</c> and <c>-only-signers</c>.</summary>
 internal static class SignerArgument
 {
     private const int FileSizeMax = 64 * 1024;
 
+    /// <param name="value">A public key or its file, perhaps after <c>NAME:</c>.</param>
     /// <returns>An entry for <c>run_signers</c>.</returns>
     /// <exception cref="SerfException">The reason. It never quotes a key.</exception>
     public static string Resolve(string value, CliContext context)
     {
-        ThrowIfPrivate(value);
+        ThrowIfPrivate(value, "-signer");
         (string name, string key) = Libc.CheckAccess(value) == 0 ? ("", value) : Split(TextFile.Bare(value));
         string path = "";
         if (key == "-" || Libc.CheckAccess(key) == 0 || !(IsSsh(key) || IsKey(key)))
         {
             path = SigningKey.ExpandHome(key, context);
-            string content = key == "-" ? SecretText.Resolve(key, context) : ReadFile(path);
-            ThrowIfPrivate(content);
+            string content = key == "-"
+                ? SecretText.Resolve(key, context)
+                : ReadFile(path, "-signer: expected a public key or its file: ");
+            ThrowIfPrivate(content, "-signer");
             (string listed, key) = Split(content);
             name = name.Length > 0 ? name : listed;
         }
 
         if (key.Contains('\n', StringComparison.Ordinal))
         {
-            throw Error("expected one public key, but found several lines. Repeat the flag for each key");
+            throw new SerfException(
+                "-signer: expected one public key, but found several lines. Repeat the flag for each key");
         }
 
-        name = name.Length > 0 ? name : NameOf(key, path);
-        string entry = $"{(name.Length > 0 ? name : "the signer")}:{key}";
-        return Signer.Parse(entry, out string error, out string bare) is null ? throw Error(error)
-            : name.Length > 0 ? bare
-            : throw Error("the key does not say whose it is. Put a name before it, as in -signer=NAME:KEY");
+        return EntryOf(name, key, path, "-signer");
     }
 
-    private static SerfException Error(string text) => new("-signer: " + text);
+    /// <param name="value">A file with a key on each line, or <c>-</c> for stdin.</param>
+    /// <returns>The entries for <c>run_signers</c>: at least one, and each key once.</returns>
+    /// <inheritdoc cref="Resolve" path="/exception"/>
+    public static List<string> ResolveList(string value, CliContext context)
+    {
+        const string Flag = "-only-signers";
+        string content = value == "-"
+            ? SecretText.Resolve(value, context)
+            : ReadFile(SigningKey.ExpandHome(value, context), Flag + ": expected a file of public keys: ");
+        ThrowIfPrivate(content, Flag);
+        List<string> entries = [];
+        HashSet<ByteString> keys = new(ByteString.Comparer);
+        int number = 0;
+        foreach (string line in content.Split('\n'))
+        {
+            if (TextFile.Bare(line) is [not '#', ..] text)
+            {
+                number++;
+                (string name, string key) = Split(text);
+                string entry = EntryOf(name, key, path: "", $"{Flag}: key {number}");
+                if (keys.Add(Signer.Of(entry).Key))
+                {
+                    entries.Add(entry);
+                }
+            }
+        }
+
+        return entries.Count > 0
+            ? entries
+            : throw new SerfException(Flag + ": the file has no key, so nobody could run a command here any more");
+    }
+
+    /// <param name="source">Begins an error.</param>
+    private static string EntryOf(string name, string key, string path, string source)
+    {
+        name = name.Length > 0 ? name : NameOf(key, path);
+        string entry = $"{(name.Length > 0 ? name : "the signer")}:{key}";
+        return Signer.Parse(entry, out string error, out string bare) is null ? throw Error(source, error)
+            : name.Length > 0 ? bare
+            : throw Error(source, "the key does not say whose it is. Put a name before it, as in NAME:KEY");
+    }
+
+    private static SerfException Error(string source, string text) => new($"{source}: {text}");
 
     private static bool IsKey(string text) => Signer.Parse("key:" + text, out _) is not null;
 
@@ -65,17 +108,17 @@ internal static class SignerArgument
             : "";
     }
 
-    private static string ReadFile(string path) => TextFile.Bare(ByteText.FromBytes(TextFile.Read(
-        path, "-signer: expected a public key or its file: ", FileSizeMax, SecretMask.PathOfSecret(path))));
+    private static string ReadFile(string path, string failure) =>
+        TextFile.Bare(ByteText.FromBytes(TextFile.Read(path, failure, FileSizeMax, SecretMask.PathOfSecret(path))));
 
-    private static void ThrowIfPrivate(string text)
+    private static void ThrowIfPrivate(string text, string source)
     {
         if (text.Contains("PRIVATE KEY", StringComparison.Ordinal)
             || text.Contains("PuTTY-User-Key-File", StringComparison.Ordinal)
             || text.Contains(SigningKeyFile.Mark + " ", StringComparison.Ordinal))
         {
-            throw Error("this is a private key, which belongs only on its owner's machine. Pass the public key: "
-                + "the .pub file of an SSH key, or the output of 'serf keygen -public=FILE'");
+            throw Error(source, "this is a private key, which belongs only on its owner's machine. Pass the public "
+                + "key: the .pub file of an SSH key, or the output of 'serf keygen -public=FILE'");
         }
     }
 }

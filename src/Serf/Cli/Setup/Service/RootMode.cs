@@ -128,9 +128,23 @@ internal static class RootMode
                 || (hasRule && EntriesOf(path, signsEvents: true) is not null));
     }
 
+    /// <summary>Removes the other keys from a file that passes <see cref="IsFileOfPerson"/>.</summary>
+    public static void KeepSigners(string path, Predicate<string> stays)
+    {
+        bool signsEvents = EntriesOf(path, signsEvents: true) is not null;
+        List<string> rest = EntriesOf(path, signsEvents)!.FindAll(stays);
+        if (rest.Count == 0)
+        {
+            ServiceFiles.Remove(path);
+            return;
+        }
+
+        SetupFiles.Write(path, ByteText.ToBytes(TextOf(rest, signsEvents)), ServiceFiles.Readable);
+    }
+
     // Each person stays in one file, so that deleting it takes all rights away. A file with more in it than the setup
     // writes is the operator's.
-    private static void RewriteSigners(bool signsEvents)
+    public static void RewriteSigners(bool signsEvents)
     {
         foreach (string path in NodePlace.Service.SignerFiles())
         {

@@ -1,0 +1,53 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Signing;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cluster;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Signing;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Setup;
+
+/// <summary>
+/// Names the kept versions that the removal of a key makes invalid. They never prevent a removal: a stolen key must go
+/// at once, and a node that catches up has nobody to ask.
+/// </summary>
+internal static class KeptSigners
+{
+    /// <returns>Empty if no agent runs, or it is too old to keep anything.</returns>
+    public static List<KeptStatus> Read(RpcClient? agent)
+    {
+        try
+        {
+            return agent?.Kept() ?? [];
+        }
+        catch (RpcClientException exception) when (!exception.IsAway)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>For a record whose signature the agent has verified.</summary>
+    public static bool HasSigned(Signer signer, UserEvent record) =>
+        record.Signature is { } signature && signer.Key.Span.StartsWith(signature.KeyHint);
+
+    /// <param name="lost">The rights that are about to be taken away.</param>
+    public static void Warn(List<KeptStatus> statuses, List<SignerListing> lost, CliContext context)
+    {
+        foreach (KeptStatus status in statuses)
+        {
+            if (status.Versions is [{ } kept, ..] && lost.Find(
+                listing => listing.IsForCommands == status.IsDeploy && HasSigned(listing.Signer, kept.Record))
+                is { } author)
+            {
+                string version = $"{ShellWord.Of(status.Name.ToString())} {ShellWord.Of(kept.Label)}";
+                context.Error.Write(VisibleText.Of(
+                    $"Warning: {author.Signer.Name} has signed {version}, and new nodes refuse it without that key. "
+                    + $"Before the removal, 'serf deploy {version}' signs it with your key. Afterwards, you must "
+                    + "repeat its whole command, with its files") + "\n");
+            }
+        }
+    }
+}
