@@ -75,7 +75,7 @@ public sealed class SshTests : BlackboxTest
     {
         string page = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "guide.md"));
         string options = Regex.Match(page, @"^restrict\S* \S*", RegexOptions.Multiline).Value;
-        string job = Write("job.sh", Regex.Match(page, "```bash\n(set -e[^`]*)").Groups[1].Value);
+        string job = Write("job.sh", Regex.Match(page, "```bash ci-job\n(set -e[^`]*)").Groups[1].Value);
 
         Expect(@"(?s)web2 \| deployed\n.*2 of 2 nodes succeeded\nKept app v2(?!.*status)", $"""
             sed -i 's/^/{options} /' admin/.ssh/authorized_keys
