@@ -55,6 +55,30 @@ public sealed class DeployMistakeTests : DeployCluster
     }
 
     [Fact]
+    public void A_rollback_that_stops_at_a_broken_node_names_the_flag_that_gets_past_it()
+    {
+        Machine web1 = Server("web1", Web);
+        Server("web2", Web);
+        Server("web3", Web);
+        Ship(web1, "v1");
+        Ship(web1, "v2");
+        Write("fail-web2-v1", "");
+
+        AssertEnds(1, "in spite of a broken node, add -expect=2\n", Anna(web1, "rollback", "app"));
+
+        AssertEnds(0, "Kept app v1", Anna(web1, "rollback", "-expect=2", "app"));
+        Assert.Equal("v1 v2 v1", Runs("web3"));
+    }
+
+    [Fact]
+    public void A_deploy_with_an_input_of_its_own_is_refused()
+    {
+        CliResult result = CliResult.Of("/bin/sh", "-c", "echo secret | \"$0\" deploy app v1 -- cat", Binaries.Ours);
+
+        AssertEnds(1, "a deploy gets no stdin, and nothing was sent", result);
+    }
+
+    [Fact]
     public void A_rollback_to_the_kept_version_undoes_nothing_and_a_deletion_forgets_what_was_installed()
     {
         Machine web1 = Server("web1", Web);

@@ -87,6 +87,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
     {
         CheckArguments();
         CheckFlags();
+        CommandInput.RefuseForDeploy(context);
         VersionFlags.Sign.IsRequired = true;
         RpcClient client = Join(context, "Error deploying: ", _patience);
         ByteString name = ByteString.FromText(Flags.Arguments[0]);

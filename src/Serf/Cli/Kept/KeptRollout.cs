@@ -323,9 +323,11 @@ internal sealed class KeptRollout
             aftermath.AdviceOn(version).ForEach(Print);
         }
 
-        if (version.Details is { IsRollback: true } && status.Serial <= version.Keep!.Serial)
+        int soundCount = status.Nodes.Count(
+            node => node.State is not (KeptNode.Down or KeptNode.Stranded) && !rollout.Failed.Contains(node.Name));
+        if (version.Details is { IsRollback: true } && status.Serial <= version.Keep!.Serial && soundCount > 0)
         {
-            Print("To go on in spite of a broken node, add -expect, such as -expect=80%");
+            Print($"To go on in spite of a broken node, add -expect={soundCount}");
         }
     }
 

@@ -89,6 +89,18 @@ internal sealed class CommandInput(CliContext context) : IDisposable
         }
     }
 
+    /// <summary>Without its input, "cat >file" would empty that file on each node, and on every new one.</summary>
+    /// <exception cref="CommandException">An input was made for this deploy.</exception>
+    public static void RefuseForDeploy(CliContext context)
+    {
+        WaitingInput input = new(context.InputDescriptor);
+        if (input.StateAfter(TimeSpan.Zero) != InputState.None && InputOrigins.Of(input) == InputOrigin.Own)
+        {
+            throw new CommandException("Error: a deploy gets no stdin, and nothing was sent. Save the input in a file "
+                + "and add -file, or redirect stdin from /dev/null");
+        }
+    }
+
     /// <returns>The text for the nodes' shell.</returns>
     public string Wrap(string command) => File is null ? command : $"exec <{FileName};rm {FileName};{command}";
 
