@@ -37,6 +37,11 @@ internal static partial class Libc
     /// <returns>The descriptor, or the negated error number.</returns>
     public static int OpenFile(string path, int flags, uint mode = 0)
     {
+        if (path.Length == 0)
+        {
+            return -ErrorNotFound;
+        }
+
         bool isNew = (flags & OpenExclusive) != 0;
         if (!isNew && TryStat(path, out FileStat stat) && !stat.IsRegular)
         {
