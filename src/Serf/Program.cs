@@ -61,6 +61,7 @@ internal static class Program
             Output = output,
             Error = error,
             IsTerminal = isTerminal,
+            IsErrorTerminal = Libc.IsTerminal(DescriptorStream.StandardError),
             IsErrorApart = IsErrorApart(isTerminal),
             Environment = Environment.GetEnvironmentVariable,
         };

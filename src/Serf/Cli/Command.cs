@@ -25,6 +25,9 @@ internal sealed class CliContext
     /// <summary>Whether stdout is a terminal, which interprets control characters.</summary>
     public bool IsTerminal { get; init; }
 
+    /// <summary>Whether stderr is a terminal, so that a person reads it.</summary>
+    public bool IsErrorTerminal { get; init; }
+
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public required Func<string, string?> Environment { get; init; }
 

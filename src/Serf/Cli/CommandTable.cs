@@ -32,9 +32,16 @@ internal static class CommandTable
 
         """;
 
-    // The general help lists these commands first, in this order.
-    private static readonly string[] _common =
-        ["init", "invite", "join", "members", "deploy", "run", "event", "query", "top", "history", "agent", "leave"];
+    // The general help lists these commands by task, in this order, and then the others.
+    private static readonly (string Title, string Names)[] _tasks =
+    [
+        ("Set up a cluster", "init invite join agent install keygen"),
+        ("Deploy and roll back", "deploy rollback kept"),
+        ("Run commands, handlers and jobs", "run event query queue once"),
+        ("See what is happening", "top members history handlers monitor info watch wait"),
+        ("Change the cluster or a node", "tags reload keys leave force-leave reset"),
+        ("Examine the network", "reachability rtt decode"),
+    ];
 
     // Commands of other programs, and what to use for them. By its spelling, "stop" would suggest "top".
     private static readonly (string Word, string Advice)[] _foreign =
@@ -49,7 +56,7 @@ internal static class CommandTable
     private static readonly string[] _topFlags = ["help", "version"];
 
     /// <summary>
-    /// Requested help goes to stdout. After a usage error, the help goes to stderr, followed by the error.
+    /// Requested help goes to stdout. A usage error goes to stderr, after the help unless that is a terminal.
     /// </summary>
     /// <returns>The exit code: 127 if no command, or an unknown one, is called.</returns>
     public static int Run(
@@ -85,6 +92,12 @@ internal static class CommandTable
             index = -1;
         }
 
+        if (entry is null && name.Length > 0 && context.IsErrorTerminal)
+        {
+            context.Error.Write($"{Mistake(name, unknownFlag, table)}\nFor a list of commands, run \"serf help\".\n");
+            return 127;
+        }
+
         if (entry is null)
         {
             bool isAsked = wantsHelp && name.Length == 0;
@@ -97,7 +110,8 @@ internal static class CommandTable
         if (wantsHelp && command.TakesProgram && arguments.Length > words.Length)
         {
             // pssh names its hosts with -h.
-            return FlagSet.Reject("The command did not run, because -h prints the help.", command.Help, context);
+            context.Error.Write(command.Help + "\n\nThe command did not run, because -h prints the help.\n");
+            return 1;
         }
 
         if (wantsHelp)
@@ -124,16 +138,24 @@ internal static class CommandTable
     /// <summary>The list of commands with their synopses. It ends with a newline.</summary>
     public static string GeneralHelp(CommandEntry[] table)
     {
-        StringBuilder help = new(Introduction + "\nCommon commands:\n");
-        foreach (string name in _common)
+        StringBuilder help = new(Introduction);
+        CommandEntry[] others = table;
+        foreach ((string title, string names) in _tasks)
         {
-            help.Append(Find(table, name) is { } entry ? Row(entry) : "");
+            string rows = "";
+            foreach (string name in names.Split(' '))
+            {
+                rows += Find(table, name) is { } entry ? Row(entry) : "";
+                others = Array.FindAll(others, other => other.Name != name);
+            }
+
+            help.Append(rows.Length == 0 ? "" : $"\n{title}:\n{rows}");
         }
 
         help.Append("\nOther commands:\n");
-        foreach (CommandEntry entry in table)
+        foreach (CommandEntry entry in others)
         {
-            help.Append(Array.IndexOf(_common, entry.Name) < 0 ? Row(entry) : "");
+            help.Append(Row(entry));
         }
 
         return help.ToString();

@@ -220,10 +220,10 @@ public sealed class CliTests : BlackboxTest
     {
         string[] commands =
         [
-            "init", "invite", "join", "members", "deploy", "run", "event", "query", "top", "history", "agent", "leave",
-            "completion", "decode", "dial-stdio", "force-leave", "handlers", "info", "install", "kept", "keygen",
-            "keys", "monitor", "once", "queue", "reachability", "reload", "reset", "rollback", "rtt", "settings", "tags",
-            "version", "wait", "watch",
+            "init", "invite", "join", "agent", "install", "keygen", "deploy", "rollback", "kept",
+            "run", "event", "query", "queue", "once", "top", "members", "history", "handlers", "monitor", "info", "watch", "wait",
+            "tags", "reload", "keys", "leave", "force-leave", "reset", "reachability", "rtt", "decode",
+            "completion", "dial-stdio", "settings", "version",
         ];
         string[] listed = text.Split('\n')
             .Where(line => line.StartsWith("    ", StringComparison.Ordinal) && char.IsAsciiLetter(line[4]))

@@ -32,6 +32,25 @@ public sealed class MessageTests : InviteTest
         }
     }
 
+    [Theory]
+    [InlineData("members")]
+    [InlineData("agent")]
+    public void A_wrong_flag_prints_the_help_only_if_stderr_is_no_terminal(string name)
+    {
+        Require.Tool("script");
+        const string Reason = "flag provided but not defined: -tga; did you mean \"-tag\"?";
+        string command = $"'{Binaries.Ours}' {name} -tga";
+        string help = CliResult.Of(Binaries.Ours, "help", name).Output;
+
+        CliResult shown = CliResult.Of("script", "-qec", command + " >/dev/null", "/dev/null");
+        CliResult saved = CliResult.Of("script", "-qec", $"{command} 2>'{PathOf("errors")}'", "/dev/null");
+
+        Assert.Equal(
+            (1, $"{Reason}\r\nUsage: serf {name} [options]\r\nFor options and examples, run \"serf help {name}\".\r\n"),
+            (shown.ExitCode, shown.Output));
+        Assert.Equal((1, $"{help}\n{Reason}\n"), (saved.ExitCode, File.ReadAllText(PathOf("errors"))));
+    }
+
     [Fact]
     public void An_agent_that_gives_up_joining_says_so_on_stderr()
     {

@@ -147,7 +147,7 @@ public sealed class CommandTableTests : IDisposable
     }
 
     [Fact]
-    public void The_general_help_lists_the_common_commands_first()
+    public void The_general_help_lists_the_commands_by_task()
     {
         Run(["-h"]);
 
@@ -155,11 +155,40 @@ public sealed class CommandTableTests : IDisposable
         Assert.StartsWith("Usage: serf ", lines[0], StringComparison.Ordinal);
         Assert.Equal(
             [
-                "Common commands:", "    members         does members", "    event           does event", "",
+                "Run commands, handlers and jobs:", "    event           does event", "",
+                "See what is happening:", "    members         does members", "",
                 "Other commands:", "    version         does version", "",
             ],
-            lines[^7..]);
+            lines[^9..]);
+        Assert.DoesNotContain("Set up a cluster:", lines);
     }
+
+    [Theory]
+    [InlineData(
+        "event -wiat deploy", 1,
+        "flag provided but not defined: -wiat; did you mean \"-wait\"?\nUsage: serf event [options] NAME [PAYLOAD]\n"
+        + "For options and examples, run \"serf help event\".\n")]
+    [InlineData(
+        "membres", 127, "unknown command \"membres\"; did you mean \"members\"?\nFor a list of commands, run \"serf help\".\n")]
+    public void A_terminal_gets_the_mistake_and_the_way_to_the_help(string line, int status, string expected)
+    {
+        Assert.Equal(status, RunInTerminal(line.Split(' ')));
+
+        Assert.Equal(("", expected), (_output.ToString(), _error.ToString()));
+    }
+
+    [Theory]
+    [MemberData(nameof(HelpTests.Names), MemberType = typeof(HelpTests))]
+    public void In_a_terminal_each_command_points_to_its_own_help(string name)
+    {
+        Assert.Equal(1, RunInTerminal(["-x", name]));
+
+        Assert.EndsWith($"run \"serf help {name}\".\n", _error.ToString(), StringComparison.Ordinal);
+        Assert.InRange(_error.ToString().Split('\n').Length, 4, 6);
+    }
+
+    private int RunInTerminal(string[] arguments) => CommandTable.Run(
+        arguments, new() { Output = _output, Error = _error, IsErrorTerminal = true, Environment = _ => null }, Program.Commands);
 
     private int Run(string[] arguments) => CommandTable.Run(arguments, Context(), _table);
 

@@ -29,15 +29,30 @@ internal sealed class FlagSet
     public bool HasSeparator { get; private set; }
 
     /// <summary>
-    /// Prints the help and then the error to stderr. The error comes last because the help may be longer than
-    /// the screen.
+    /// Prints the help and then the error to stderr. A terminal gets only the error, the usage and the way to the
+    /// help, which is longer than the screen.
     /// </summary>
     /// <param name="error">From <see cref="Parse"/>, or about the arguments; may be empty.</param>
+    /// <param name="help">Begins with <c>Usage: serf COMMAND</c>.</param>
     /// <returns>The exit code, 1.</returns>
     public static int Reject(string error, string help, CliContext context)
     {
-        string mistake = error.Length == 0 ? "" : $"\n{VisibleText.Of(error, hasLines: true)}\n";
-        context.Error.Write(help + "\n" + mistake);
+        string mistake = VisibleText.Of(error, hasLines: true);
+        if (mistake.Length == 0)
+        {
+            context.Error.Write(help + "\n");
+        }
+        else if (context.IsErrorTerminal)
+        {
+            string usage = help.Split("\n\n")[0];
+            string name = usage.Split(' ')[2];
+            context.Error.Write($"{mistake}\n{usage}\nFor options and examples, run \"serf help {name}\".\n");
+        }
+        else
+        {
+            context.Error.Write($"{help}\n\n{mistake}\n");
+        }
+
         return 1;
     }
 
