@@ -32,6 +32,7 @@ internal static class Program
             Output = output,
             Error = error,
             IsTerminal = isTerminal,
+            IsErrorTerminal = Libc.IsTerminal(DescriptorStream.StandardError),
             IsErrorApart = null,
             Environment = Variable,
         };

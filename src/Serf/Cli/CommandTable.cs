@@ -92,18 +92,9 @@ internal static class CommandTable
             index = -1;
         }
 
-        if (entry is null && name.Length > 0 && context.IsErrorTerminal)
-        {
-            context.Error.Write($"{Mistake(name, unknownFlag, table)}\nFor a list of commands, run \"serf help\".\n");
-            return 127;
-        }
-
         if (entry is null)
         {
-            bool isAsked = wantsHelp && name.Length == 0;
-            (isAsked ? context.Output : context.Error).Write(
-                GeneralHelp(table) + (isAsked ? "" : $"\n{Mistake(name, unknownFlag, table)}\n"));
-            return isAsked ? 0 : 127;
+            return AnswerWithoutCommand(name, unknownFlag, wantsHelp, context, table);
         }
 
         Command command = entry.Create(new FlagSet());
@@ -159,6 +150,22 @@ internal static class CommandTable
         }
 
         return help.ToString();
+    }
+
+    private static int AnswerWithoutCommand(
+        string name, string? unknownFlag, bool wantsHelp, CliContext context, CommandEntry[] table)
+    {
+        if (wantsHelp && name.Length == 0)
+        {
+            context.Output.Write(GeneralHelp(table));
+            return 0;
+        }
+
+        string mistake = Mistake(name, unknownFlag, table);
+        context.Error.Write(name.Length > 0 && context.IsErrorTerminal
+            ? $"{mistake}\nFor a list of commands, run \"serf help\".\n"
+            : $"{GeneralHelp(table)}\n{mistake}\n");
+        return 127;
     }
 
     /// <summary>Cuts off the command line of another program: the -h of "serf run df -h" belongs to df.</summary>
