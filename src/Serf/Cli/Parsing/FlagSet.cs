@@ -33,7 +33,6 @@ internal sealed class FlagSet
     /// help, which is longer than the screen.
     /// </summary>
     /// <param name="error">From <see cref="Parse"/>, or about the arguments; may be empty.</param>
-    /// <param name="help">Begins with <c>Usage: serf COMMAND</c>.</param>
     /// <returns>The exit code, 1.</returns>
     public static int Reject(string error, string help, CliContext context)
     {
@@ -42,7 +41,7 @@ internal sealed class FlagSet
         {
             context.Error.Write(help + "\n");
         }
-        else if (context.IsErrorTerminal)
+        else if (context.IsErrorTerminal && help.StartsWith("Usage: serf ", StringComparison.Ordinal))
         {
             string usage = help.Split("\n\n")[0];
             string name = usage.Split(' ')[2];
