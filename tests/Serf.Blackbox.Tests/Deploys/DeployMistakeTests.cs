@@ -71,6 +71,7 @@ public sealed class DeployMistakeTests : DeployCluster
     }
 
     [Fact]
+    [Trait("Client", "Native")]
     public void A_deploy_with_an_input_of_its_own_is_refused()
     {
         CliResult result = CliResult.Of("/bin/sh", "-c", "echo secret | \"$0\" deploy app v1 -- cat", Binaries.Ours);

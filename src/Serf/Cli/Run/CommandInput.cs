@@ -94,10 +94,22 @@ internal sealed class CommandInput(CliContext context) : IDisposable
     public static void RefuseForDeploy(CliContext context)
     {
         WaitingInput input = new(context.InputDescriptor);
-        if (input.StateAfter(TimeSpan.Zero) != InputState.None && InputOrigins.Of(input) == InputOrigin.Own)
+        if (input.StateAfter(TimeSpan.Zero) == InputState.None)
         {
-            throw new CommandException("Error: a deploy gets no stdin, and nothing was sent. Save the input in a file "
-                + "and add -file, or redirect stdin from /dev/null");
+            return;
+        }
+
+        const string Remedy = "Save the input in a file and add -file, or redirect stdin from /dev/null";
+        InputOrigin origin = InputOrigins.Of(input);
+        if (origin == InputOrigin.Own)
+        {
+            throw new CommandException($"Error: a deploy gets no stdin, and nothing was sent. {Remedy}");
+        }
+
+        // It may also be the rest of the calling script, which must not stop a deploy.
+        if (origin == InputOrigin.Unknown && input.StateAfter(TimeSpan.Zero) != InputState.Idle)
+        {
+            context.Error.Write($"Warning: a deploy gets no stdin. {Remedy}\n");
         }
     }
 
