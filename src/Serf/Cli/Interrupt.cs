@@ -59,7 +59,9 @@ internal sealed class Interrupt : IDisposable
     {
         long now = Math.Max(Environment.TickCount64, 1);
         long first = Interlocked.CompareExchange(ref _first, now, 0);
-        context.Cancel = first == 0 || now - first < LaterMilliseconds;
+
+        // Each further write to a closed pipe brings its signal again, which must not end a command that is stopping.
+        context.Cancel = first == 0 || now - first < LaterMilliseconds || signal == Libc.SignalBrokenPipe;
         if (first == 0)
         {
             _action(signal);
