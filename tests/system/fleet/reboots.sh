@@ -2,21 +2,6 @@
 
 check_app="-check='curl -fsS localhost:8080'"
 
-# boot_ids SERVER...
-boot_ids() (
-    for host; do inside 'cat /proc/sys/kernel/random/boot_id'; done
-)
-
-# have_rebooted IDS SERVER...: each server has another boot ID now, and serves without any wait.
-have_rebooted() {
-    old=$1
-    shift
-    for host; do
-        case $old in *"$(boot_ids "$host")"*) fail 'it has not rebooted' ;; esac
-        check 'it has rebooted, and serves' 'curl -fsS localhost:8080'
-    done
-}
-
 say "Five servers reboot, with an application that starts slowly"
 join_bare web5
 deploy slow

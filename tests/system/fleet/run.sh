@@ -9,22 +9,31 @@ parts=$(dirname "$(realpath "$0")")
 . "$parts/../debian/systems.sh"
 . "$parts/fleet.sh"
 
-say "The README"
-add_workstation
-members=' web1 web2 web3'
-for new in $members; do add_server "$new"; done
-follow README.md servers
-echo v1 >"$home/build/version"
-follow README.md deploy
-serves v1 $members
-deploy
-follow README.md rollback
-serves v1 $members
-join_bare web4
-serves v1 web4
+follow_readme() {
+    say "The README"
+    members=' web1 web2 web3'
+    balancer=
+    version=1
+    add_workstation
+    for new in $members; do add_server "$new"; done
+    follow README.md servers
+    echo v1 >"$home/build/version"
+    follow README.md deploy
+    serves v1 $members
+    deploy -bad
+    follow README.md rollback
+    serves v1 $members
+    join_bare web4
+    serves v1 web4
+}
 
-[ $# -gt 0 ] || set -- lifetime reboots balancer
-for part; do . "$parts/$part.sh"; done
+follow_readme
+is_untouched=true
+[ $# -gt 0 ] || set -- lifetime reboots balancer guide
+for part; do
+    . "$parts/$part.sh"
+    is_untouched=false
+done
 
 say "The README's last step"
 follow README.md undo

@@ -1,0 +1,199 @@
+# Runs every command of docs/guide.md, in the order of the page, on the cluster that the README leaves.
+
+unread=$(awk '/^```./ { printf "%s ", NF == 2 ? $2 : "unnamed" }' "$parts/../../../docs/guide.md")
+
+# turn_to NAME: this block is the next one of the page.
+turn_to() {
+    [ "${unread%% *}" = "$1" ] || fail "the guide's next block is '${unread%% *}', not '$1'"
+    unread=${unread#* }
+}
+
+step() {
+    turn_to "$1"
+    follow docs/guide.md "$1"
+}
+
+# all_have NAME: waits until every server has the kept version of a deploy.
+all_have() {
+    set -- "$1" $members
+    host=web1
+    await "all have $1" "serf kept $1 | grep ' kept .* $(($# - 1)) of $(($# - 1))\$'"
+}
+
+# go_down SERVER: cuts its power, and waits until the others know that.
+go_down() {
+    power_off "$1"
+    host=web1
+    await "$1 has failed" "serf members -status=failed | grep $1"
+}
+
+come_up() {
+    switch_on "$1"
+    booted "$1"
+}
+
+# refuses_bob SERVER: even when he connects to that server itself.
+refuses_bob() {
+    locally "bob's command fails on $1" "! SSH_AUTH_SOCK=bob.sock serf run -rpc-addr=ssh://$1 -node=$1 -- touch /bob"
+    said 'not in run_signers'
+    [ ! -e "$directory/$1/bob" ] || fail "bob's command has run on $1"
+}
+
+# exchange WORD: web4 and web1 each send an event. Neither needs a signature to reach the other's history.
+exchange() {
+    for host in web4 web1; do check 'it sends an event' "serf event -coalesce=false $1-from-$host"; done
+}
+
+# is_shut_out WORD SERVER...: web4 keeps running and trying, but nothing passes between it and these servers.
+is_shut_out() {
+    word=$1
+    shift
+    exchange "$word"
+    for good; do
+        host=$good
+        await 'the good event has arrived' "serf history | grep $word-from-web1"
+        host=web4
+        check "it cannot join $good" "serf info && ! serf join 10.0.0.${good#web}"
+    done
+    await 'it has lost all members' '[ "$(serf members -status=alive | wc -l)" = 1 ]'
+    check 'it has read nothing' "serf history | grep $word-from-web4 && ! serf history | grep $word-from-web1"
+    check 'it lacks the key' "! grep -rF '$key' /var/lib/serf"
+    for host; do
+        check 'nothing has come from web4' "! serf history | grep $word-from-web4"
+        check 'web4 is not alive here' '! serf members -status=alive | grep web4'
+    done
+}
+
+if [ "$is_untouched" = false ]; then
+    say "The guide starts over"
+    for old in $members $balancer laptop; do power_off "$old"; done
+    rm -rf "${directory:?}"/web? "$directory"/web?? "$directory/laptop"
+    follow_readme
+fi
+
+say "Deploy and roll back"
+printf '[Service]\nEnvironmentFile=-/etc/myapp.env\n' >>"$home/build/myapp.service"
+echo v2 >"$home/build/version"
+step release
+serves v2 $members
+sed -n 's/^| [^|]* | `\(serf [^`]*\)` |$/\1/p' "$parts/../../../docs/guide.md" >"$directory/table"
+[ "$(wc -l <"$directory/table")" = 3 ] || fail 'the table has changed'
+rm -r "$directory/web2/srv/myapp"
+locally 'web2 is repaired' "$(sed -n 1p "$directory/table")"
+[ -e "$directory/web2/srv/myapp/app.py" ] || fail 'web2 lacks the application'
+locally 'the deploy is undone' "$(sed -n 2p "$directory/table")"
+serves v1 $members
+locally 'a certain version returns' "$(sed -n 3p "$directory/table")"
+serves v2 $members
+
+say "Add, replace or remove a server"
+add_server web5
+step add
+members="$members web5"
+check 'it serves at once' '[ "$(curl -fsS localhost:8080)" = v2 ]'
+step remove
+forget web2
+serves v2 web2
+
+say "Patch and reboot"
+before=$(boot_ids $members)
+step patch
+have_rebooted "$before" $members
+
+say "See who ran what"
+step history
+said 'app.*v2.*anna\|anna.*app.*v2'
+said 'apt-get'
+
+say "Open the dashboard"
+step dashboard
+locally 'it opens on the workstation' 'curl -fsS http://127.0.0.1:7374/ | grep -i "<title>"'
+
+say "Add and remove people"
+locally 'bob has a key' 'ssh-keygen -q -t ed25519 -N "" -C bob@laptop -f bob
+    ssh-agent -a bob.sock >/dev/null; SSH_AUTH_SOCK=bob.sock ssh-add bob'
+step person
+locally 'bob signs the application, and may use web5' 'export SSH_AUTH_SOCK=bob.sock
+    serf deploy app v2
+    serf run -node=web5 -- id'
+go_down web5
+step leaver
+said '^Warning: bob has signed app v2'
+step removal
+said '^v2  *kept .*web5: down'
+! grep 'has signed' "$directory/out" || fail 'the removal has warned'
+refuses_bob web1
+come_up web5
+all_have team
+refuses_bob web5
+
+say "Deploy from CI"
+step ci-key
+turn_to authorized_keys
+host=web1
+check 'admin exists' 'useradd -m admin && mkdir ~admin/.ssh && echo "admin ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/admin'
+block docs/guide.md authorized_keys | sed "s|ssh-ed25519 .*|$(cat "$home/ci.pub")|" \
+    >"$directory/web1/home/admin/.ssh/authorized_keys"
+turn_to ci-job
+block docs/guide.md ci-job >"$home/job.sh"
+echo v3 >"$home/build/version"
+host=laptop
+check 'the job deploys, as a user who has only its variables' 'useradd -m runner && cd ~runner &&
+    cp -r ~anna/job.sh ~anna/release.sh ~anna/deploy.sh ~anna/build ~anna/out . &&
+    runuser -u runner -- env -i PATH="$PWD/out:/usr/bin" HOME="$PWD" VERSION=v3 DEPLOY_KEY="$(cat ~anna/ci)" \
+        HOST_KEY="web1 $(ssh-keyscan -t ed25519 web1 | cut -d" " -f2-)" sh job.sh </dev/null'
+serves v3 $members
+
+say "Run a cron job on one server"
+turn_to backup.cron
+block docs/guide.md backup.cron >"$home/backup.cron"
+printf '#!/bin/sh\necho ran >>/var/log/backups\n' >"$home/backup"
+step cron
+
+# These systems have no cron, so the test starts the installed line.
+for host in $members; do
+    check 'the job starts' 'export $(head -n 1 /etc/cron.d/backup)
+        sh -c "$(sed -n "s/.*  root  //p" /etc/cron.d/backup)" || [ $? = 3 ]'
+done
+[ "$(cat "$directory"/web?/var/log/backups)" = ran ] || fail 'the job has not run exactly once'
+
+say "Deploy configuration and secrets"
+echo SECRET=sesame >"$home/myapp.env"
+step config
+has_secret='grep -z SECRET=sesame /proc/$(systemctl show -P MainPID myapp)/environ'
+for host in $members; do check 'the application has the secret' "$has_secret"; done
+
+say "Shut out a stolen server"
+locally 'a token is open' 'serf invite >token'
+exchange before
+host=web1
+await 'web4 can send' 'serf history | grep before-from-web4'
+host=web4
+await 'web4 can read' 'serf history | grep before-from-web1'
+go_down web5
+step stolen
+key=$(cat "$home/new.key")
+forget web4
+is_shut_out after web1 web3
+locally 'the token is worthless' '! ssh web4 sudo serf join -timeout=5s - <token'
+come_up web5
+step late
+locally 'the good servers are together' 'serf wait -alive=3 -timeout=60s'
+is_shut_out later $members
+power_off web4
+
+say "Upgrade Serf"
+echo >>"$home/out/serf"
+step upgrade
+for host in $members; do
+    check 'the new program runs' "[ \$(wc -c </proc/\$(systemctl show -P MainPID serf)/exe) = $(wc -c <"$home/out/serf") ]"
+done
+[ -z "$unread" ] || fail "these blocks of the guide have not run: $unread"
+
+say "A new server gets the whole year"
+join_bare web6
+for name in app team cron config; do all_have $name; done
+serves v3 web6
+check 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/backup ]"
+refuses_bob web6
+version=3
