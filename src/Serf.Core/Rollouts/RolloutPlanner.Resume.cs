@@ -304,7 +304,11 @@ internal sealed partial class RolloutPlanner
     {
         List<EventId> batches = [.. _earlier];
         batches.AddRange(failed.Where(node => _sent.ContainsKey(node) && IsOpen(node)).Select(node => _sent[node].Id));
-        batches.AddRange(Batches.TakeLast(1));
+        if (Batches.Count > 0)
+        {
+            batches.Add(Batches[^1]);
+        }
+
         return batches.Count == 0
             ? null
             : new(_since ?? 0, _options.Content, finished.ConvertAll(ResumeState.KeyOf),
