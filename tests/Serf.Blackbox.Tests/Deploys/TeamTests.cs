@@ -80,6 +80,8 @@ public sealed class TeamTests : DeployCluster
         Machine.Fail(Replace(web1, "# nobody\n\n"), "has no key");
         Machine.Fail(Replace(web1, $"{bob}\ncleo:{AnnasKey[..20]}"), "key 2", "not valid");
         Machine.Fail(Replace(web1, AnnasKey), "whose it is");
+        string ssh = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINdamAGCsQq31Uv+08lkBzoO4XLz2qYjJa8CGmj3B1Ea";
+        Machine.Fail(Replace(web1, $"{ssh} ci{ssh} cleo"), "key 1", "a second key");
         Machine.Fail(Replace(web1, File.ReadAllText(PathOf("bob"))), "private key");
         Machine.Fail(Replace(web1, $"bob:{web1.Keys[0]}"), "gossip key");
         Machine.Fail(Replace(web1, bob, Web), "only with -dir");

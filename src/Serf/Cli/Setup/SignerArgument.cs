@@ -51,6 +51,7 @@ internal static class SignerArgument
     public static List<string> ResolveList(string value, CliContext context)
     {
         const string Flag = "-only-signers";
+        const string SshKeyStart = "AAAAC3NzaC1lZDI1NTE5";
         string content = value == "-"
             ? SecretText.Resolve(value, context)
             : ReadFile(SigningKey.ExpandHome(value, context), Flag + ": expected a file of public keys: ");
@@ -63,6 +64,13 @@ internal static class SignerArgument
             if (TextFile.Bare(line) is [not '#', ..] text)
             {
                 number++;
+
+                // "cat" joins two keys if the first file lacks its last line break. The second would be a comment.
+                if (text.Split(SshKeyStart).Length > 2)
+                {
+                    throw Error($"{Flag}: key {number}", "its line has a second key. Put each on a line of its own");
+                }
+
                 (string name, string key) = Split(text);
                 string entry = EntryOf(name, key, path: "", $"{Flag}: key {number}");
                 if (keys.Add(Signer.Of(entry).Key))
