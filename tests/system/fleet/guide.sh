@@ -163,6 +163,10 @@ step config
 has_secret='grep -z SECRET=sesame /proc/$(systemctl show -P MainPID myapp)/environ'
 for host in $members; do check 'the application has the secret' "$has_secret"; done
 
+say "Add or change a handler"
+step handler
+for host in $members; do check 'the handler is configured' 'serf handlers | grep user:hello'; done
+
 say "Shut out a stolen server"
 locally 'a token is open' 'serf invite >token'
 exchange before
