@@ -2,6 +2,7 @@
 # test.sh PROJECT [ARGUMENTS]: builds and runs a project's tests. It prints the number of passed tests at least every
 # ten seconds, failures immediately and again at the end, and each skipped test with its reason. The last line is Passed!
 # or Failed!, with the counts. If no test finishes for five minutes, the run is aborted and the hanging test is named.
+# HANG_TIMEOUT sets another time.
 # A test that has started and has no result fails: the adapter drops a failure whose message has half a surrogate pair.
 set -eu
 
@@ -26,7 +27,7 @@ trap 'rm -f "$status" "$unfinished"' EXIT
     while sleep 5 >/dev/null; do echo tick; done &
     ticker=$!
     dotnet test "$project" --nologo --logger 'console;verbosity=normal' --results-directory artifacts/results \
-        --blame-hang-timeout 5m --blame-hang-dump-type none "$@" -- xUnit.ReporterSwitch=verbose 2>&1 ||
+        --blame-hang-timeout "${HANG_TIMEOUT:-5m}" --blame-hang-dump-type none "$@" -- xUnit.ReporterSwitch=verbose 2>&1 ||
         echo "$?" >"$status"
     kill "$ticker"
 } | awk $unbuffered -v name="$name" -v status="$status" -v unfinished="$unfinished" \
