@@ -74,7 +74,7 @@ public sealed class DeployMistakeTests : DeployCluster
     [Trait("Client", "Native")]
     public void A_deploy_with_an_input_of_its_own_is_refused()
     {
-        CliResult result = CliResult.Of("/bin/sh", "-c", "echo secret | \"$0\" deploy app v1 -- cat", Binaries.Ours);
+        CliResult result = CliResult.Of("sh", "-c", $"echo secret | '{Binaries.Ours}' deploy app v1 -- cat");
 
         AssertEnds(1, "a deploy gets no stdin, and nothing was sent", result);
     }

@@ -149,7 +149,9 @@ public sealed class InterruptionTests : InviteTest
 
         Assert.Equal(inviter.Keys, machine.Keys);
         string signer = Path.Combine(machine.Folder, "run-signer-anna.json");
-        Assert.Equal([machine.Configuration, machine.Keyring, signer], Directory.GetFiles(machine.Folder).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            [machine.Configuration, machine.Keyring, machine.Keyring + ".cluster-id", signer],
+            Directory.GetFiles(machine.Folder).Order(StringComparer.Ordinal));
         Succeed(machine.Cli("agent", "-check", $"-config-dir={machine.Folder}"));
         return first.ExitCode != 0;
     }
