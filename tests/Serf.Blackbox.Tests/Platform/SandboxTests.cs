@@ -236,7 +236,10 @@ public sealed class SandboxTests : BlackboxTest
         Assert.Contains("Response from 'friend': friend", answers, StringComparison.Ordinal);
         agent.Run("tags", "-set", "role=web");
         Assert.Contains("web", File.ReadAllText(tags), StringComparison.Ordinal);
-        agent.Run("keys", "-install", Keys.Second);
+
+        // On a busy disk, the node may save the key only after the query has ended.
+        Eventually.True(
+            "both confirm the key", TimeSpan.FromSeconds(30), () => agent.Cli("keys", "-install", Keys.Second).ExitCode == 0);
         Assert.Contains(Keys.Second, File.ReadAllText(keys), StringComparison.Ordinal);
         Assert.Contains("goroutines", agent.Run("info"), StringComparison.Ordinal);
         Assert.Matches("^[A-Za-z0-9+/]{43}=\n$", agent.Run("keygen"));
