@@ -154,6 +154,7 @@ public sealed class RunTests : CommandCluster
     }
 
     [Fact]
+    [Trait("Client", "Native")]
     public void The_README_deploys_an_application_to_three_fresh_servers()
     {
         Require.Isolation("ip");
