@@ -197,7 +197,11 @@ internal sealed partial class AgentClient : IJobBackend
                 return ended;
             }
 
-            knownAt = list.Jobs is [_] || list.NotReadyReason is { Length: > 0 } ? _link.Time.GetTimestamp() : knownAt;
+            if (list.Jobs is [_] || list.NotReadyReason is { Length: > 0 })
+            {
+                knownAt = _link.Time.GetTimestamp();
+            }
+
             if (_link.Time.GetElapsedTime(knownAt) > JobPatience)
             {
                 throw new ClusterException(ClusterError.Rejected, $"The agent does not know the job {id}.");
