@@ -19,6 +19,7 @@ public sealed partial class RecipeTests : BlackboxTest
     private static readonly string _server = Path.Combine(Binaries.RepositoryRoot(), "tests/system/balancer/server.py");
 
     private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "recipes.md"));
+    private readonly Runbook _guide = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "guide.md"));
     private readonly PageShell _shell;
 
     public RecipeTests()
@@ -63,7 +64,7 @@ public sealed partial class RecipeTests : BlackboxTest
         string signers = WriteApplication();
         string filter = _page["filter"].Trim();
         StartBalancer("-event-store=events1", filter);
-        StartNginx(filter);
+        StartNginx();
         int[] nodes = [2, 3, 4, 5, 6, 7];
         Array.ForEach(nodes, Start);
         AwaitMembers(7);
@@ -108,7 +109,7 @@ public sealed partial class RecipeTests : BlackboxTest
         void AwaitBoth(params string[] responses)
         {
             AwaitServers(responses);
-            Await("grep -c 'server ' etc/nginx/conf.d/web.conf", $"{responses.Length}");
+            Await("grep -c ':8080;' etc/nginx/conf.d/web.conf", $"{responses.Length}");
             Await($"curl -s -w '\\n' 'http://127.0.0.1:81/[1-{2 * responses.Length}]' | sort -u", responses);
         }
     }
@@ -140,8 +141,7 @@ public sealed partial class RecipeTests : BlackboxTest
     {
         Require.Isolation();
         Install("/usr/local/bin/backup", "#!/bin/sh\necho done >> backups\n");
-        Runbook guide = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "guide.md"));
-        string line = Relocated(guide["backup.cron"]).TrimEnd().Split('\n')[^1];
+        string line = Relocated(_guide["backup.cron"]).TrimEnd().Split('\n')[^1];
         string command = string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[6..]);
         for (int node = 1; node <= 3; node++)
         {
@@ -281,27 +281,25 @@ public sealed partial class RecipeTests : BlackboxTest
     }
 
     /// <summary>Runs nginx on port 81, and the load balancer's unit with the script for nginx.</summary>
-    private void StartNginx(string watchFlags)
+    private void StartNginx()
     {
         string temporary = string.Concat(((string[])["client_body", "proxy", "fastcgi", "uwsgi", "scgi"])
             .Select(kind => $"{kind}_temp_path {Folder}/nginx; "));
-        Install("/etc/nginx/conf.d/web.conf", "upstream web { server 127.0.0.1:82; }\n");
+        Install("/etc/nginx/conf.d/web.conf", "");
         string settings = Install("/etc/nginx/nginx.conf", $$"""
             user root root; daemon off; pid {{Folder}}/nginx.pid; events { }
             http {
                 access_log off; {{temporary}}
                 include conf.d/*.conf;
-                server { listen 81; location / { proxy_pass http://web; proxy_connect_timeout 1s; } }
-                server { listen 82; return 404; }
             }
             """);
         string program = Run("command -v nginx").Trim();
         WriteProgram(Relocated("/usr/local/bin/nginx"), $"#!/bin/sh\nexec {program} -e stderr -c {settings} \"$@\"\n");
         Run("usr/local/bin/nginx > nginx.log 2>&1 &");
         Await("ls nginx.pid", "nginx.pid");
-        Install("/usr/local/bin/write-nginx");
-        string unit = _page[Units + "serf-haproxy.service"].Replace("haproxy", "nginx", StringComparison.Ordinal);
-        StartUnit("serf-nginx.service", watchFlags, unit);
+        string script = _guide["write-nginx"].Replace("listen 80", "listen 81", StringComparison.Ordinal);
+        Install("/usr/local/bin/write-nginx", script);
+        StartUnit("serf-nginx.service", text: _guide["serf-nginx.service"]);
     }
 
     /// <summary>Writes the README's script, a build, a signing key, and what stands in for systemd.</summary>

@@ -1,4 +1,4 @@
-# The recipe for rolling deploys, under load. web6 runs HAProxy on port 80, and nginx on port 81.
+# The recipe for rolling deploys, under load. web6 runs HAProxy on port 80, and the guide's nginx on port 81.
 
 balancer=web6
 
@@ -12,16 +12,13 @@ start_balancers() {
     host=$balancer
     units=$directory/$host/etc/systemd/system
     put /usr/local/bin/write-haproxy
-    put /usr/local/bin/write-nginx
     put /etc/systemd/system/serf-haproxy.service
     sed -i "s/serf watch/& $(block docs/recipes.md filter)/" "$units/serf-haproxy.service"
-    sed 's/haproxy/nginx/; s/HAProxy/nginx/' "$units/serf-haproxy.service" >"$units/serf-nginx.service"
+    block docs/guide.md serf-nginx.service >"$units/serf-nginx.service"
+    block docs/guide.md write-nginx | sed 's/listen 80/listen 81/' >"$directory/$host/usr/local/bin/write-nginx"
+    chmod 755 "$directory/$host/usr/local/bin/write-nginx"
     check 'the load balancers start' 'rm /etc/nginx/sites-enabled/default && systemctl daemon-reload &&
         systemctl enable --now nginx && systemctl enable --now serf-haproxy serf-nginx'
-    await 'nginx has the upstream' '[ -e /etc/nginx/conf.d/web.conf ]'
-    echo 'server { listen 81; location / { proxy_pass http://web; proxy_connect_timeout 1s; } }' \
-        >"$directory/$host/etc/nginx/sites-enabled/web"
-    check 'nginx has the site' 'nginx -s reload'
 }
 
 # Waits until both load balancers have exactly the web servers.

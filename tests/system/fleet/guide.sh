@@ -13,9 +13,14 @@ step() {
     follow docs/guide.md "$1"
 }
 
-# all_have NAME: waits until every server has the kept version of a deploy.
+# save NAME: the reader saves this block on the workstation.
+save() {
+    turn_to "$1"
+    block docs/guide.md "$1" >"$home/$1"
+}
+
+# all_have NAME SERVER...: waits until these servers have the kept version of a deploy.
 all_have() {
-    set -- "$1" $members
     host=web1
     await "all have $1" "serf kept $1 | grep ' kept .* $(($# - 1)) of $(($# - 1))\$'"
 }
@@ -53,7 +58,7 @@ is_shut_out() {
         host=$good
         await 'the good event has arrived' "serf history | grep $word-from-web1"
         host=web4
-        check "it cannot join $good" "serf info && ! serf join 10.0.0.${good#web}"
+        check "it cannot join $good" "serf info && ! serf join $(address_of "$good")"
     done
     await 'it has lost all members' '[ "$(serf members -status=alive | wc -l)" = 1 ]'
     check 'it has read nothing' "serf history | grep $word-from-web4 && ! serf history | grep $word-from-web1"
@@ -86,6 +91,14 @@ serves v1 $members
 locally 'a certain version returns' "$(sed -n 3p "$directory/table")"
 serves v2 $members
 
+say "Put a load balancer in front"
+save write-nginx
+save serf-nginx.service
+add_server lb1
+step balancer
+balancer=lb1
+begin_load lb1:80
+
 say "Add, replace or remove a server"
 add_server web5
 step add
@@ -94,11 +107,14 @@ check 'it serves at once' '[ "$(curl -fsS localhost:8080)" = v2 ]'
 step remove
 forget web2
 serves v2 web2
+end_load
+[ "$failures" = 0 ] || fail "$failures requests have failed"
 
 say "Patch and reboot"
 before=$(boot_ids $members)
 step patch
 have_rebooted "$before" $members
+locally 'lb1 is patched too' "$(block docs/guide.md patch | sed 's/role=web/role=lb/; s/:8080//')"
 
 say "See who ran what"
 step history
@@ -124,7 +140,7 @@ said '^v2  *kept .*web5: down'
 ! grep 'has signed' "$directory/out" || fail 'the removal has warned'
 refuses_bob web1
 come_up web5
-all_have team
+all_have team $members lb1
 refuses_bob web5
 
 say "Deploy from CI"
@@ -137,16 +153,18 @@ block docs/guide.md authorized_keys | sed "s|ssh-ed25519 .*|$(cat "$home/ci.pub"
 turn_to ci-job
 block docs/guide.md ci-job >"$home/job.sh"
 echo v3 >"$home/build/version"
+begin_load lb1:80
 host=laptop
 check 'the job deploys, as a user who has only its variables' 'useradd -m runner && cd ~runner &&
     cp -r ~anna/job.sh ~anna/release.sh ~anna/deploy.sh ~anna/build ~anna/out . &&
     runuser -u runner -- env -i PATH="$PWD/out:/usr/bin" HOME="$PWD" VERSION=v3 DEPLOY_KEY="$(cat ~anna/ci)" \
         HOST_KEY="web1 $(ssh-keyscan -t ed25519 web1 | cut -d" " -f2-)" sh job.sh </dev/null'
 serves v3 $members
+end_load
+[ "$failures" = 0 ] || fail "$failures requests have failed"
 
 say "Run a cron job on one server"
-turn_to backup.cron
-block docs/guide.md backup.cron >"$home/backup.cron"
+save backup.cron
 printf '#!/bin/sh\necho ran >>/var/log/backups\n' >"$home/backup"
 step cron
 
@@ -161,7 +179,14 @@ say "Deploy configuration and secrets"
 echo SECRET=sesame >"$home/myapp.env"
 step config
 has_secret='grep -z SECRET=sesame /proc/$(systemctl show -P MainPID myapp)/environ'
-for host in $members; do check 'the application has the secret' "$has_secret"; done
+for host in $members; do
+    check 'the application has the secret' "$has_secret"
+    check 'it has a value of its own' "grep -x HOST=$host /etc/myapp.env"
+done
+sed -i 's/-tag=kept.app=.+/& -tag=kept.config=.+/' "$home/serf-nginx.service"
+locally 'the filter is deployed' "$(block docs/guide.md balancer | sed '1d; s/balancer v1/balancer v2/')"
+host=lb1
+await 'it is in effect' 'pgrep -f "[s]erf watch.*kept.config"'
 
 say "Add or change a handler"
 step handler
@@ -178,25 +203,28 @@ go_down web5
 step stolen
 key=$(cat "$home/new.key")
 forget web4
-is_shut_out after web1 web3
+is_shut_out after web1 web3 lb1
+host=lb1
+await 'the load balancer has dropped web4' '! grep -F 10.0.0.4: /etc/nginx/conf.d/web.conf'
 locally 'the token is worthless' '! ssh web4 sudo serf join -timeout=5s - <token'
 come_up web5
 step late
-locally 'the good servers are together' 'serf wait -alive=3 -timeout=60s'
+locally 'the good servers are together' 'serf wait -alive=4 -timeout=60s'
 is_shut_out later $members
 power_off web4
 
 say "Upgrade Serf"
 echo >>"$home/out/serf"
 step upgrade
-for host in $members; do
+for host in $members lb1; do
     check 'the new program runs' "[ \$(wc -c </proc/\$(systemctl show -P MainPID serf)/exe) = $(wc -c <"$home/out/serf") ]"
 done
 [ -z "$unread" ] || fail "these blocks of the guide have not run: $unread"
 
 say "A new server gets the whole year"
 join_bare web6
-for name in app team cron config; do all_have $name; done
+for name in app config; do all_have $name $members; done
+for name in team cron; do all_have $name $members lb1; done
 serves v3 web6
 check 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/backup ]"
 refuses_bob web6
