@@ -223,8 +223,8 @@ done
 
 say "A new server gets the whole year"
 join_bare web6
-for name in app config; do all_have $name $members; done
-for name in team cron; do all_have $name $members lb1; done
+for name in app cron config; do all_have $name $members; done
+all_have team $members lb1
 serves v3 web6
 check 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/backup ]"
 refuses_bob web6
