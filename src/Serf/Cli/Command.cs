@@ -48,6 +48,22 @@ internal sealed class CliContext
         CopyToError(text);
     }
 
+    /// <summary>Reports a write to stdout that has failed, for example on a full disk.</summary>
+    /// <returns>1 after such a write, or else the given exit code.</returns>
+    public int ConfirmOutput(int status)
+    {
+        try
+        {
+            Output.Flush();
+            return status;
+        }
+        catch (IOException exception)
+        {
+            Error.Write($"Error writing the output: {exception.Message}\n");
+            return 1;
+        }
+    }
+
     /// <summary>Repeats a fatal error that is on stdout, which may be a file that nobody reads.</summary>
     public void CopyToError(string text)
     {
@@ -92,6 +108,9 @@ internal abstract class Command(FlagSet flags)
     /// <summary>Errors go only to stderr (docs/protocol/commands.md#errors). Read after the flags.</summary>
     protected virtual bool FailsOnStderr => false;
 
+    /// <summary>People save the output, so its loss is a failure. HashiCorp Serf's commands ignore that.</summary>
+    protected virtual bool FailsWithoutOutput => false;
+
     /// <summary>Override this method to parse the arguments differently.</summary>
     /// <returns>The exit code.</returns>
     public virtual int Run(ReadOnlySpan<string> arguments, CliContext context)
@@ -111,7 +130,8 @@ internal abstract class Command(FlagSet flags)
             error ??= !TakesProgram && Flags.FindMisplaced("rpc-auth", "sign") is not null
                 ? "The arguments contain a flag that may have a secret."
                 : null;
-            return error is not null ? throw Misuse(error) : Run(context);
+            int status = error is not null ? throw Misuse(error) : Run(context);
+            return FailsWithoutOutput ? context.ConfirmOutput(status) : status;
         }
         catch (CommandException failure) when (failure.IsUsage && misplaced is not null)
         {

@@ -32,6 +32,21 @@ public sealed class LostOutputTests : BlackboxTest
     }
 
     [Theory]
+    [InlineData("history -format=json")]
+    [InlineData("invite")]
+    public void A_full_disk_fails_a_command_whose_output_people_save(string command)
+    {
+        string key = Convert.ToBase64String(new byte[32]);
+        Agent agent = Start("n1", $"-event-store={PathOf("events")}", $"-encrypt={key}");
+        agent.Run("event", "-coalesce=false", "one");
+
+        CliResult result = Shell($"exec {Binaries.Ours} {command} > /dev/full", agent);
+
+        Assert.Contains("Error writing the output: ", result.Error, StringComparison.Ordinal);
+        Assert.Equal(1, result.ExitCode);
+    }
+
+    [Theory]
     [InlineData("> /dev/full")]
     [InlineData(">&-")]
     [InlineData("<&- >&- 2>&-")]

@@ -76,6 +76,8 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
           $ serf history -id=1842-8f1d0c5be2a94f07
         """;
 
+    protected override bool FailsWithoutOutput => true;
+
     protected override int Run(CliContext context)
     {
         _isJson = IsJson(_format);

@@ -67,6 +67,8 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
     // The output is often piped to `serf join`, where an error would be taken for a damaged token.
     protected override bool FailsOnStderr => true;
 
+    protected override bool FailsWithoutOutput => true;
+
     protected override int Run(CliContext context)
     {
         int modeCount = (_list.Value ? 1 : 0) + (_cancel.IsSet ? 1 : 0)

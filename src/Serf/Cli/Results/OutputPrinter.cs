@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.IO;
 using System.Linq;
 using System.Text;
 using Serf.Agent.Json;
@@ -136,17 +135,7 @@ internal sealed class OutputPrinter : ILineSink
                 + "-format=json has the exact bytes"));
         }
 
-        status = _lost.Report(_context) ? 1 : status;
-        try
-        {
-            _context.Output.Flush();
-            return status;
-        }
-        catch (IOException exception)
-        {
-            _context.Error.Write($"Error writing the output: {exception.Message}\n");
-            return 1;
-        }
+        return _context.ConfirmOutput(_lost.Report(_context) ? 1 : status);
     }
 
     void ILineSink.Line(string node, ReadOnlySpan<byte> line, bool isPartial)
