@@ -29,7 +29,8 @@ public sealed class TopTests : BlackboxTest
             SerfProcess.Send(int.Parse(File.ReadAllText(PathOf("id")), CultureInfo.InvariantCulture), signal);
 
             Assert.Equal(0, terminal.WaitForExit());
-            Assert.EndsWith("\e[?7h\e[?25h\e[?1049l", terminal.Output.TrimEnd(), StringComparison.Ordinal);
+            Assert.EndsWith(
+                "\e[?1l\e>\e[?7h\e[?25h\e[?1049l", terminal.Output.TrimEnd(), StringComparison.Ordinal);
             Assert.DoesNotContain("\e[m", terminal.Output, StringComparison.Ordinal);
             Assert.Equal(File.ReadAllText(PathOf("before")), File.ReadAllText(PathOf("after")));
         }

@@ -19,8 +19,9 @@ namespace Serf.Cli.Top;
 internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Func<RpcClient, TopState> look)
 {
     // Enter switches to another screen, hides the cursor and turns line wrapping off. Leave undoes all three.
+    // It first resets the cursor keys and the keypad, which the portable client's runtime switches to other codes.
     private const string Enter = "\x1b[?1049h\x1b[?25l\x1b[?7l";
-    private const string Leave = "\x1b[?7h\x1b[?25h\x1b[?1049l";
+    private const string Leave = "\x1b[?1l\x1b>\x1b[?7h\x1b[?25h\x1b[?1049l";
     private const string Home = "\x1b[H";
     private const string EndOfRow = "\x1b[K";
 
