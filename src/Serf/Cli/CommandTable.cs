@@ -28,7 +28,7 @@ internal static class CommandTable
 
         Serf runs your commands on all your servers and shows which servers are up.
         Every server runs an agent; there is no central server.
-        For a command's options and examples, run "serf COMMAND -h".
+        For a command's options and examples, run "serf help COMMAND".
 
         """;
 

@@ -60,12 +60,12 @@ public sealed class TeamTests : DeployCluster
         string bob = $"bob:{NewKey("bob")}";
         Machine web1 = Server("web1", Web, $"-signer={bob}");
         Ship(web1, "v1");
-        const string Warning = "Warning: anna has signed app v1, .* 'serf deploy app v1'";
+        const string Warning = "Warning: anna has signed app v1, .* ";
 
-        AssertEnds(0, Warning, Replace(web1, bob, "-dry-run"));
+        AssertEnds(0, Warning + "'serf deploy app v1'", Replace(web1, bob, "-dry-run"));
         Assert.Equal("anna bob", PeopleOf(web1));
         Assert.Empty(Replace(web1, AnnasLine, "-dry-run").Error);
-        AssertEnds(0, Warning, DeployTeam("bob", web1, "v1", bob));
+        AssertEnds(0, Warning + "Repeat its whole command", DeployTeam("bob", web1, "v1", bob));
         Assert.Equal("bob", PeopleOf(web1));
         AssertEnds(0, "bob has signed team v1", web1.Init("-remove-signer=bob"));
     }
@@ -76,6 +76,7 @@ public sealed class TeamTests : DeployCluster
         string bob = $"bob:{NewKey("bob")}";
         Machine web1 = Server("web1");
 
+        Machine.Fail(web1.Cli("init", $"-dir={web1.Folder}", "-only-signers=taem"), "taem: no such file");
         Machine.Fail(Replace(web1, ""), "has no key");
         Machine.Fail(Replace(web1, "# nobody\n\n"), "has no key");
         Machine.Fail(Replace(web1, $"{bob}\ncleo:{AnnasKey[..20]}"), "key 2", "not valid");

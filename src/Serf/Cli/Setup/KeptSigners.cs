@@ -34,7 +34,8 @@ internal static class KeptSigners
         record.Signature is { } signature && signer.Key.Span.StartsWith(signature.KeyHint);
 
     /// <param name="lost">The rights that are about to be taken away.</param>
-    public static void Warn(List<KeptStatus> statuses, List<SignerListing> lost, CliContext context)
+    /// <param name="isDryRun">The keys stay listed, so their versions can still be signed by somebody else.</param>
+    public static void Warn(List<KeptStatus> statuses, List<SignerListing> lost, bool isDryRun, CliContext context)
     {
         foreach (KeptStatus status in statuses)
         {
@@ -43,10 +44,12 @@ internal static class KeptSigners
                 is { } author)
             {
                 string version = $"{ShellWord.Of(status.Name.ToString())} {ShellWord.Of(kept.Label)}";
+                string advice = isDryRun
+                    ? $"Before the removal, run 'serf deploy {version}', which signs it with your key"
+                    : "Repeat its whole command, with its files, and sign that with a key that stays";
                 context.Error.Write(VisibleText.Of(
                     $"Warning: {author.Signer.Name} has signed {version}, and new nodes refuse it without that key. "
-                    + $"Before the removal, 'serf deploy {version}' signs it with your key. Afterwards, you must "
-                    + "repeat its whole command, with its files") + "\n");
+                    + advice) + "\n");
             }
         }
     }

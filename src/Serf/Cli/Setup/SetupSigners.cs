@@ -76,7 +76,7 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
     {
         if (_lost.Count > 0)
         {
-            KeptSigners.Warn(KeptSigners.Read(agent), _lost, context);
+            KeptSigners.Warn(KeptSigners.Read(agent), _lost, isDryRun: false, context);
         }
     }
 

@@ -117,7 +117,7 @@ internal static class SignerArgument
     }
 
     private static string ReadFile(string path, string failure) =>
-        TextFile.Bare(ByteText.FromBytes(TextFile.Read(path, failure, FileSizeMax, SecretMask.PathOfSecret(path))));
+        TextFile.Bare(ByteText.FromBytes(TextFile.Read(path, failure, FileSizeMax, SecretMask.PathOrToken(path))));
 
     private static void ThrowIfPrivate(string text, string source)
     {

@@ -39,6 +39,7 @@ internal sealed class SignerReplacement(NodePlace place, List<string> entries, C
         KeptSigners.Warn(
             statuses.FindAll(status => status.Name.ToString() != running),
             options.SignerListings.FindAll(listing => !HasKey(listing.Signer) && paths.Contains(FileOf(listing))),
+            isDryRun,
             context);
         if (isDryRun)
         {
