@@ -63,6 +63,7 @@ internal sealed record SerfOptions
     /// <summary>After a leave that is no retirement, the next run joins the same peers.</summary>
     public bool RejoinsAfterLeave { get; init; }
 
+    /// <summary>How long an intent for an unknown node is kept, in case that node joins.</summary>
     public TimeSpan RecentIntentTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     public TimeSpan QueueCheckInterval { get; init; } = TimeSpan.FromSeconds(30);

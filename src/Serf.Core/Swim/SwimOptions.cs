@@ -62,6 +62,9 @@ internal sealed record SwimOptions
     /// <summary>The version of the encryption that goes with <see cref="Versions"/>.</summary>
     public byte EncryptionVersion => (byte)(Versions.ProtocolCur == 1 ? 0 : 1);
 
+    /// <summary>
+    /// As in the original, a stream is compressed even if that makes it longer, which costs only about twenty bytes.
+    /// </summary>
     public bool Compression { get; init; } = true;
 
     public TimeSpan TcpTimeout { get; init; } = TimeSpan.FromSeconds(10);
@@ -76,8 +79,15 @@ internal sealed record SwimOptions
 
     public TimeSpan PushPullInterval { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>
+    /// As in the original, a failed probe delays the next one, so a slow node accuses fewer members.
+    /// </summary>
     public TimeSpan ProbeInterval { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// Fixed, as in the original. A shorter timeout that follows the measured round trips causes false positives when
+    /// the load changes.
+    /// </summary>
     public TimeSpan ProbeTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>

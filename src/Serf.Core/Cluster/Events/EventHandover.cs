@@ -15,6 +15,7 @@ namespace Serf.Cluster.Events;
 internal sealed class EventHandover(
     NodeContext node, UserEventState eventState, IMemberView members, GossipParts gossip)
 {
+    // The node gives up after this many failed calls in a row, because its leave waits for the handover.
     private const int FailureCountMax = 3;
 
     // Members have fetched an older event, or have reported its loss.

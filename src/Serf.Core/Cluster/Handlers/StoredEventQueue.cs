@@ -20,6 +20,7 @@ internal sealed class StoredEventQueue : HandlerSource
     // Nothing announces that the wall clock has been set.
     private const int ClockPollMilliseconds = 2000;
 
+    // The retry of an interrupted run waits up to this long, in case the handler has caused the restart.
     private static readonly TimeSpan _interruptedDelayMax = TimeSpan.FromMinutes(10);
 
     // If the machine has been up for longer than this, an unfinished run did not reboot it.

@@ -14,7 +14,10 @@ namespace Serf.Cluster.Health;
 /// </summary>
 internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
 {
+    // Clients wait for the survey. A member that is slower is listed as unanswered, and its last summary stands.
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
+
+    // Clients that ask within this time share one survey.
     private static readonly TimeSpan _lifetimeMin = TimeSpan.FromSeconds(1);
 
     // However large the cluster is, this node asks 20 members per second on average.

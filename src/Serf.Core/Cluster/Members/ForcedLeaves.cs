@@ -17,6 +17,7 @@ internal sealed class ForcedLeaves(NodeContext node)
     /// <summary>Forced leaves that a node remembers. The oldest makes room for a new one.</summary>
     private const int ForcedLeaveCountMax = 1024;
 
+    // A member that was forced out may still run. For this long, a key rotation does not give it the new key.
     private static readonly TimeSpan _lifetime = TimeSpan.FromHours(24);
 
     private readonly Queue<Entry> _entries = new();

@@ -16,6 +16,7 @@ internal sealed class VoterHandover(
     // The timeout grows by the round trips of two changes, each with its turns, ballots and transfer.
     private const int RoundTripCount = 24;
 
+    // The leave must end even if too few voters are up to decide the removal.
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(5);
 
     private readonly List<Action<Instant>> _leaves = [];

@@ -68,7 +68,10 @@ internal sealed class LeaveOperation(
         }
     }
 
-    /// <summary>The gossip layer has sent its announcement often enough.</summary>
+    /// <summary>
+    /// The gossip layer has sent its announcement often enough. The leave waits for that although some members were
+    /// told directly, because those packets are not acknowledged.
+    /// </summary>
     public void AnnouncementFinished(Instant now)
     {
         // An announcement of new tags may end while the leave replaces it. Wait for the leave's announcement

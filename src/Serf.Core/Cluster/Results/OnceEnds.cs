@@ -15,6 +15,7 @@ internal sealed class OnceEnds
 {
     public const string FileName = "once-ends";
 
+    // Bounds the file, and is part of its format: a reader takes no more.
     private const int CountMax = 32;
 
     // The oldest first.

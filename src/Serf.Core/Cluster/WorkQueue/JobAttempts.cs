@@ -36,6 +36,7 @@ internal sealed class JobAttempts(
     /// <summary>A job is given up when this many nodes have died while they held it.</summary>
     public const int CrashCountMax = 3;
 
+    // The delay of a job that has failed. Its state has one byte for the seconds.
     private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(60));
 
     // The updates that fit into one packet.

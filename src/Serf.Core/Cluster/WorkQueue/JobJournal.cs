@@ -22,6 +22,8 @@ internal sealed class JobJournal(
     public const byte Version = 1;
 
     private const int BufferSizeMax = 64 * 1024;
+
+    // The file is rewritten at twice the size of the table plus this, so a small table is not rewritten all the time.
     private const int WasteMin = 256 * 1024;
 
     private static readonly TimeSpan _syncInterval = TimeSpan.FromSeconds(1);

@@ -37,7 +37,9 @@ internal static class JobPhases
 /// <param name="At">When the phase began, in milliseconds since 1970.</param>
 internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 {
+    /// <summary>The workers that leave a failed job to the others. Members refuse a state that lists more.</summary>
     internal const int FailedOnCountMax = 4;
+
     internal const int ReasonSizeMax = 120;
 
     public static JobState New { get; } = new(0, JobPhase.Waiting, 0, 0);

@@ -17,6 +17,8 @@ internal sealed record ListedEvent(UserEvent Event, long AcceptedAt, Instant Cam
 internal sealed class WaitingRanges
 {
     public const int RangeCountMax = 64;
+
+    /// <summary>The newest events of a name, which <c>serf queue</c> can list and cancel.</summary>
     public const int ListedCountMax = 100;
 
     // With all names that a table can have, the lists take 32 MiB at most.

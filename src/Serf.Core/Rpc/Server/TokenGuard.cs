@@ -28,6 +28,7 @@ internal sealed class TokenGuard
     /// <summary>Wrong tokens that are remembered, so that their repetitions do not count.</summary>
     private const int WrongTokenCountMax = 64;
 
+    // Slows down a client that guesses tokens.
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(1);
 
     // Time after which one wrong token is forgotten.

@@ -122,7 +122,8 @@ internal sealed class IndirectPingHandler(SwimContext node, GossipPeerSet gossip
         }
     }
 
-    // The requester must still be waiting (docs/protocol/membership.md#relayed-pings).
+    // The requester must still be waiting (docs/protocol/membership.md#relayed-pings). The original's nacks arrive
+    // when the probe is already over.
     private TimeSpan NackDelay()
     {
         TimeSpan timeout = Node.Options.ProbeTimeout;

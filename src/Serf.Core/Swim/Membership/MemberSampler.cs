@@ -5,7 +5,7 @@ using Serf.Primitives;
 
 namespace Serf.Swim.Membership;
 
-/// <summary>The members that may be drawn (<c>docs/protocol/membership.md#random-members</c>).</summary>
+/// <summary>The members that may be drawn, each with the same probability.</summary>
 internal enum PickRule : byte
 {
     /// <summary>Alive, suspect, or dead for a short time only.</summary>

@@ -13,6 +13,7 @@ namespace Serf.Agent.Invites;
 /// </summary>
 internal sealed class InviteServer(InviteRegistry registry, NodeMailbox mailbox) : IStreamOwner
 {
+    // Each request costs public-key cryptography on the node's thread, and whoever has seen one can repeat it.
     private const int RequestsPerSecondMax = 100;
 
     // Responses that wait for the disk.

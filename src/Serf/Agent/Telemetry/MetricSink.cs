@@ -19,7 +19,9 @@ internal sealed class MetricSink : IDisposable
     /// <summary>Bytes written to a sink at a time, as in the original: less than an Ethernet frame.</summary>
     private const int PacketSizeMax = 1400;
 
+    // Values of this time share packets.
     private const int FlushMilliseconds = 100;
+
     private const int DelayMilliseconds = 5000;
     private const int StopMilliseconds = 300;
     private const int StackSize = 128 * 1024;

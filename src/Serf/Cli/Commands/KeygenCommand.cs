@@ -55,6 +55,7 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
           $ serf keygen -sign anna.key > anna.pub
         """;
 
+    /// <summary>The output is saved as a key, so it must never contain an error.</summary>
     protected override bool FailsOnStderr => true;
 
     // Like HashiCorp Serf, the command ignores its arguments, unless one of them is a flag of its own.

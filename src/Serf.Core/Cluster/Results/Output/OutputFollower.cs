@@ -29,7 +29,10 @@ internal sealed class OutputFollower(
 
     private static readonly Backoff _fullSink = new(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(250));
     private static readonly TimeSpan _burstDelay = TimeSpan.FromMilliseconds(5);
+
+    // After a call over TCP has failed, the node is asked in packets for this long.
     private static readonly TimeSpan _callPause = TimeSpan.FromSeconds(15);
+
     private static readonly TimeSpan _busyPause = TimeSpan.FromSeconds(1);
 
     // The rest must arrive this long after the time limit of the watch. Time without room in the sink does not count.

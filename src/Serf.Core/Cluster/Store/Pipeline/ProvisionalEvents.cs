@@ -24,6 +24,7 @@ internal sealed class ProvisionalEvents(
     Action<UserEvent, Action<Instant>> sendCopy)
     : NodePart(node)
 {
+    // The events are read into memory together, and the later events of this node wait for their copies.
     private const int CopyCountMax = 4096;
 
     // How long the node waits for its early events to be sent, or for the disk.

@@ -12,6 +12,11 @@ namespace Serf.Cluster.Store.Pipeline;
 /// The path of user events through the event store: an accepted event waits for earlier events, is written,
 /// and is then delivered.
 /// </summary>
+/// <remarks>
+/// An own event is synced before it is sent. Reserving Lamport times would save that sync, but the clock would have
+/// to skip the reserved times after a crash. To other nodes that looks like missing events, and it pushes events out
+/// of the original's window of 512 times.
+/// </remarks>
 internal sealed class StoredDelivery
 {
     private readonly NodeContext _node;

@@ -12,6 +12,7 @@ namespace Serf.Cluster.Store.Replication;
 /// <param name="Since">The Lamport time from which the store has the events of this lineage.</param>
 internal readonly record struct StoreLineage(ulong Id, ulong Since)
 {
+    // New nodes that have only met each other pass their events on if they find their cluster within this time.
     private const int ProvisionalSeconds = 600;
 
     /// <summary>

@@ -15,7 +15,9 @@ internal sealed class TreeReceiver(SwimContext node, GossipRateLimiter rates, Ou
     /// <summary>One ack covers the batches of this time.</summary>
     public static readonly TimeSpan AckDelay = TimeSpan.FromMilliseconds(20);
 
+    // Peers can begin any number of sessions. A further one is reported as broken, so its sender gossips.
     private const int SessionCountMax = 1024;
+
     private const int WatchedCountMax = 128;
     private const int AheadCountMax = 63;
 

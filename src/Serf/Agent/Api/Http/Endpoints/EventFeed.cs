@@ -22,6 +22,7 @@ internal sealed class EventFeed(
     // before the client's last one are therefore checked again.
     private const ulong OrderDepth = 64;
 
+    // Proxies end connections that are idle for too long: nginx after a minute.
     private static readonly TimeSpan _heartbeatInterval = TimeSpan.FromSeconds(15);
 
     // Position of the next event. Older ones were sent, or are not wanted.
