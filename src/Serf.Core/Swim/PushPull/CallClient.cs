@@ -17,6 +17,7 @@ internal sealed record OutgoingCall(
 /// </summary>
 internal sealed class CallClient(SwimContext node, StreamTable streams, UserMessages messages) : IStreamHandler
 {
+    // A connection that is kept for the next call costs a descriptor on both nodes.
     private const int IdleCountMax = 32;
 
     // The least recently used comes first.

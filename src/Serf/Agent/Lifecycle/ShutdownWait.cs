@@ -21,6 +21,8 @@ internal sealed class ShutdownWait(
     private const string ManagerStateName = "/manager-state";
 
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
+
+    // Commands get this long while the machine shuts down, because a longer one would hold up the reboot.
     private static readonly TimeSpan _machineShutdownTime = TimeSpan.FromSeconds(20);
 
     private readonly Instant _start = start;

@@ -15,6 +15,7 @@ internal sealed class HealthCheck(
     Action<HealthCheck> onEnded)
     : IRunOwner
 {
+    // The pause grows, so a quick application delays the rollout little, and a slow one costs few processes.
     private const long PauseMillisecondsMin = 500;
     private const long PauseMillisecondsMax = 5000;
 
