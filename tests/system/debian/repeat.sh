@@ -36,6 +36,9 @@ host=web1
 check 'a user has a node' 'useradd -m anna && echo "anna ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/anna &&
     loginctl enable-linger anna && su - anna -c "/opt/serf init"'
 check 'sudo makes no second cluster' 'su - anna -c "sudo /opt/serf init -service" 2>&1 | grep "serf reset -dir=/home/anna/.serf"'
+check 'nor does it after an installation' 'su - anna -c "sudo /opt/serf install && ! sudo serf init 2>refusal" &&
+    grep "add -dir=/home/anna/.serf" /home/anna/refusal && [ ! -e /etc/serf/00-cluster.json ] &&
+    ! /opt/serf install -remove | grep remain'
 check 'it becomes a user unit' 'old=$(cat /home/anna/.serf/keyring); su - anna -c "/opt/serf init -service" &&
     pgrep -u anna -x serf && [ "$(cat /home/anna/.serf/keyring)" = "$old" ]'
 check 'a reset stops that unit' 'su - anna -c "/opt/serf reset -yes -dir=.serf" && ! pgrep -x serf &&

@@ -1,5 +1,6 @@
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Linux.Interop;
 using Serf.Primitives;
 
 namespace Serf.Cli.Setup.Service;
@@ -23,14 +24,11 @@ internal static class ManualNode
                 continue;
             }
 
-            string program = installer.OwnsFiles ? ShellWord.Of(installer.Unit.ProgramPath) : "serf";
-            string start = place == own
-                ? $"run 'systemctl {(own.IsUserUnit ? "--user " : "")}enable --now serf'"
-                : $"run '{program} init -service' as its user, without sudo";
+            string start = HowToStart(place, installer);
             if (ProcessAt(place) is not { } process)
             {
                 return place == own ? null : $"The service does not use the node in {place.ConfigDirectory}, whose "
-                    + $"agent is not running. To start it now and at boot, {start}.";
+                    + $"agent is not running. To start it, {start}.";
             }
 
             string agent = $"agent of {place.ConfigDirectory}, which this service has not started,";
@@ -45,6 +43,23 @@ internal static class ManualNode
         }
 
         return null;
+    }
+
+    private static string HowToStart(NodePlace place, ServiceInstaller installer)
+    {
+        if (place == installer.Unit.Place)
+        {
+            return $"run 'systemctl {(place.IsUserUnit ? "--user " : "")}enable --now serf'";
+        }
+
+        // Root has no user unit, and the machine's service has directories of its own.
+        string program = installer.OwnsFiles ? ShellWord.Of(installer.Unit.ProgramPath) : "serf";
+        if (Libc.TryStat(place.ConfigDirectory, out FileStat directory) && directory.User == 0)
+        {
+            return $"run '{program} agent -config-dir={ShellWord.Of(place.ConfigDirectory)}'";
+        }
+
+        return $"run '{program} init -service' as its user, without sudo";
     }
 
     /// <returns>Null if no agent runs, and 0 if its process is unknown.</returns>

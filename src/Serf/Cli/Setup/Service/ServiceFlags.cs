@@ -54,6 +54,11 @@ internal sealed class ServiceFlags(FlagSet flags)
     /// <param name="mayGetSigner">Whether the setup may still add a signer.</param>
     public void Begin(NodePlace place, bool mayGetSigner, CliContext context)
     {
+        if (place.IsService && Libc.OwnUser() == 0)
+        {
+            ThrowIfBesideHome(context);
+        }
+
         if (!IsGiven || !place.HasUnit)
         {
             // A setup with -root that has failed leaves the unit, but not its user.
@@ -68,7 +73,7 @@ internal sealed class ServiceFlags(FlagSet flags)
 
         using ServiceInstaller installer = new(context);
         installer.CheckMode(Root);
-        ThrowIfBesideHome(installer, context);
+        ThrowIfStartedByHand(installer, context);
         bool isSetUp = ServiceFiles.Exists(place.ConfigPath);
         if (_root.Value && !mayGetSigner && !RootMode.IsOn && !HasSigner(place))
         {
@@ -114,24 +119,24 @@ internal sealed class ServiceFlags(FlagSet flags)
         && ConfigFile.Load(place.ConfigDirectory, new ConfigWarnings(isCheck: false))
             .Any(static file => file.Has(Settings.RunSigners) || file.Has(Settings.Signers));
 
-    // The service would be a second node, or would fight an agent that was started by hand for its port.
-    private static void ThrowIfBesideHome(ServiceInstaller installer, CliContext context)
+    // The service would be a second node, and after "init" in another cluster.
+    private static void ThrowIfBesideHome(CliContext context)
     {
-        NodePlace?[] homes =
-            [NodePlace.Home(context), installer.Unit.IsUser ? null : UserAccounts.PlaceOfCaller(context)];
-        if (Array.Find(homes, static one => one is not null && ServiceFiles.Exists(one.ConfigPath)) is not { } home)
-        {
-            return;
-        }
-
-        if (!installer.Unit.IsUser && !ServiceFiles.Exists(NodePlace.Service.ConfigPath))
+        NodePlace?[] homes = [NodePlace.Home(context), UserAccounts.PlaceOfCaller(context)];
+        if (Array.Find(homes, static one => one is not null && ServiceFiles.Exists(one.ConfigPath)) is { } home
+            && !ServiceFiles.Exists(NodePlace.Service.ConfigPath))
         {
             throw new SerfException($"this machine is already a node, in {home.ConfigDirectory}, which the service "
-                + $"does not use. Remove it with 'serf reset -dir={home.ConfigDirectory}' as its user, and repeat "
-                + "this command");
+                + $"does not use. To change that node, add -dir={home.ConfigDirectory}. To set up the service instead, "
+                + $"first remove it with 'serf reset -dir={home.ConfigDirectory}'. Run either as the node's user");
         }
+    }
 
-        if (installer.Unit.IsUser && !installer.Manager.IsRunning && Answers(home))
+    // A user's unit would fight that agent for its port.
+    private static void ThrowIfStartedByHand(ServiceInstaller installer, CliContext context)
+    {
+        if (installer.Unit.IsUser && NodePlace.Home(context) is { } home && ServiceFiles.Exists(home.ConfigPath)
+            && !installer.Manager.IsRunning && Answers(home))
         {
             throw new SerfException($"an agent that was started by hand uses {home.ConfigDirectory}. Stop it with "
                 + "Ctrl-C or kill, and repeat this command");

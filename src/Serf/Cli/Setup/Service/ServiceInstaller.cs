@@ -235,8 +235,10 @@ internal sealed class ServiceInstaller : IDisposable
         ServiceFiles.Remove(Unit.ProgramPath);
         ServiceFiles.Remove(Unit.OwnPath);
         Manager.Require("daemon-reload");
-        _context.Output.Write($"Removed {Unit.ProgramPath} and serf.service. The configuration in "
-            + $"{Unit.Place.ConfigDirectory} and the node's state remain.\n");
+        string rest = Unit.Place.IsSetUp
+            ? $" The configuration in {Unit.Place.ConfigDirectory} and the node's state remain."
+            : "";
+        _context.Output.Write($"Removed {Unit.ProgramPath} and serf.service.{rest}\n");
         _context.Output.Write(Unit.IsUsable ? $"{Unit.Path} remains. To use it: systemctl enable --now serf\n" : "");
     }
 
