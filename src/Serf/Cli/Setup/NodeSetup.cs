@@ -63,7 +63,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             });
         }
 
-        _signers.Write(files, flags.Service.WillBeRoot(_place));
+        WriteSigners(files, isNew);
         string text = isNew
             ? "Created an encrypted cluster."
             : "This node is already in a cluster, and keeps its key ('serf reset' starts over).";
@@ -105,7 +105,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             _signers.Inherit(admission);
         }
 
-        _signers.Write(files, flags.Service.WillBeRoot(_place));
+        WriteSigners(files, isNew);
         string name = files.Load().Get(Settings.NodeName);
         string text = isNew ? $"Admitted as {name}."
             : admission is not null ? $"Admitted again as {name}."
@@ -133,6 +133,12 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         // The inviter may have sent what this release cannot start with.
         _ = files.Check();
         return admission;
+    }
+
+    private void WriteSigners(SetupFiles files, bool isNew)
+    {
+        bool isRoot = flags.Service.WillBeRoot(_place);
+        _signers.Write(files, isRoot, hasNewRights: isNew || (isRoot && !RootMode.IsOn));
     }
 
     private ConfigUpdate BeginUpdate(SetupFiles files)

@@ -101,7 +101,8 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
 
     /// <summary>Writes the files, and names everyone whom the node now allows, also through other files.</summary>
     /// <param name="isRoot">Whether the agent will run as root.</param>
-    public void Write(SetupFiles files, bool isRoot)
+    /// <param name="hasNewRights">The node is new, or runs as root from now on.</param>
+    public void Write(SetupFiles files, bool isRoot, bool hasNewRights)
     {
         foreach ((string name, string path) in _removals)
         {
@@ -113,6 +114,12 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
         context.Output.Write(_note.Length > 0 ? _note + "\n" : "");
         List<SignerListing> listings = files.Load().SignerListings.FindAll(static listing => listing.IsForCommands);
         if (listings.Count == 0)
+        {
+            return;
+        }
+
+        // The list would bury a change that has nothing to do with it.
+        if (!hasNewRights && own.Count == 0 && removed.Count == 0)
         {
             return;
         }
