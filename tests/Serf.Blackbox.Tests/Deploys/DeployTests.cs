@@ -67,7 +67,7 @@ public sealed class DeployTests : DeployCluster
             1,
             """
             ^VERSION STATE BY WHEN NODES
-            (latest#\w+) failed anna (just now|\d min ago) web1
+            (latest#\w+) failed anna (just now|\d min ago) installed on web1
             latest kept anna (just now|\d min ago) 0 of 2; web1: \1; web2: failed
             """,
             "kept", "app");

@@ -39,7 +39,7 @@ internal static class KeptList
         {
             string state = status.StateOf(version);
             List<string> names = status.NodesOf(version).ConvertAll(static node => node.Name);
-            string nodes = names.Count == 0 ? "-" : NameList.Of(names, nameCountMax);
+            string nodes = names.Count == 0 ? "-" : "installed on " + NameList.Of(names, nameCountMax);
             rows.Add(
             [
                 status.NameOf(version), state, SignerOf(version), WhenOf(version.Time, now),

@@ -107,7 +107,8 @@ internal sealed class KeptRollout
         if (IsForSomeNodes(request) && !IsKept(version))
         {
             throw new CommandException(
-                "Error: -node only runs the kept version again, and this one has another label, command or files");
+                "Error: -node only runs the kept version again, and this one has another label, command or files. "
+                + "To install it on all its nodes, leave out -node");
         }
 
         List<RpcMember> members = _client.MembersOfCluster();
