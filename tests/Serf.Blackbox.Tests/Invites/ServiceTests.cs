@@ -348,7 +348,7 @@ public sealed class ServiceTests : InviteTest
         Machine.Succeed(node.Init());
         node.Start();
 
-        Machine.Fail(machine.Try("newer/serf install"), $"'kill {node.Process.Id}'", "init -service");
+        Machine.Fail(machine.Try("newer/serf install"), $"'kill {node.Process.Id}'", "agent -config-dir=");
 
         Assert.Contains("runs this program already", machine.Run("./serf install"), StringComparison.Ordinal);
     }

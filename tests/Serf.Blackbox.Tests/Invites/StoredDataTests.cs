@@ -28,6 +28,11 @@ public sealed class StoredDataTests : InviteTest
         Assert.DoesNotContain("deploy", test.Cli("kept").Output, StringComparison.Ordinal);
         Assert.True(File.Exists(Path.Combine(test.Folder, "events.other-cluster/kept")));
         Assert.Equal(File.ReadAllBytes(IdOf(web1)), File.ReadAllBytes(IdOf(test)));
+
+        CliResult reset = test.Cli("reset", "-yes", $"-dir={test.Folder}");
+
+        Assert.Contains("events.other-cluster is from before", reset.Error, StringComparison.Ordinal);
+        Assert.True(File.Exists(Path.Combine(test.Folder, "events.other-cluster/kept")));
     }
 
     [Fact]

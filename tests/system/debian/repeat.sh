@@ -36,7 +36,8 @@ host=web1
 check 'a user has a node' 'useradd -m anna && echo "anna ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/anna &&
     loginctl enable-linger anna && su - anna -c "/opt/serf init"'
 check 'sudo makes no second cluster' 'su - anna -c "sudo /opt/serf init -service" 2>&1 | grep "serf reset -dir=/home/anna/.serf"'
-check 'nor does it after an installation' 'su - anna -c "sudo /opt/serf install && ! sudo serf init 2>refusal" &&
+check 'nor does it after an installation' 'su - anna -c "sudo /opt/serf install | grep \"init -service\" &&
+    ! sudo serf init 2>refusal" &&
     grep "add -dir=/home/anna/.serf" /home/anna/refusal && [ ! -e /etc/serf/00-cluster.json ] &&
     ! /opt/serf install -remove | grep remain'
 check 'it becomes a user unit' 'old=$(cat /home/anna/.serf/keyring); su - anna -c "/opt/serf init -service" &&
@@ -65,7 +66,9 @@ check 'the used token does not let it back in' 'systemctl start serf && ! serf j
 invite
 check 'a new token does' 'serf join - </root/token && serf wait -alive=2'
 check 'only root may reset it' 'su -s /bin/sh nobody -c "serf reset -yes" 2>&1 | grep sudo'
-check 'it is reset, also with -dir' 'serf reset -yes -dir=/etc/serf'
+check 'it is reset, also with -dir' 'serf reset -yes -dir=/etc/serf 2>/root/warning'
+check "it names the store of the package's first agent, which join has set aside" \
+    'grep /var/lib/serf/events.other-cluster /root/warning && rm -r /var/lib/serf/events.other-cluster'
 is_reset
 check 'an upgrade starts no agent' 'dpkg -i /opt/serf.deb && ! pgrep -x serf'
 host=web1

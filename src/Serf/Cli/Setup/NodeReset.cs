@@ -119,6 +119,11 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
             Warn($"the event store {store} is in a place of your choice, and was kept");
         }
 
+        foreach (string path in files.ListSetAside())
+        {
+            Warn($"{path} is from before this node's setup, and was kept. Delete it if you do not need it");
+        }
+
         if (advice is not null)
         {
             Hint.Write(context, advice);

@@ -57,6 +57,17 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
         return paths.FindAll(path => Exists(path) && (path == DefaultStore || !ConfigFile.IsDirectory(path)));
     }
 
+    /// <summary>What a setup has set aside stays: whoever has joined the wrong cluster needs it back.</summary>
+    public List<string> ListSetAside()
+    {
+        List<string> names = [];
+        _ = Libc.ListDirectory(place.StateDirectory, names);
+        names.Sort(StringComparer.Ordinal);
+        return names
+            .FindAll(static name => name.Contains(StoredData.AsideSuffix, StringComparison.Ordinal))
+            .ConvertAll(name => $"{place.StateDirectory}/{name}");
+    }
+
     /// <exception cref="SerfException">A file remains.</exception>
     public void Remove()
     {

@@ -25,7 +25,8 @@ namespace Serf.Cli.Setup;
 /// <param name="directory">Where the agent's relative paths start; empty for the working directory.</param>
 internal sealed class StoredData(AgentConfig config, string keyringPath, string directory = "")
 {
-    private const string AsideSuffix = ".other-cluster";
+    public const string AsideSuffix = ".other-cluster";
+
     private const int SnapshotSizeMax = 16 * 1024 * 1024;
     private const uint PrivateDirectory = 0b111_000_000;
 
