@@ -162,6 +162,22 @@ public sealed class LateCommandTests : CommandCluster
     }
 
     [Fact]
+    public void The_history_blames_no_node_that_has_joined_later_also_after_restarts()
+    {
+        Agent web1 = Webs(2)[0];
+        string id = Regex.Match(RunAsAnna(web1, Mark).Error, @"\d+-[0-9a-f]{16}").Value;
+        Agent late = Node("web3", web1, [AllowsAnna]);
+        AssertEnds(0, "3 of 3", RunAsAnna(web1, "true"));
+
+        End(late, Signal.Kill);
+        late = Return("web3", web1);
+        AwaitOutput(web1, "web3: joined the cluster after the event", "history", $"-id={id}");
+
+        End(web1, Signal.Kill);
+        AwaitOutput(Return("web1", late), "web3: no record; it has joined", "history", $"-id={id}");
+    }
+
+    [Fact]
     public void Recorded_altered_and_expired_commands_run_nothing()
     {
         Agent web = Webs(1)[0];

@@ -151,7 +151,8 @@ internal sealed class ResultSelection(
         if (report.State == RunState.Unknown)
         {
             // Right after the send, the event may still be on its way to a member that has just become known.
-            if (pending.Retry.Number == 0)
+            // A new member that has restarted no longer knows that it was new, but says that the event never arrives.
+            if (pending.Retry.Number == 0 && !report.NeverReceives)
             {
                 return false;
             }

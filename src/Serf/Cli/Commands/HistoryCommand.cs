@@ -142,11 +142,12 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
     {
         context.Output.Write(Text(rollout, rollout.First.SenderName, isNew: false));
 
-        // A node that has refused a batch gets another one. Of a transfer, only the failures are of interest.
+        // A node that has refused a batch gets another one. Of a transfer, only the failures are of interest,
+        // and a node that is newer than the transfer has not failed it.
         SortedDictionary<string, EventReport> reports = new(StringComparer.Ordinal);
         if (rollout.Transfer is { } transfer)
         {
-            Read(transfer.Id, static report => report.Outcome == NodeOutcome.Failed);
+            Read(transfer.Id, static report => report.Outcome == NodeOutcome.Failed && !IsOfNewNode(report));
         }
 
         rollout.Batches.ForEach(batch => Read(batch, static _ => true));
@@ -219,8 +220,17 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         return true;
     }
 
+    private static bool IsOfNewNode(EventReport report) => report.Results is [{ Kind: FailureKind.NewAgent }];
+
     private static void PrintReport(string node, EventReport report, string waitName, CliContext context)
     {
+        // After its own restart, the agent cannot tell a member that has joined later from a replacement.
+        if (IsOfNewNode(report))
+        {
+            context.Output.Write(VisibleText.Of($"{node}: no record; it has joined or was replaced since") + "\n");
+            return;
+        }
+
         if (report.State is RunState.Queued or RunState.Elsewhere)
         {
             string state = report.State == RunState.Queued ? "the job is waiting" : "has not run the job";
