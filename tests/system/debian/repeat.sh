@@ -36,7 +36,7 @@ host=web1
 check 'a user has a node' 'useradd -m anna && echo "anna ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/anna &&
     loginctl enable-linger anna && su - anna -c "/opt/serf init"'
 check 'sudo makes no second cluster' 'su - anna -c "sudo /opt/serf init -service" 2>&1 | grep "serf reset -dir=/home/anna/.serf"'
-check 'nor does it after an installation' 'su - anna -c "sudo /opt/serf install | grep \"init -service\" &&
+check 'nor does it after an installation' 'su - anna -c "sudo /opt/serf install | grep \"agent -config-dir=/home/anna/.serf\" &&
     ! sudo serf init 2>refusal" &&
     grep "add -dir=/home/anna/.serf" /home/anna/refusal && [ ! -e /etc/serf/00-cluster.json ] &&
     ! /opt/serf install -remove | grep remain'

@@ -1,6 +1,5 @@
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
-using Serf.Linux.Interop;
 using Serf.Primitives;
 
 namespace Serf.Cli.Setup.Service;
@@ -52,14 +51,9 @@ internal static class ManualNode
             return $"run 'systemctl {(place.IsUserUnit ? "--user " : "")}enable --now serf'";
         }
 
-        // Root has no user unit, and the machine's service has directories of its own.
+        // The machine's service has directories of its own, and beside it nobody can set up a user's unit.
         string program = installer.OwnsFiles ? ShellWord.Of(installer.Unit.ProgramPath) : "serf";
-        if (Libc.TryStat(place.ConfigDirectory, out FileStat directory) && directory.User == 0)
-        {
-            return $"run '{program} agent -config-dir={ShellWord.Of(place.ConfigDirectory)}'";
-        }
-
-        return $"run '{program} init -service' as its user, without sudo";
+        return $"run '{program} agent -config-dir={ShellWord.Of(place.ConfigDirectory)}' as its user";
     }
 
     /// <returns>Null if no agent runs, and 0 if its process is unknown.</returns>
