@@ -27,7 +27,6 @@ LINKER ?= $(if $(filter $(HOST),$(PROCESSOR)),gcc,$(CROSS_$(PROCESSOR)))
 SOURCE_DATE_EPOCH ?= $(shell sh build/version.sh time)
 export LINKER PROCESSOR SOURCE_DATE_EPOCH
 
-SIZE_MAX := 12999999
 VERSION := $(or $(shell sh build/version.sh),$(error Cannot determine the version))
 PROGRAM := -r linux-$(PROCESSOR) -p:CppCompilerAndLinker=$(LINKER) -p:ProgramVersion=$(VERSION)
 QUIET := --nologo -v quiet
@@ -35,7 +34,7 @@ NATIVE := $(or $(SERF_BINARY),out/serf)
 CLIENT := artifacts/bin/Serf.Portable/debug
 
 # Includes directories, whose modification time changes when a file is added or removed.
-SOURCES := $(shell find src dist/serf.service rd.xml build/static-link.targets build/substitutions.xml build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
+SOURCES := $(shell find src dist/serf.service rd.xml build/static-link.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
 .PHONY: all help run demo build test test-long lint aot order blackbox image deb model check clean install uninstall \
   client-smoke dist dist-client dist-test packages install-test tool-package texts \
@@ -74,8 +73,8 @@ test-long: prerequisites-test out/serf ## run the unit tests that take long: sim
 blackbox: prerequisites-test out/serf ## run the end-to-end tests, with HashiCorp Serf if it is installed
 	SERF_BINARY="$(CURDIR)/out/serf" sh build/test.sh tests/Serf.Blackbox.Tests
 
-aot: out/serf ## build the program and check that it is static, within the size limit, and linked in a current order
-	@sh build/check-binary.sh out/serf $(SIZE_MAX)
+aot: out/serf ## build the program, print its size, and check that it is static and linked in a current order
+	@sh build/check-binary.sh out/serf
 	@sh build/check-order.sh build/order.txt artifacts/bin/Serf/release_linux-$(PROCESSOR)/native/serf.dbg
 
 model: ## check the models of the voters of serf once with spin

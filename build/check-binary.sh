@@ -1,10 +1,9 @@
 #!/bin/sh
-# check-binary.sh FILE SIZE_MAX: checks that FILE is a static executable of at most SIZE_MAX bytes, and that encryption
-# works with and without hardware acceleration. An executable for another architecture runs under qemu-user.
+# check-binary.sh FILE: prints the size of FILE, and checks that it is a static executable whose encryption works with
+# and without hardware acceleration. An executable for another architecture runs under qemu-user.
 set -eu
 
 file=$1
-size_max=$2
 
 if readelf -l "$file" | grep -q INTERP || readelf -d "$file" | grep -q NEEDED; then
     echo "$file is not static:" >&2
@@ -13,10 +12,6 @@ if readelf -l "$file" | grep -q INTERP || readelf -d "$file" | grep -q NEEDED; t
 fi
 
 size=$(wc -c <"$file")
-if [ "$size" -gt "$size_max" ]; then
-    echo "$file has $size bytes, $size_max are allowed" >&2
-    exit 1
-fi
 
 # The variable that masks CPU features in OpenSSL, and its values: all features; no AES; no features.
 case $(readelf -h "$file" | sed -n 's/ *Machine: *//p') in

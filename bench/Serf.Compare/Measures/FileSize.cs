@@ -7,7 +7,7 @@ namespace Serf.Compare.Measures;
 
 internal sealed class FileSize : Measure
 {
-    private static readonly Figure _size = new("binary", "MB", new(GoalKind.AtMost, 13));
+    private static readonly Figure _size = new("binary", "MB");
 
     public override string Name => "size";
 

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
 
@@ -34,9 +35,5 @@ internal sealed record ResumeState(ulong Since, ulong Content, List<EventId> Fin
             : new(ids[0].Time, ids[0].Hash, ids[1..].FindAll(static id => id.Time == 0), batches);
     }
 
-    public override string ToString()
-    {
-        List<EventId> parts = [new(Since, Content), .. Finished, .. Batches];
-        return string.Join(',', parts.ConvertAll(static part => part.ToString()));
-    }
+    public override string ToString() => string.Join(',', Finished.Concat(Batches).Prepend(new(Since, Content)));
 }

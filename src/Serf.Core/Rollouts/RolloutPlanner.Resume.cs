@@ -304,11 +304,7 @@ internal sealed partial class RolloutPlanner
     {
         List<EventId> batches = [.. _earlier];
         batches.AddRange(failed.Where(node => _sent.ContainsKey(node) && IsOpen(node)).Select(node => _sent[node].Id));
-        if (Batches.Count > 0)
-        {
-            batches.Add(Batches[^1]);
-        }
-
+        batches.AddRange(Batches.TakeLast(1));
         return batches.Count == 0
             ? null
             : new(_since ?? 0, _options.Content, finished.ConvertAll(ResumeState.KeyOf),

@@ -21,14 +21,13 @@ internal sealed class AlarmRules(
 {
     private const int NameCountMax = 3;
 
-    // The keys are strings, because each other type of key adds 30 kB to the program.
-    private readonly ILookup<string, Run> _runs = summaries
+    private readonly ILookup<ByteString, Run> _runs = summaries
         .SelectMany(static pair => pair.Value.Records.Select(record => new Run(pair.Key, record)))
-        .ToLookup(static run => run.Record.Key.ToString());
+        .ToLookup(static run => run.Record.Key, ByteString.Comparer);
 
-    private readonly ILookup<string, FailedRollout> _closed = summaries.Values
+    private readonly ILookup<ByteString, FailedRollout> _closed = summaries.Values
         .SelectMany(static summary => summary.FailedRollouts)
-        .ToLookup(static rollout => rollout.Key.ToString());
+        .ToLookup(static rollout => rollout.Key, ByteString.Comparer);
 
     /// <returns>Failures come before their consequences.</returns>
     public List<Alarm> Apply() =>
@@ -62,7 +61,7 @@ internal sealed class AlarmRules(
     {
         // A node that refuses its batch has no record of it, so no other alarm shows that failure.
         RecordSummary first = reached[0].Record;
-        if (_closed[first.Key.ToString()].Any(closed => closed.Rollout == first.Mark.Rollout)
+        if (_closed[first.Key].Any(closed => closed.Rollout == first.Mark.Rollout)
             && reached.TrueForAll(static run => run.Record.State != RecordState.Failed))
         {
             return false;
@@ -74,7 +73,7 @@ internal sealed class AlarmRules(
     private IEnumerable<Alarm> FailedRollouts(List<Run> runs)
     {
         IEnumerable<Run> failed = runs.Where(run => IsFailedBatch(run.Record));
-        foreach (IGrouping<string, Run> rollout in failed.GroupBy(static run => run.Record.Mark.Rollout.ToString()))
+        foreach (IGrouping<EventId, Run> rollout in failed.GroupBy(static run => run.Record.Mark.Rollout))
         {
             List<string> nodes = [.. rollout.Select(static run => run.Node)];
             RecordSummary record = rollout.GroupBy(static run => run.Record.Failure)
@@ -101,7 +100,7 @@ internal sealed class AlarmRules(
     private Alarm? UnrecordedFailure(IEnumerable<FailedRollout> ofName)
     {
         FailedRollout last = ofName.MaxBy(static one => (one.Rollout.Time, one.Rollout.Hash))!;
-        List<RecordSummary> records = [.. _runs[last.Key.ToString()].Select(static run => run.Record)];
+        List<RecordSummary> records = [.. _runs[last.Key].Select(static run => run.Record)];
         if (records.Exists(record => record.Mark.IsNewerThan(last.Rollout)) || (last.IsKept && IsDeleted(last.Key)))
         {
             return null;
@@ -188,8 +187,7 @@ internal sealed class AlarmRules(
     /// <returns>Null if all live nodes have the kept version, or may be about to get it.</returns>
     private Alarm? WrongVersions(KeptStatus status)
     {
-        ByteString key = status.IsDeploy ? RecordProbe.KeyOfDeploy(status.Name) : status.Name;
-        List<Run> runs = [.. _runs[key.ToString()]];
+        List<Run> runs = [.. _runs[status.IsDeploy ? RecordProbe.KeyOfDeploy(status.Name) : status.Name]];
         if (status.IsUnfinished && runs.Exists(static run => run.Record.IsRecent))
         {
             return null;

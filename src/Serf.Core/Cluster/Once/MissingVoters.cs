@@ -43,7 +43,7 @@ internal sealed class MissingVoters(
     {
         if (set is not null)
         {
-            return Array.FindAll(set.Voters, HasLostVotes).Map(static voter => voter.Name);
+            return [.. set.Voters.Where(HasLostVotes).Select(static voter => voter.Name)];
         }
 
         List<ByteString> names = [.. peers.Live.Select(static member => member.Name)

@@ -391,7 +391,7 @@ internal sealed class PaxosProposer(
                 + call.Set.PeakCount;
         }
 
-        List<ByteString> silent = call.Set.Voters.Map(static voter => voter.Name);
+        List<ByteString> silent = [.. call.Set.Voters.Select(static voter => voter.Name)];
         int count = silent.RemoveAll(call.Responses.ContainsKey);
         int voterCount = call.Set.Voters.Length;
         string answered = $"{count} of {voterCount} voters have answered";

@@ -214,7 +214,7 @@ internal sealed class VoteTransfer(
         }
 
         Voter[] voters = set.Voters.Length > set.Previous.Length ? set.Voters : set.Previous;
-        return [.. voters.Map(voter => peers.Find(voter.Name))
+        return [.. voters.Select(voter => peers.Find(voter.Name))
             .OfType<ClusterMember>()
             .Where(member => member.SharesWork && member.Name != Node.Name)];
     }

@@ -81,8 +81,8 @@ internal sealed class WorkerRegistry(
     public void Configure(List<EventFilter> filters, Instant now)
     {
         filters = filters.FindAll(static filter => filter.Type is "user" or "*");
-        _named = [.. new HashSet<uint>(filters.ConvertAll(static one => EventOrigin.HashOf(one.Name.Span)))];
-        _named.Sort();
+        _named =
+            [.. new SortedSet<uint>(filters.ConvertAll(static one => EventOrigin.HashOf(one.Name.Span)))];
         bool isAll =
             filters.Exists(static one => one.Name.IsEmpty) || _named.Count > JobHello.JobNameCountMax;
         if ((Traits & HelloTraits.HandlesAll) == 0 && (isAll || !_named.TrueForAll(_handled.Contains)))

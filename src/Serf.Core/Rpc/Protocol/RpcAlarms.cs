@@ -13,7 +13,7 @@ internal record struct AlarmsReply(IReadOnlyList<RpcAlarm> Alarms, IReadOnlyList
         report.Alarms.ConvertAll(RpcAlarm.Of), report.Unanswered.ConvertAll(ByteString.FromText));
 
     public readonly AlarmReport ToReport() => new(
-        (Alarms ?? []).Map(static alarm => alarm.ToAlarm()),
+        [.. (Alarms ?? []).Select(static alarm => alarm.ToAlarm())],
         [.. (Unanswered ?? []).Select(static name => name.ToString())]);
 
     void IRecord.Visit<TFields>(ref TFields fields)

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -75,7 +76,7 @@ internal record struct QueueList(
     IReadOnlyList<RpcQueue> Queues, bool IsDraining, int HeldCount, string Pause, string NotReadyReason) : IRecord
 {
     public readonly List<QueueSummary> Summaries =>
-        (Queues ?? []).Map(static queue => queue.Summary);
+        (Queues ?? []).Select(static queue => queue.Summary).ToList();
 
     /// <summary>The agent knows <see cref="EventRequest.IsJob"/>. Earlier releases skip that key.</summary>
     public bool Declares { get; set; }
@@ -111,7 +112,8 @@ internal record struct RpcQueue(QueueSummary Summary) : IRecord
             RunningCount = fields.Number(3, "Running"u8, queue.RunningCount),
             SucceededCount = fields.Number(6, "Succeeded"u8, queue.SucceededCount),
             WaitingCount = fields.Number(2, "Waiting"u8, queue.WaitingCount),
-            Workers = fields.Records(8, "Workers"u8, workers).Map(static worker => worker.Summary),
+            Workers = fields.Records(8, "Workers"u8, workers)
+                .Select(static worker => worker.Summary).ToList(),
         };
     }
 }

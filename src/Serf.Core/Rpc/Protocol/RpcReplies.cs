@@ -1,6 +1,7 @@
 using System;
 using System.Collections;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Keys;
@@ -390,7 +391,7 @@ internal record struct RunsRecord(
             node,
             NameOf(report.State),
             report.KeepsEvents,
-            report.Results.Map(static result => new ResultRecord(result)),
+            report.Results.Select(static result => new ResultRecord(result)).ToList(),
             report.Nearest,
             report.Signer)
     {
@@ -443,7 +444,7 @@ internal record struct RunsRecord(
             ? null
             : new EventReport(
                 Array.Find(_states, entry => entry.Name == name).State,
-                Results.Map(static record => record.Result),
+                Results.Select(static record => record.Result).ToList(),
                 KeepsEvents)
             {
                 Nearest = Nearest ?? "",

@@ -106,7 +106,7 @@ internal sealed class ClientApi(
 
     void IClientAgent.Join(CallCompleted onCompleted, IReadOnlyList<ByteString> addresses, bool replay)
     {
-        List<string> texts = addresses.Map(static address => address.ToString());
+        List<string> texts = addresses.Select(static address => address.ToString()).ToList();
         router.Joins.Begin(texts, replay, onCompleted);
     }
 
@@ -340,7 +340,7 @@ internal sealed class ClientApi(
 
     HandlerList IClientAgent.Handlers()
     {
-        List<HandlerState> all = router.Handlers.List().Map(WithFetch);
+        List<HandlerState> all = router.Handlers.List().Select(WithFetch).ToList();
         return new(
             all.ConvertAll(
                 one => one.Queues is null ? one : one with { Waiting = one.Waiting + CountJobs(one, all) }),

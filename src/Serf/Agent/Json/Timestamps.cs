@@ -15,16 +15,6 @@ internal static class Timestamps
         return string.Concat(precise.AsSpan(0, MillisecondsEnd), "Z");
     }
 
-    /// <summary>The whole seconds since 1970 of a <see cref="Text"/>. The general parser would add 50 kB.</summary>
-    public static long SecondsOf(string text)
-    {
-        DateTimeOffset time = new(
-            Part(0..4), Part(5..7), Part(8..10), Part(11..13), Part(14..16), Part(17..19), default);
-        return time.ToUnixTimeSeconds();
-
-        int Part(Range digits) => int.Parse(text.AsSpan()[digits], CultureInfo.InvariantCulture);
-    }
-
     /// <param name="milliseconds">Since 1970. Peers choose them, so a value outside the range of dates is
     /// clamped.</param>
     public static DateTimeOffset TimeOf(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(

@@ -172,7 +172,7 @@ internal sealed class RolloutFolder(Action<HistoryEntry> print, Action<FoldedRol
     private void Forget(FoldedRollout rollout)
     {
         _open.Remove(rollout);
-        foreach (EventId id in _owners.Keys.Where(id => _owners[id] == rollout).ToList())
+        foreach (EventId id in _owners.Where(one => one.Value == rollout).Select(static one => one.Key).ToList())
         {
             _owners.Remove(id);
         }

@@ -97,12 +97,11 @@ internal sealed class KeptAftermath(KeptStatus? status, NextCommands next)
 
     private static string Describe(List<KeptNode> nodes) => string.Join(
         "; ",
-        nodes.GroupBy(static node => $"{node.State} {node.Version}").Select(static same => DescribeEqual([.. same])));
+        nodes.GroupBy(static node => (node.State, node.Version), static node => node.Name)
+            .Select(static same => Describe([.. same], same.Key.State, same.Key.Version)));
 
-    private static string DescribeEqual(List<KeptNode> same)
+    private static string Describe(List<string> nodes, string state, string version)
     {
-        List<string> nodes = same.ConvertAll(static node => node.Name);
-        (string state, string version) = (same[0].State, same[0].Version);
         (string runs, string has, string be) = nodes.Count == 1 ? ("runs", "has", "is") : ("run", "have", "are");
         return $"{NameList.Of(nodes)} " + state switch
         {

@@ -11,10 +11,4 @@ public sealed class TimestampsTests
     [InlineData(long.MaxValue, "9999-12-31T23:59:59.999Z")]
     public void A_time_is_shown_in_UTC_with_milliseconds(long milliseconds, string text) =>
         Assert.Equal(text, Timestamps.Text(milliseconds));
-
-    [Theory]
-    [InlineData("1970-01-01T00:00:00.000Z", 0)]
-    [InlineData("2001-09-09T01:46:40.920Z", 1_000_000_000)]
-    public void A_shown_time_is_read_in_whole_seconds(string text, long seconds) =>
-        Assert.Equal(seconds, Timestamps.SecondsOf(text));
 }

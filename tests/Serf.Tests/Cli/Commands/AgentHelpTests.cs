@@ -13,8 +13,14 @@ public sealed class AgentHelpTests
     private static readonly string _help = new AgentCommand().Help;
     private static readonly string[] _lines = _help.Split('\n');
 
-    [Fact]
-    public void The_help_has_at_most_100_lines() => Assert.InRange(_lines.Length, 50, 100);
+    [Theory]
+    [InlineData("no-repeat")]
+    [InlineData("timeout:TIME")]
+    [InlineData("retries:N")]
+    [InlineData("concurrency:N")]
+    [InlineData("prefetch:N")]
+    public void The_help_names_each_option_of_a_handler(string option) =>
+        Assert.Contains(option, _help, StringComparison.Ordinal);
 
     [Fact]
     public void Every_flag_of_a_setting_is_in_the_help_with_its_default()
