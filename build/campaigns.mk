@@ -80,6 +80,7 @@ samples-test: packages ## build and run the library's samples of release 1.19 wi
 COMMIT_1.12.33 := 026319d8
 COMMIT_1.18.0 := bdf2613d
 COMMIT_1.19.0 := 864c7b32
+COMMIT_1.20.0 := 7cc76cd2
 artifacts/releases/%:
 	@sh build/release.sh $(COMMIT_$*) $* $@
 
