@@ -20,6 +20,12 @@ internal sealed class IntentTracker(
     // above all of these leaves, and so must a stop that follows a retirement.
     public const int DerivedLeaveDistance = 16;
 
+    // On a busy machine, a forced leave from another node may be faster than an earlier signal to stop.
+    private static readonly TimeSpan _signalTime = TimeSpan.FromSeconds(1);
+
+    private RefutedLeave? _refuted;
+    private Instant _stopBeganAt = Instant.Never;
+
     public ulong Time => clock.Time;
 
     public void Start(Instant now) => DueAt = now + Node.Options.ReapInterval;
@@ -33,8 +39,24 @@ internal sealed class IntentTracker(
         }
 
         Node.ForcedLeaves.HandleLeave(intent, now);
+        if (ForcedLeaves.IsForced(intent) && Node.IsAlive && Node.Name.Equals(intent.Node)
+            && intent.LamportTime > members.Find(intent.Node)?.StatusTime)
+        {
+            _refuted = new RefutedLeave(ByteString.Copy(ForcedLeaves.Shortened(intent.Sender)), intent.Prune, now);
+        }
+
         return ApplyLeave(intent, at: now, now);
     }
+
+    /// <summary>The node will end, but stays a member until its work is done.</summary>
+    public void BeginStop(Instant now) => _stopBeganAt = Instant.Min(_stopBeganAt, now);
+
+    /// <summary>
+    /// Whether this node, which ends now, has refuted a forced leave during its stop or just before. The refutation
+    /// must not outlast the node, or the operator who has removed it would find it failed, or expected back.
+    /// </summary>
+    public bool OwesForcedLeave(Instant now) =>
+        _refuted is not null && Instant.Min(_stopBeganAt, now) <= _refuted.At + _signalTime;
 
     /// <returns>Whether the intent is new, and must be gossiped further.</returns>
     public bool HandleJoin(in JoinIntent intent, Instant now)
@@ -84,6 +106,11 @@ internal sealed class IntentTracker(
             Node = Node.Name.Span,
             Retires = Node.IsRetiring && lifetime != NodeLifetime.Ephemeral,
         };
+        if (OwesForcedLeave(now))
+        {
+            intent = intent with { Sender = _refuted!.Sender.Span, Prune = _refuted.Prunes, Retires = false };
+        }
+
         _ = HandleLeave(intent, now);
         persisted.Record();
         return Node.Encode(intent);
@@ -414,4 +441,7 @@ internal sealed class IntentTracker(
             }
         }
     }
+
+    /// <summary>The last forced leave about this node.</summary>
+    private sealed record RefutedLeave(ByteString Sender, bool Prunes, Instant At);
 }

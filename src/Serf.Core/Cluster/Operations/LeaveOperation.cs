@@ -68,6 +68,16 @@ internal sealed class LeaveOperation(
         }
     }
 
+    /// <summary>Without a leave, a forced leave that the node owes goes out with its last packets.</summary>
+    public void BeforeShutdown(Instant now)
+    {
+        if (Node.IsAlive && intents.OwesForcedLeave(now))
+        {
+            Node.State = LifecycleState.Leaving;
+            broadcasts.AddIntent(intents.MakeOwnLeave(now), Node.Name.Span);
+        }
+    }
+
     /// <summary>
     /// The gossip layer has sent its announcement often enough. The leave waits for that although some members were
     /// told directly, because those packets are not acknowledged.

@@ -15,7 +15,7 @@ internal ref struct LeaveIntent : IRecord
     public ReadOnlySpan<byte> Node;
     public bool Prune;
 
-    /// <summary>The node that forces the leave; empty for a node's own leave, and from originals.</summary>
+    /// <summary>The node that forces the leave; empty for a voluntary leave, and from originals.</summary>
     public ReadOnlySpan<byte> Sender;
 
     /// <summary>The node's own leave is for good.</summary>
