@@ -1,4 +1,5 @@
 using System;
+using System.Diagnostics;
 using System.IO;
 using System.Linq;
 using Serf.Blackbox.Harness;
@@ -19,11 +20,13 @@ public sealed class InputTests : CommandCluster
     [InlineData("{ sleep 1.5; cat app.tar; } | limited run -- KEEP")]
     [InlineData("deploy() { run -timeout=$(echo 1h) -- KEEP; exit; }; { sleep 1.5; cat app.tar; } | deploy")]
     [InlineData("deploy() { run -- KEEP; exit; }; deploy <app.tar")]
+    [InlineData("sh put.sh <app.tar")]
     [InlineData("echo text >app.tar; run -- KEEP <<END\ntext\nEND\nexit")]
     public void All_bytes_arrive_on_each_node_and_leave_no_file_in_the_directory(string script)
     {
         Agent[] webs = Webs(2);
         Archive();
+        WritePut(webs[0]);
 
         CliResult result = Shell(webs[0], script.Replace("KEEP", Keep, StringComparison.Ordinal));
 
@@ -35,12 +38,14 @@ public sealed class InputTests : CommandCluster
     [Theory]
     [InlineData("cat names | while read -r name; do run -node=$name -- \"$MARK\" || exit; done")]
     [InlineData("while read -r name; do run -node=$name -- \"$MARK\" || exit; done <names")]
+    [InlineData("export MARK; cat names | while read -r name; do sh one $name || exit; done")]
     [InlineData("{ cat names; until [ -e end ]; do sleep 0.1; done; } | "
         + "{ while read -r name; do run -node=$name -- \"$MARK\" || exit; [ $name != web2 ] || touch end; done; }")]
     public void A_loop_that_reads_the_same_input_reaches_every_node_and_sends_none_of_it(string script)
     {
         Agent[] webs = Webs(2);
         Write("names", "web1\nweb2\n");
+        Write("one", $"{Program(webs[0])} -node=$1 -- \"$MARK\"\n");
 
         AssertEnds(0, "-stdin.* -n ", Shell(webs[0], $"MARK='{{ echo $SERF_SELF_NAME; cat; }} >>$D/runs'; {script}"));
 
@@ -50,7 +55,7 @@ public sealed class InputTests : CommandCluster
     [Theory]
     [InlineData("bash <script")]
     [InlineData("cat script | bash")]
-    [InlineData("cat script | sh script")]
+    [InlineData("cat script | bash -eo pipefail -s argument")]
     [InlineData("sh script <script")]
     [InlineData("sed '1s/^/exec /' script >last; bash <last")]
     public void The_input_of_a_script_is_not_sent(string start)
@@ -61,6 +66,30 @@ public sealed class InputTests : CommandCluster
         AssertEnds(0, "does not get stdin", Shell(web, start));
 
         Assert.Equal("", File.ReadAllText(PathOf("received")));
+    }
+
+    [Fact]
+    public void Nothing_runs_if_the_input_may_be_for_the_command_or_for_its_caller()
+    {
+        Agent web = Webs(1)[0];
+        WritePut(web);
+        Write("text", "header\ntext\n");
+        Write("header.sh", "read -r header; sh put.sh\n");
+        Write("library.sh", $"put() {{ now=$(date); {Program(web)} -- 'cat >{PathOf("web1.in")}'; }}\n"
+            + "while read -r line; do :; done <text\n");
+        string[] scripts =
+        [
+            "cat text | sh put.sh",
+            "cat text | sh -c 'sh put.sh; exit'",
+            "{ until [ -e end ]; do sleep 0.1; done; cat text; } | { sh put.sh; status=$?; touch end; exit $status; }",
+            "sh header.sh <text",
+            "{ cat library.sh; echo 'cat text | put'; } >script; sh script",
+            "{ cat library.sh; echo 'put < <(cat text)'; } >script; bash script",
+        ];
+
+        Assert.All(scripts, script => AssertEnds(1, "nothing was sent. Add -stdin.* -n ", Shell(web, script)));
+
+        Assert.False(File.Exists(PathOf("web1.in")));
     }
 
     [Fact]
@@ -109,28 +138,42 @@ public sealed class InputTests : CommandCluster
     public void Input_that_is_not_sent_is_never_dropped_silently()
     {
         Agent web = Webs(1)[0];
-        const string Idle = "until [ -e web1.in ]; do sleep 0.1; done";
 
         AssertEnds(1, "stdin is empty", Shell(web, $"run -stdin -- {Keep} </dev/null"));
         AssertEnds(1, "stdin is empty", Shell(web, $"false | run -stdin -- {Keep}"));
         Assert.False(File.Exists(PathOf("web1.in")));
-
-        Write("script", $"{Program(web)} -- {Keep} '; until [ -e $D/sent ]; do sleep 0.1; done'\nexit\n"
-            .Replace("$D", Folder, StringComparison.Ordinal));
-        AssertEnds(0, "arrived after the start", Shell(web, $"{{ {Idle}; echo late; touch sent; }} | sh script"));
     }
 
     [Fact]
-    public void An_idle_pipe_does_not_block_and_neither_a_key_nor_declined_input_is_sent()
+    public void The_silent_pipe_of_a_runner_does_not_block_and_late_input_is_a_failure()
     {
         Agent web = Webs(1)[0];
-        const string Idle = "{ until [ -e end ]; do sleep 0.1; done; }";
+        Write("quiet", $"{Program(web)} -- cat\n");
+        Write("late", $"{Program(web)} -- 'touch {PathOf("begun")}; {Await("sent")}'\n");
 
-        CliResult inherited = Shell(web, $"{Idle} | sh -c '{Program(web)} -- cat; status=$?; touch end; exit $status'");
-        CliResult declined = Shell(web, "echo text | run -n -- cat");
-        CliResult key = Shell(web, "run -sign=/dev/stdin -- cat <anna");
+        using Process quiet = StartWithOpenInput("quiet");
+        Assert.True(quiet.WaitForExit(Patience));
+        Assert.Matches(@"^1 of 1 nodes succeeded \S+\n$", quiet.StandardError.ReadToEnd());
+        Assert.Equal(0, quiet.ExitCode);
 
-        Assert.All([inherited, declined, key], result => Assert.Matches(@"^1 of 1 nodes succeeded \S+\n$", result.Output + result.Error));
+        using Process late = StartWithOpenInput("late");
+        Eventually.True("the command begins", Patience, () => File.Exists(PathOf("begun")));
+        late.StandardInput.WriteLine("text");
+        Write("sent", "");
+        Assert.True(late.WaitForExit(Patience));
+        AssertEnds(1, "arrived after the start", new CliResult("", late.StandardError.ReadToEnd(), late.ExitCode));
+    }
+
+    [Fact]
+    public void An_ended_or_closed_input_is_none_and_neither_a_key_nor_declined_input_is_sent()
+    {
+        Agent web = Webs(1)[0];
+        Write("script", $"{Program(web)} -- cat\n");
+        string[] scripts = ["true | sh script", "sh script <&-", "echo text | run -n -- cat", "run -sign=/dev/stdin -- cat <anna"];
+
+        Assert.All(
+            scripts.Select(script => Shell(web, script)),
+            result => Assert.Matches(@"^1 of 1 nodes succeeded \S+\n$", result.Output + result.Error));
     }
 
     [Fact]
@@ -145,6 +188,21 @@ public sealed class InputTests : CommandCluster
     }
 
     private static string Program(Agent agent) => $"{Binaries.Ours} run -rpc-addr={agent.Rpc} -sign=anna";
+
+    private void WritePut(Agent agent) =>
+        Write("put.sh", $"{Program(agent)} -- {Keep}\n".Replace("$D", Folder, StringComparison.Ordinal));
+
+    // As sshd or a CI runner does, which are no shells.
+    private Process StartWithOpenInput(string script)
+    {
+        string[] words = [.. TestUser.Apply(["sh", script])];
+        return Process.Start(new ProcessStartInfo(words[0], words[1..])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = Folder,
+        })!;
+    }
 
     // An alias, unlike a function, leaves serf as the direct child of the shell that reads or builds the pipeline.
     private CliResult Shell(Agent agent, string script) => CliResult.Of(

@@ -22,8 +22,8 @@ internal sealed class CommandInput(CliContext context) : IDisposable
     private readonly WaitingInput _input = new(context.InputDescriptor);
     private bool _isImplicit;
 
-    // Null unless the command has started without an input that was open and empty.
-    private InputOrigin? _idleOrigin;
+    // The command has started while an input was open and empty that may yet bring something for it.
+    private bool _wasIdle;
 
     /// <summary>Null if the command gets no input.</summary>
     public SpooledFile? File { get; private set; }
@@ -49,7 +49,7 @@ internal sealed class CommandInput(CliContext context) : IDisposable
         }
     }
 
-    /// <summary>Reads the input to its end if it was made for this command. Any other input stays unread.</summary>
+    /// <summary>Reads the input to its end if it is the command's. Any other input stays unread.</summary>
     /// <exception cref="CommandException">It cannot be read or kept, or the user must say whose it is.</exception>
     public void ReadOwn()
     {
@@ -59,55 +59,58 @@ internal sealed class CommandInput(CliContext context) : IDisposable
             return;
         }
 
-        InputOrigin origin = InputOrigins.Of(_input);
-        InputState state = _input.StateAfter(origin is InputOrigin.Own or InputOrigin.Program ? _startTime : default);
+        InputOrigin origin = InputOrigins.Of(_input, out TimeSpan age);
+        TimeSpan patience = origin == InputOrigin.Caller || age > _startTime ? TimeSpan.Zero : _startTime - age;
+        InputState state = _input.StateAfter(patience);
         if (state == InputState.None)
         {
             return;
         }
 
-        if (origin == InputOrigin.Own || (origin == InputOrigin.Program && state != InputState.Idle))
+        if (IsForCommand(origin, state))
         {
             Take(state);
         }
-        else if (state == InputState.Idle)
+        else if (origin == InputOrigin.Caller)
         {
-            _idleOrigin = origin;
-            if (origin != InputOrigin.Inherited)
-            {
-                Warn("it is open, but nothing has arrived");
-            }
+            Warn("it belongs to the calling script or loop");
         }
-        else if (origin == InputOrigin.Unknown)
+        else if (origin == InputOrigin.Unknown || state != InputState.Idle)
         {
             throw new CommandException(
                 $"Error: stdin may be for this command or for the calling script, and nothing was sent. {Advice}");
         }
         else
         {
-            Warn("it is shared with the calling script or loop");
+            // A refusal would stop every command that sshd or a CI runner starts: they leave stdin open.
+            _wasIdle = true;
+            if (origin == InputOrigin.Program)
+            {
+                Warn("it is open, but nothing has arrived");
+            }
         }
     }
 
     /// <summary>Without its input, "cat >file" would empty that file on each node, and on every new one.</summary>
-    /// <exception cref="CommandException">An input was made for this deploy.</exception>
+    /// <exception cref="CommandException">There is an input that <c>serf run</c> would send.</exception>
     public static void RefuseForDeploy(CliContext context)
     {
         WaitingInput input = new(context.InputDescriptor);
-        if (input.StateAfter(TimeSpan.Zero) == InputState.None)
+        InputState state = input.StateAfter(TimeSpan.Zero);
+        if (state == InputState.None)
         {
             return;
         }
 
         const string Remedy = "Save the input in a file and add -file, or redirect stdin from /dev/null";
         InputOrigin origin = InputOrigins.Of(input);
-        if (origin == InputOrigin.Own)
+        if (IsForCommand(origin, state))
         {
             throw new CommandException($"Error: a deploy gets no stdin, and nothing was sent. {Remedy}");
         }
 
-        // It may also be the rest of the calling script, which must not stop a deploy.
-        if (origin == InputOrigin.Unknown && input.StateAfter(TimeSpan.Zero) != InputState.Idle)
+        // No release has sent a deploy's stdin, so a caller that works, such as a git hook, has it for itself.
+        if (origin == InputOrigin.Unknown || (origin != InputOrigin.Caller && state != InputState.Idle))
         {
             context.Error.Write($"Warning: a deploy gets no stdin. {Remedy}\n");
         }
@@ -120,14 +123,8 @@ internal sealed class CommandInput(CliContext context) : IDisposable
     /// <returns>The exit code: <paramref name="status"/>, or 1 if that input may have been for the command.</returns>
     public int Conclude(int status)
     {
-        if (_idleOrigin is null || _input.StateAfter(TimeSpan.Zero) is InputState.None or InputState.Idle)
+        if (!_wasIdle || _input.StateAfter(TimeSpan.Zero) is InputState.None or InputState.Idle)
         {
-            return status;
-        }
-
-        if (_idleOrigin is InputOrigin.Inherited or InputOrigin.Loop)
-        {
-            Warn("it arrived after the start");
             return status;
         }
 
@@ -136,6 +133,9 @@ internal sealed class CommandInput(CliContext context) : IDisposable
     }
 
     public void Dispose() => File?.Dispose();
+
+    private static bool IsForCommand(InputOrigin origin, InputState state) =>
+        origin == InputOrigin.Own || (origin == InputOrigin.Program && state != InputState.Idle);
 
     private void Take(InputState state)
     {
@@ -147,7 +147,8 @@ internal sealed class CommandInput(CliContext context) : IDisposable
         File = SpooledFile.Of(FileName, _input.Descriptor, _input.IsFile, context);
         if (File is not null)
         {
-            Hint.Write(context, $"the command gets the {FileManifest.SizeText(File.Size)} from stdin");
+            string size = FileManifest.SizeText(File.Size);
+            Hint.Write(context, $"the command gets the {size} that wait on stdin. With -n, nothing from stdin is sent");
         }
     }
 

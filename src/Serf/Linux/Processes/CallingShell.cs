@@ -6,14 +6,6 @@ using Serf.Primitives.Text;
 
 namespace Serf.Linux.Processes;
 
-/// <summary>Whether a shell has redirected its own stdin for the command that it runs now.</summary>
-internal enum Redirection : byte
-{
-    None,
-    Possible,
-    Certain,
-}
-
 /// <summary>What <c>/proc</c> tells about the stdin of a shell among this process's ancestors.</summary>
 internal sealed class CallingShell
 {
@@ -39,8 +31,10 @@ internal sealed class CallingShell
         (ProcessTable.FieldOf(ByteText.ToBytes($"/proc/{_process}/stat\0"), FlagsField) & ForkedWithoutExec) != 0;
 
     /// <summary>It has read nothing from any descriptor since its fork.</summary>
-    public bool HasReadNothing =>
-        TextOf($"/proc/{_process}/task/{_process}/io").StartsWith("rchar: 0\n", StringComparison.Ordinal);
+    public bool HasReadNothing => CountOf("rchar") == 0;
+
+    /// <summary>Since its fork it has read only one byte at a time, as <c>read</c> must from a pipe.</summary>
+    public bool HasReadOnlySingleBytes => CountOf("rchar") is > 0 and long size && size == CountOf("syscr");
 
     /// <summary>It redirects its own stdin even for a single program. Other shells do that after the fork.</summary>
     public bool RedirectsBeforeFork => NameOf(_arguments[0]) is "sh" or "dash" or "ash" && !IsBash;
@@ -56,11 +50,28 @@ internal sealed class CallingShell
         return isShell ? new(process, arguments) : null;
     }
 
+    /// <summary>Whether its stdin is its script, as in <c>curl | sh</c> or <c>sh FILE &lt;FILE</c>.</summary>
+    public bool HasScriptOnInput()
+    {
+        if (IsSubshell || HasOption('c'))
+        {
+            return false;
+        }
+
+        if (!HasOption('s') && FirstOperand() is { } script)
+        {
+            return IsSameFile(Path.Combine($"/proc/{_process}/cwd", script), PathOf(0));
+        }
+
+        // Anything else that it can read may be its script, which a redirection has replaced for a while.
+        return OpenDescriptors().TrueForAll(one => AccessOf(one) == WriteOnly || IsSameFile(PathOf(one), "/dev/null"));
+    }
+
     /// <summary>Looks for the former stdin, which a shell keeps in order to restore it.</summary>
-    public Redirection FindRedirection()
+    /// <returns>False if it has not redirected its stdin, or if that is not certain.</returns>
+    public bool HasRedirected()
     {
         List<int> saved = SavedDescriptors();
-        Redirection found = Redirection.None;
         foreach (int descriptor in saved)
         {
             string path = PathOf(descriptor);
@@ -73,7 +84,7 @@ internal sealed class CallingShell
             // Unlike other shells, bash does not keep a file open that the script has sourced.
             if (IsBash && access == ReadOnly && IsFile(path))
             {
-                return Redirection.Certain;
+                return true;
             }
 
             // A file may be one that the script has sourced, and a terminal the former stdout or stderr.
@@ -85,31 +96,23 @@ internal sealed class CallingShell
 
             if (!IsFile(path) && saved.FindAll(other => IsSameFile(path, PathOf(other))).Count > outputCount)
             {
-                return Redirection.Certain;
+                return true;
             }
-
-            found = Redirection.Possible;
         }
 
-        return found;
+        return false;
     }
 
-    /// <summary>A script that is not known counts as one with a loop.</summary>
-    public InputReading FindReading()
+    public ShellScript FindScript()
     {
         // A subshell has closed the script.
         if (IsSubshell)
         {
-            return Of(ProcessTable.ParentOf(_process))?.FindReading() ?? InputReading.Loop;
+            return Of(ProcessTable.ParentOf(_process))?.FindScript() ?? ShellScript.Unseen;
         }
 
-        List<string> scripts = [];
+        List<string> scripts = HasOption('c') ? [.. _arguments] : [];
         List<string> directories = [$"/proc/{_process}/cwd"];
-        if (Array.Exists(_arguments, static word => word is ['-', not '-', ..] && word.Contains('c')))
-        {
-            scripts.AddRange(_arguments);
-        }
-
         foreach (int descriptor in (int[])[.. OpenDescriptors(), ScriptOfBash])
         {
             if (IsFile(PathOf(descriptor)) && AccessOf(descriptor) == ReadOnly)
@@ -120,8 +123,8 @@ internal sealed class CallingShell
         }
 
         return scripts.Count == 0
-            ? InputReading.Loop
-            : ShellScript.ReadingOf(string.Join('\n', scripts), path => FindText(directories, path));
+            ? ShellScript.Unseen
+            : ShellScript.Of(string.Join('\n', scripts), path => FindText(directories, path));
     }
 
     private static string? FindText(List<string> directories, string path) =>
@@ -144,6 +147,31 @@ internal sealed class CallingShell
         Descriptors.Close(ref file);
         return ByteText.FromBytes(text.AsSpan(0, size));
     }
+
+    private static string? FieldOf(string path, string name) =>
+        Array.Find(TextOf(path).Split('\n'), line => line.StartsWith(name + ":", StringComparison.Ordinal))
+            ?[(name.Length + 1)..].Trim();
+
+    // The words after the first operand are the script's arguments.
+    private int OperandIndex()
+    {
+        int index = 1;
+        while (index < _arguments.Length && _arguments[index] is ['-' or '+', ..] option)
+        {
+            // As in "-eo pipefail".
+            index += option is [_, not '-', .., 'o'] or [_, 'o'] ? 2 : 1;
+        }
+
+        return Math.Min(index, _arguments.Length);
+    }
+
+    private string? FirstOperand() => _arguments[OperandIndex()..] is [{ Length: > 0 } first, ..] ? first : null;
+
+    private bool HasOption(char letter) =>
+        Array.Exists(_arguments[1..OperandIndex()], word => word is ['-', not '-', ..] && word.Contains(letter));
+
+    private long? CountOf(string name) =>
+        long.TryParse(FieldOf($"/proc/{_process}/task/{_process}/io", name), out long count) ? count : null;
 
     private string PathOf(int descriptor) => $"/proc/{_process}/fd/{descriptor}";
 
@@ -178,11 +206,7 @@ internal sealed class CallingShell
 
     private int AccessOf(int descriptor) => FlagsOf(descriptor) & AccessMask;
 
-    private int FlagsOf(int descriptor)
-    {
-        const string Label = "flags:\t";
-        string[] lines = TextOf($"/proc/{_process}/fdinfo/{descriptor}").Split('\n');
-        string? line = Array.Find(lines, static one => one.StartsWith(Label, StringComparison.Ordinal));
-        return line is null ? WriteOnly : Convert.ToInt32(line[Label.Length..], fromBase: 8);
-    }
+    private int FlagsOf(int descriptor) => FieldOf($"/proc/{_process}/fdinfo/{descriptor}", "flags") is { } flags
+        ? Convert.ToInt32(flags, fromBase: 8)
+        : WriteOnly;
 }

@@ -4,41 +4,31 @@ using System.Linq;
 
 namespace Serf.Linux.Processes;
 
-/// <summary>Whether a script reads its stdin itself.</summary>
-internal enum InputReading : byte
-{
-    None,
-
-    /// <summary>It calls <c>read</c>, or sources a file that has a loop or cannot be found.</summary>
-    Possible,
-
-    /// <summary>It has a <c>while read</c> loop.</summary>
-    Loop,
-}
-
-/// <summary>Searches the text of a shell script. Quotes are ignored, so it may find more than the shell runs.</summary>
-internal static class ShellScript
+/// <summary>The words in a script that concern its stdin. Quotes are ignored, so the shell may run fewer.</summary>
+/// <param name="HasLoop">It has a <c>while read</c> loop.</param>
+/// <param name="MayRead">It calls <c>read</c>, or sources a file that has a loop or cannot be found.</param>
+/// <param name="MayHaveFunctions">It has an opening brace, or sources a file.</param>
+internal sealed record ShellScript(bool HasLoop, bool MayRead, bool MayHaveFunctions)
 {
     private const int SourcedCountMax = 32;
 
     private static readonly string[] _separators = [";", "|", "&", "()"];
 
-    /// <param name="textOf">Reads a sourced file, whose path may be relative. Null if it is not found.</param>
-    public static InputReading ReadingOf(string script, Func<string, string?> textOf)
-    {
-        if (LinesOf(script).Any(IsReadLoop))
-        {
-            return InputReading.Loop;
-        }
+    /// <summary>A script that is typed or piped may contain anything.</summary>
+    public static ShellScript Unseen { get; } = new(HasLoop: true, MayRead: true, MayHaveFunctions: true);
 
-        bool mayRead = CommandsOf(script).Any(static command => command is ["read", ..])
-            || MaySourceLoop(script, textOf, []);
-        return mayRead ? InputReading.Possible : InputReading.None;
-    }
+    /// <param name="textOf">Reads a sourced file, whose path may be relative. Null if it is not found.</param>
+    public static ShellScript Of(string script, Func<string, string?> textOf) => new(
+        HasLoop: LinesOf(script).Any(IsReadLoop),
+        MayRead: CommandsOf(script).Any(static one => one is ["read", ..]) || MaySourceLoop(script, textOf, []),
+        MayHaveFunctions: script.Split(' ', '\t', '\n', ')', '|', ';').Contains("{")
+            || CommandsOf(script).Any(IsSourcing));
+
+    private static bool IsSourcing(string[] command) => command is ["source" or ".", _, ..];
 
     private static bool MaySourceLoop(string script, Func<string, string?> textOf, HashSet<string> seen)
     {
-        foreach (string[] command in CommandsOf(script).Where(static one => one is ["source" or ".", _, ..]))
+        foreach (string[] command in CommandsOf(script).Where(IsSourcing))
         {
             string path = LiteralEndOf(string.Join(' ', command[1..]));
             if (!seen.Add(path))

@@ -3,17 +3,17 @@ namespace Serf.Linux.Runtime;
 /// <summary>For whom this process's stdin was made (<c>docs/protocol/commands.md#input-of-a-command</c>).</summary>
 internal enum InputOrigin : byte
 {
-    /// <summary>A shell has connected it to this command, or to the function that runs it.</summary>
+    /// <summary>It is an unread file, or a shell has connected it to this command or to its function.</summary>
     Own,
 
     /// <summary>A program such as sshd has made it, as for every command that it starts. It may never end.</summary>
     Program,
 
-    /// <summary>It is the stdin of the calling script or program, or a file that somebody else is reading.</summary>
+    /// <summary>Such a program has made it for the calling script, which has passed it on.</summary>
     Inherited,
 
-    /// <summary>It was connected to a part of a script that may be a <c>while read</c> loop.</summary>
-    Loop,
+    /// <summary>It is the rest of the calling script, or of a loop's list.</summary>
+    Caller,
 
     /// <summary>It may be <see cref="Own"/> or not.</summary>
     Unknown,

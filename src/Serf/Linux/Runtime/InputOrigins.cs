@@ -1,96 +1,111 @@
+using System;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 
 namespace Serf.Linux.Runtime;
 
-/// <summary>Finds the <see cref="InputOrigin"/> from the descriptors of the calling processes.</summary>
+/// <summary>
+/// Decides the <see cref="InputOrigin"/>. Any doubt makes it unknown: a command that runs without its input may
+/// empty a file on all nodes, and one that gets its caller's may leak a script or end a loop.
+/// </summary>
 internal static class InputOrigins
 {
-    public static InputOrigin Of(WaitingInput input)
+    public static InputOrigin Of(WaitingInput input) => Of(input, out _);
+
+    /// <param name="age">How long the writer has had to begin.</param>
+    public static InputOrigin Of(WaitingInput input, out TimeSpan age)
     {
-        if (input.IsFile && Libc.OffsetOf(input.Descriptor) > 0)
-        {
-            return InputOrigin.Inherited;
-        }
+        InputChain chain = new(input.Descriptor);
+        InputOrigin origin = Of(input, chain);
 
-        _ = Libc.TryStat(input.Descriptor, out FileStat given);
-        CallingShell? subshell = null;
-        bool hasReadNothing = true;
-        for (int caller = Libc.ParentProcess(); ; caller = ProcessTable.ParentOf(caller))
-        {
-            bool isVisible = Libc.TryStat($"/proc/{caller}/fd/0", out FileStat theirs);
-            if (OnlyStartsProgram(caller))
-            {
-                // sudo may pass its input on through a pipe of its own.
-                if (isVisible)
-                {
-                    given = theirs;
-                }
-
-                continue;
-            }
-
-            bool isShared = isVisible && (theirs.Device, theirs.Inode) == (given.Device, given.Inode);
-            if (CallingShell.Of(caller) is not { } shell)
-            {
-                return isShared || subshell is not null ? InputOrigin.Inherited : InputOrigin.Program;
-            }
-
-            if (!isVisible)
-            {
-                return InputOrigin.Unknown;
-            }
-
-            if (!isShared)
-            {
-                return subshell is null || input.IsFile || hasReadNothing
-                    ? InputOrigin.Own
-                    : OfPipe(subshell.FindReading());
-            }
-
-            Redirection redirection = shell.FindRedirection();
-            if (redirection == Redirection.Certain)
-            {
-                return OfRedirection(shell, input);
-            }
-
-            if (!shell.IsSubshell)
-            {
-                return redirection == Redirection.Possible && shell.RedirectsBeforeFork && !given.IsSocket
-                    ? InputOrigin.Unknown
-                    : InputOrigin.Inherited;
-            }
-
-            subshell = shell;
-            hasReadNothing &= shell.HasReadNothing;
-        }
+        // A writer that a shell has started may be just about to end without output.
+        age = origin == InputOrigin.Inherited ? chain.Age : TimeSpan.Zero;
+        return origin;
     }
 
-    private static bool OnlyStartsProgram(int process) => ProcessTable.NameOf(process)
-        is "timeout" or "time" or "flock" or "sudo" or "doas" or "su" or "runuser" or "setsid" or "nsenter";
-
-    // Unlike a file, a pipe does not show whether a loop has read from it.
-    private static InputOrigin OfRedirection(CallingShell shell, WaitingInput input)
+    private static InputOrigin Of(WaitingInput input, InputChain chain)
     {
+        if (chain.Shells.Exists(static shell => shell.HasScriptOnInput()))
+        {
+            return InputOrigin.Caller;
+        }
+
         if (input.IsFile)
         {
-            return InputOrigin.Own;
+            return Libc.OffsetOf(input.Descriptor) > 0 ? OfBegunFile(chain) : InputOrigin.Own;
         }
+
+        if (chain.Source is not { } source)
+        {
+            return chain.IsDirect ? InputOrigin.Program : InputOrigin.Inherited;
+        }
+
+        if (!chain.IsSourceVisible)
+        {
+            // Shells connect programs with pipes.
+            return chain.IsSocket ? InputOrigin.Inherited : InputOrigin.Unknown;
+        }
+
+        return chain.IsRedirected ? OfRedirection(chain, source) : OfPipeline(chain, source);
+    }
+
+    private static InputOrigin OfBegunFile(InputChain chain)
+    {
+        ShellScript? script = chain.Source?.FindScript();
+        bool isSourceLoop = script is { HasLoop: true } && (chain.IsRedirected || !chain.IsSourceVisible);
+        if (isSourceLoop || chain.Shells.Exists(static shell => shell.FindScript().HasLoop))
+        {
+            return InputOrigin.Caller;
+        }
+
+        // If no caller can have read the file, this process has: as a shell whose script has reached "exec".
+        // Otherwise a header may have been read, and the rest be meant for the command.
+        return chain.IsDirect && script is { MayRead: false, MayHaveFunctions: false }
+            ? InputOrigin.Caller
+            : InputOrigin.Unknown;
+    }
+
+    // Unlike a file, a pipe does not show whether a loop has read from it.
+    private static InputOrigin OfRedirection(InputChain chain, CallingShell source)
+    {
+        ShellScript script = source.FindScript();
 
         // Here, even the here-document of a single command looks like that of a loop.
-        if (shell.RedirectsBeforeFork)
+        if (source.RedirectsBeforeFork)
         {
-            return shell.FindReading() == InputReading.Loop ? InputOrigin.Unknown : InputOrigin.Own;
+            return script.HasLoop || chain.HasOtherProgram ? InputOrigin.Unknown : InputOrigin.Own;
         }
 
-        return OfPipe(shell.FindReading());
+        return OfCompoundCommand(chain, script);
+    }
+
+    private static InputOrigin OfPipeline(InputChain chain, CallingShell source)
+    {
+        if (chain.Shells.TrueForAll(static shell => !shell.IsSubshell || shell.HasReadNothing))
+        {
+            // A script or a program may want the pipe for itself, before or after this command.
+            return chain.HasOtherProgram ? InputOrigin.Unknown : InputOrigin.Own;
+        }
+
+        // A subshell also reads the output of "$(...)", but in blocks.
+        ShellScript script = source.FindScript();
+        if (script.HasLoop && chain.Shells.Exists(static shell => shell.IsSubshell && shell.HasReadOnlySingleBytes))
+        {
+            return InputOrigin.Caller;
+        }
+
+        return OfCompoundCommand(chain, script);
     }
 
     // For a pipe into a function, a loop or a group of commands.
-    private static InputOrigin OfPipe(InputReading reading) => reading switch
+    private static InputOrigin OfCompoundCommand(InputChain chain, ShellScript script)
     {
-        InputReading.Loop => InputOrigin.Loop,
-        InputReading.Possible => InputOrigin.Unknown,
-        _ => InputOrigin.Own,
-    };
+        if (script.HasLoop)
+        {
+            // The loop may be elsewhere in the script, and this pipe a function's.
+            return script.MayHaveFunctions ? InputOrigin.Unknown : InputOrigin.Caller;
+        }
+
+        return script.MayRead || chain.HasOtherProgram ? InputOrigin.Unknown : InputOrigin.Own;
+    }
 }
