@@ -29,6 +29,8 @@ class Program:
         self.is_supported = number >= [1, 18]
         self.knows_lifetimes = number >= [1, 19]
         self.keeps_events = number >= [1, 19]
+        self.records_rollouts = number >= [1, 20]
+        self.runs_deploys = number >= [1, 20]
 
 
 class Node(Agent):

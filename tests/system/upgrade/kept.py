@@ -31,25 +31,28 @@ class Scenario:
         self.replace(self.new, *self.nodes)
         self.check_takeover("v2", "v1", "rollback")
 
-        # This fills the table with what the earlier release does not know: a deploy, and more than two versions.
+        # This fills the table with what release 1.19 does not know: a deploy, and more than two versions.
         self.deploy("a1")
         self.keep("v3")
         self.keep("v4")
         self.replace(self.old, *self.nodes)
         self.check_takeover("v4", "v3", "kept", "-rollback")
 
-        # The earlier release takes the details of a record for a filter, and advises this before another version.
-        self.call("kept", "-delete", "site")
+        if self.old.runs_deploys:
+            self.expect_deployed("a1")
+        else:
+            # Release 1.19 takes the details of a record for a filter, and advises this before another version.
+            self.call("kept", "-delete", "site")
         self.keep("v5")
         self.keep("v6")
         self.replace(self.new, *self.nodes)
         self.check_takeover("v6", "v5", "rollback")
 
-        # The earlier release has forgotten the deploy, and the next one replaces it.
+        # Release 1.19 has forgotten the deploy, and the next one replaces it.
         self.deploy("a2")
         wait_for("`serf kept` succeeds", lambda: self.nodes[0].attempt("kept").returncode == 0, 60)
 
-        # The manual's way needs no deletion: beside an earlier member, the new release writes no details.
+        # The manual's way needs no deletion: beside a member with 1.19, the new release writes no details.
         self.replace(self.old, *self.nodes[1:])
         self.call("deploy", "site", "v5")
         self.replace(self.old, self.nodes[0])
@@ -105,6 +108,11 @@ class Scenario:
     def note_run(self, version: str) -> None:
         for versions in self.versions.values():
             versions.append(version)
+
+    def expect_deployed(self, version: str) -> None:
+        expected = {f"{version} {node.name}" for node in self.nodes}
+        wait_for(f"all nodes have run the deploy {version}",
+                 lambda: expected <= set((self.root / "deploys").read_text().splitlines()), 60)
 
     def expect_kept(self, version: str, before: str) -> None:
         for node in self.nodes:

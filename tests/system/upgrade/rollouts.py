@@ -92,12 +92,13 @@ class Scenario:
         self.await_releases(self.old, self.old, self.old)
 
     def check_earlier_nodes(self) -> None:
-        self.expect(0, "keep no record", self.new, CHECK, "true")
+        self.expect(0, "3 of 3 nodes" if self.old.records_rollouts else "keep no record", self.new, CHECK, "true")
         self.expect_counts("checks", [1, 1, 1])
         self.expect(0, "3 of 3 nodes", self.new, "-restart", RESTART)
         self.expect_counts("starts", [2, 2, 2])
         self.expect(1, "n2: failed: has not restarted", self.new, "-restart", "-check-timeout=2s", "true")
-        self.expect(1, "-reboot needs release 1.20", self.new, "-reboot", "true")
+        if not self.old.records_rollouts:
+            self.expect(1, "-reboot needs release 1.20", self.new, "-reboot", "true")
 
     def check_earlier_client(self) -> None:
         starts = self.counts("starts")
