@@ -17,14 +17,26 @@ COUNT ?= 500
 FILTER ?= *
 PEER ?= /usr/bin/serf
 PEERS ?= 100
-RELEASE ?= artifacts/releases/1.19.0
+RELEASE ?=
+
+COMMIT_1.12.33 := 026319d8
+COMMIT_1.18.0 := bdf2613d
+COMMIT_1.19.0 := 864c7b32
+COMMIT_1.20.0 := 7cc76cd2
+# The releases whose tests and samples must still pass, and those from which a cluster must upgrade.
+TESTED_RELEASES := 1.19.0 1.20.0
+ALL_RELEASES := 1.12.33 1.18.0 $(TESTED_RELEASES)
+
+# $(call selected,RELEASES): those that RELEASE= names, as 1.20 or 1.20.0, or all of them.
+selected = $(if $(RELEASE),$(filter $(RELEASE) $(RELEASE).%,$(1)),$(1))
+check_release = $(if $(call selected,$(1)),,$(error RELEASE must be one of $(1)))
 
 # Runs a Python scenario in its own namespaces, where it finds harness.py.
 SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
 
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
   fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh restart links \
-  samples-test client-test
+  compat-test samples-test client-test prerequisites-blackbox
 
 ##@ Simulator and fuzzer
 
@@ -71,16 +83,33 @@ fuzz: prerequisites-test ## fuzz one target, or all in turn: TARGET= SECONDS=60 
 
 ##@ Real agents under faults; these take minutes, and most need root
 
-upgrade-test: prerequisites-partition artifacts/releases/1.12.33 artifacts/releases/1.18.0 artifacts/releases/1.19.0 $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of earlier releases, and roll them back; needs the Git history
+upgrade-test: prerequisites-partition $(addprefix artifacts/releases/,$(call selected,$(ALL_RELEASES))) $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of earlier releases, and roll them back: RELEASE=1.20; needs the Git history
+	$(call check_release,$(ALL_RELEASES))
 	sh build/isolated.sh sh tests/system/upgrade/run.sh '$(or $(SERF_BINARY),out/serf)' $(filter artifacts/releases/%,$^)
 
-samples-test: packages ## build and run the library's samples of release 1.19 with the new packages; needs the Git history
-	sh tests/system/packages/samples.sh out/packages '$(VERSION)'
+# Only the samples need the packages.
+comma := ,
+COMPAT_FILTER := $(subst *,,$(FILTER))
+COMPAT_PACKAGES := $(if $(filter samples,$(subst $(comma), ,$(or $(COMPAT_FILTER),samples))),packages)
+compat-test: $(patsubst %,artifacts/compat/%/.built,$(call selected,$(TESTED_RELEASES))) $(COMPAT_PACKAGES) $(if $(SERF_BINARY),,out/serf) | prerequisites-blackbox ## run the tests and samples of earlier releases with the new program and packages: RELEASE=1.20 FILTER=InputTests,samples
+	$(call check_release,$(TESTED_RELEASES))
+	@python3 -B tests/system/compat/run.py --program '$(or $(SERF_BINARY),out/serf)' --packages out/packages '$(VERSION)' \
+	  --known $(foreach release,$(TESTED_RELEASES),$(release)=$(COMMIT_$(release))) \
+	  --releases $(call selected,$(TESTED_RELEASES)) --only '$(COMPAT_FILTER)'
 
-COMMIT_1.12.33 := 026319d8
-COMMIT_1.18.0 := bdf2613d
-COMMIT_1.19.0 := 864c7b32
-COMMIT_1.20.0 := 7cc76cd2
+samples-test: packages ## build and run only the library's samples of those releases: RELEASE=1.20
+	$(call check_release,$(TESTED_RELEASES))
+	for commit in $(foreach release,$(call selected,$(TESTED_RELEASES)),$(COMMIT_$(release))); do \
+	  sh tests/system/packages/samples.sh out/packages '$(VERSION)' $$commit || exit 1; \
+	done
+
+prerequisites-blackbox: prerequisites-test
+	@for tools in peer browser partition firewall shells recipes tools; do sh build/prerequisites.sh $$tools || exit 1; done
+
+artifacts/compat/%/.built: | prerequisites-blackbox
+	sh tests/system/compat/build.sh $(COMMIT_$*) $(@D)
+	@touch $@
+
 artifacts/releases/%:
 	@sh build/release.sh $(COMMIT_$*) $* $@
 
@@ -170,7 +199,7 @@ compare: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/ser
 	@case '$(FILTER)' in '*' | *broker*) sh build/prerequisites.sh brokers || : ;; esac
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
-	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -release='$(RELEASE)' \
+	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -release='$(or $(RELEASE),artifacts/releases/1.19.0)' \
 	  -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
 
 crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cluster of real agents: NODES=1000, compared with PEERS=100 of PEER=/usr/bin/serf

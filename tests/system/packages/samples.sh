@@ -1,16 +1,16 @@
 #!/bin/sh
-# samples.sh DIRECTORY VERSION: builds the samples and the manual's examples of release 1.19 from Git, unchanged,
+# samples.sh DIRECTORY VERSION COMMIT: builds the samples and the manual's examples of a release from Git, unchanged,
 # against the library's packages, and runs them.
 set -eu
 
-version=$2
+version=$2 commit=$3
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 # shellcheck source=tests/system/packages/environment.sh
 . "$root/tests/system/packages/environment.sh"
 
-mkdir old
-git -C "$root" archive 864c7b32 docs/samples tests/Serf.Library.Examples Directory.Build.props \
-    Directory.Packages.props | tar -x -C old
+sh "$root/build/checkout.sh" "$commit" old
+# The samples must take the library from the packages.
+rm -r old/src
 cat >old/Directory.Build.targets <<END
 <Project><ItemGroup>
   <PackageReference Include="@(ProjectReference->'%(Filename)')" VersionOverride="[$version]" />

@@ -1,0 +1,64 @@
+"""Reads permitted.txt, the list of the released tests that may fail."""
+from dataclasses import dataclass
+from pathlib import Path
+
+from suite import Suite, Test
+
+REASONS = ("words", "checkout", "wrong", "opposite")
+
+
+class ListError(Exception):
+    """The list has a mistake."""
+
+
+@dataclass(frozen=True)
+class Permit:
+    place: str
+    release: str
+    name: str
+    reason: str
+
+    def covers(self, test: Test) -> bool:
+        return self.name in (test.name, test.method)
+
+
+def read_permits(path: Path, releases: list[str]) -> list[Permit]:
+    permits = []
+    reason = None
+    for number, line in enumerate(path.read_text().splitlines(), 1):
+        place = f"{path.name}:{number}"
+        if not line.strip():
+            reason = None
+        elif line.startswith("#"):
+            continue
+        elif not line[0].isspace():
+            if reason:
+                raise ListError(f"{place}: an empty line must come before a reason, and a test must be indented")
+            reason, _, explanation = line.partition(":")
+            if reason not in REASONS:
+                raise ListError(f"{place}: '{reason}' is none of the reasons: {', '.join(REASONS)}")
+            if not explanation.strip():
+                raise ListError(f"{place}: the reason has no explanation")
+        else:
+            release, _, name = line.strip().partition(" ")
+            if not reason:
+                raise ListError(f"{place}: no reason stands above this test")
+            if release not in releases:
+                raise ListError(f"{place}: '{release}' is none of the releases: {', '.join(releases)}")
+            permits.append(Permit(place, release, name.strip(), reason))
+    return permits
+
+
+def permits_of(suite: Suite, permits: list[Permit]) -> dict[Test, Permit]:
+    found: dict[Test, Permit] = {}
+    for permit in permits:
+        if permit.release != suite.release:
+            continue
+        tests = [test for test in suite.tests if permit.covers(test)]
+        if not tests:
+            raise ListError(f"{permit.place}: release {suite.release} has no test {permit.name}")
+        for test in tests:
+            if test in found:
+                raise ListError(f"{permit.place}: {test.name} is already listed at {found[test].place}")
+            found[test] = permit
+    return found
