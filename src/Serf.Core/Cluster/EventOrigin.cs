@@ -18,6 +18,9 @@ internal readonly record struct EventOrigin(uint Sender, long SentAt, ulong Prev
 
     public bool IsKnown => Sender != 0;
 
+    /// <summary>For a sender without an origin, the first node that stores the event sets it.</summary>
+    public EventClass Class { get; init; }
+
     /// <summary>
     /// The event is a copy of the one that its sender has sent under this Lamport time in a provisional cluster
     /// (<c>docs/protocol/events.md#provisional-clusters</c>). 0 if it is no copy.
@@ -33,6 +36,12 @@ internal readonly record struct EventOrigin(uint Sender, long SentAt, ulong Prev
         VarintReader parts = new(source);
         EventOrigin origin = Read(ref parts);
         origin = parts.Rest.IsEmpty ? origin : origin with { FirstTime = parts.Number(Limits.LamportTimeMax - 1) };
+        if (!parts.Rest.IsEmpty)
+        {
+            // A later release may use the other bits.
+            origin = origin with { Class = (EventClass)(parts.Number() & 3) };
+        }
+
         return parts.IsDamaged || !origin.IsKnown ? default : origin;
     }
 
@@ -46,9 +55,14 @@ internal readonly record struct EventOrigin(uint Sender, long SentAt, ulong Prev
     {
         using ByteBuffer output = new();
         Write(output);
-        if (FirstTime > 0)
+        if (FirstTime > 0 || Class != EventClass.Unknown)
         {
             Varint.Write(FirstTime, output);
+        }
+
+        if (Class != EventClass.Unknown)
+        {
+            Varint.Write((ulong)Class, output);
         }
 
         return output.Written.ToArray();

@@ -31,6 +31,9 @@ internal interface IPartObserver
     /// <returns>The name with a <see cref="SenderMark"/>; empty if this node sends the event without one.</returns>
     ByteString MarkedName(ReadOnlySpan<byte> wireName);
 
+    /// <summary>Decides for an event that this node is the first to store.</summary>
+    EventClass ClassOf(UserEvent userEvent);
+
     /// <returns>Whether events of this name are jobs of a declared queue.</returns>
     bool IsQueue(ByteString name);
 

@@ -40,6 +40,8 @@ internal sealed partial class SerfNode : IPartObserver
 
     ByteString IPartObserver.MarkedName(ReadOnlySpan<byte> wireName) => _workQueue.MarkedName(wireName);
 
+    EventClass IPartObserver.ClassOf(UserEvent userEvent) => _workQueue.ClassOf(userEvent);
+
     bool IPartObserver.IsQueue(ByteString name) => _workQueue.IsQueue(name);
 
     bool IPartObserver.IsJob(UserEvent unsent) => JobClassifier.CanBeJob(unsent) && Jobs.IsQueue(unsent.Name);

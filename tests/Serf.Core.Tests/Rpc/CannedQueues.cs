@@ -34,6 +34,8 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public bool ReliesOnOtherStores => false;
 
+    public bool HasSuccessor => false;
+
     public List<ByteString> FailedMembers { get; } = [];
 
     public string Pause { get; set; } = "";

@@ -87,10 +87,12 @@ internal sealed class FullWorld(
         List<KeptSubject> subjects = DrawKeptNames(random);
         List<KeptWorkload> kept =
             subjects.ConvertAll(name => new KeptWorkload(cluster, rolloutClients, name) { Share = 1.0 / subjects.Count });
+        WaitingWorkload waiting = new(cluster);
         List<Workload> workloads =
         [
             new EventWorkload(cluster),
             new JobWorkload(cluster),
+            waiting,
             new OnceWorkload(cluster),
             new FileWorkload(cluster) { IsSigned = random.Below(2) == 0, HasJobs = random.Below(2) == 0 },
             new CommandWorkload(cluster) { SkewMax = random.Swarm(1000, 10_000), OutputSizeMax = 20_000 },
@@ -204,6 +206,7 @@ internal sealed class FullWorld(
             AwaitRollouts();
         }
 
+        waiting.AddWorker();
         excuses.Add(cluster.World.Report.Excuses);
         Trace = cluster.World.Trace;
 

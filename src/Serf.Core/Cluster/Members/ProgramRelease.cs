@@ -59,8 +59,11 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>The peer's acks carry its clock and the error of its disk, and it reads those of others.</summary>
     public bool ReportsHealth => IsAtLeast(20);
 
-    /// <summary>Of the events without a handler, it remembers its own until their name becomes a queue.</summary>
-    public bool KeepsOwnEvents => IsAtLeast(20);
+    /// <summary>Its hello says from which Lamport time it has its handlers, and it reads that of others.</summary>
+    public bool KnowsHandlerTimes => IsAtLeast(20);
+
+    /// <summary>It knows the withdrawn times of names, and hands over its waiting events when it stops.</summary>
+    public bool SharesWaitingEvents => IsAtLeast(21);
 
     /// <summary>It can read a hello which says that a worker's client does not answer.</summary>
     public bool KnowsSilentClients => IsAtLeast(20);

@@ -68,7 +68,8 @@ internal sealed partial class EventStore
     internal StoreStatus? TakeStatus()
     {
         ulong total = Sums.TotalFrom(BlockChecksums.BlockOf(Floor));
-        StoreStatus status = new(Sums.Changes!, total, Floor, HasDamage, HasDamage ? MissingCount : 0);
+        StoreStatus status = new(
+            Sums.Changes!, total, Floor, HasDamage, HasDamage ? MissingCount : 0, Start, _segments[^1].First);
         if (status.Changes.Count == 0 && status == _lastStatus)
         {
             return null;

@@ -4,12 +4,19 @@ using Serf.Primitives;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>Events of one name in this node's event store that wait for a first worker.</summary>
-/// <param name="sender">The hash of the sender's name; 0 for any sender.</param>
+/// <param name="sender">
+/// <see cref="AnySender"/> or <see cref="OnlyDecided"/>. Release 1.20 wrote the hash of the node's own name.
+/// </param>
 internal sealed class EventRange(uint sender)
 {
+    public const uint AnySender = 0;
+
+    /// <summary>The range has only events that are marked as waiting, so it may reach over any others.</summary>
+    public const uint OnlyDecided = uint.MaxValue;
+
     public uint Sender => sender;
 
-    /// <summary>The position of the first event. Events of other names and senders may lie between the two.</summary>
+    /// <summary>The position of the first event. Events of other names may lie between the two.</summary>
     public ulong First { get; set; } = ulong.MaxValue;
 
     public ulong Last { get; set; }
@@ -22,16 +29,19 @@ internal sealed class EventRange(uint sender)
     public ulong Count { get; set; }
 
     /// <summary>When the first event was accepted, in milliseconds since 1970.</summary>
-    public long FirstAt { get; private set; } = long.MaxValue;
+    public long FirstAt { get; set; } = long.MaxValue;
 
     /// <summary>When all events have expired, in milliseconds since 1970.</summary>
-    public long EndsAt { get; private set; }
+    public long EndsAt { get; set; }
 
-    /// <summary>Long ago if an earlier agent has begun the range.</summary>
-    public Instant OpenedAt { get; set; } = Instant.LongAgo;
+    /// <summary>When the first event expires, if this agent has begun the range. Otherwise null.</summary>
+    public long? FirstEndsAt { get; set; }
 
-    /// <summary>No event of the name has had a handler since the last one, so the range may grow.</summary>
+    /// <summary>All later events of the name have waited, so the range may grow.</summary>
     public bool IsOpen { get; set; }
+
+    /// <summary>Some of its events may be withdrawn, so they must be counted again.</summary>
+    public bool IsStale { get; set; }
 
     public static EventRange Read(ref VarintReader parts) => new((uint)parts.Fixed(sizeof(uint)))
     {
@@ -44,6 +54,19 @@ internal sealed class EventRange(uint sender)
         EndsAt = (long)parts.Number(long.MaxValue),
     };
 
+    /// <summary>One range in place of two neighbours.</summary>
+    public static EventRange Join(EventRange earlier, EventRange later) => new(OnlyDecided)
+    {
+        First = Math.Min(earlier.First, later.First),
+        Last = Math.Max(earlier.Last, later.Last),
+        FirstTime = Math.Min(earlier.FirstTime, later.FirstTime),
+        LastTime = Math.Max(earlier.LastTime, later.LastTime),
+        Count = earlier.Count + later.Count,
+        FirstAt = Math.Min(earlier.FirstAt, later.FirstAt),
+        EndsAt = Math.Max(earlier.EndsAt, later.EndsAt),
+        FirstEndsAt = earlier.FirstEndsAt,
+    };
+
     public void Write(ByteBuffer output)
     {
         Varint.WriteFixed(sender, sizeof(uint), output);
@@ -53,8 +76,8 @@ internal sealed class EventRange(uint sender)
         }
 
         Varint.Write(Math.Min(Count, uint.MaxValue), output);
-        Varint.Write((ulong)FirstAt, output);
-        Varint.Write((ulong)EndsAt, output);
+        Varint.Write((ulong)Math.Max(FirstAt, 0), output);
+        Varint.Write((ulong)Math.Max(EndsAt, 0), output);
     }
 
     public void Add(ulong position, ulong time, long acceptedAt, long endsAt)
@@ -69,7 +92,23 @@ internal sealed class EventRange(uint sender)
     }
 
     /// <param name="stored">An event of the range's name.</param>
-    public bool Contains(UserEvent stored) =>
-        stored.Position >= First && stored.Position <= Last && stored.LamportTime >= FirstTime
-        && (sender == 0 || sender == EventOrigin.HashOf(stored.Sender.Span)) && JobClassifier.CanBeJob(stored);
+    public bool Contains(UserEvent stored)
+    {
+        if (stored.Position < First || stored.Position > Last || stored.LamportTime < FirstTime)
+        {
+            return false;
+        }
+
+        if (!JobClassifier.MayWait(stored) || stored.Origin.Class == EventClass.Handled)
+        {
+            return false;
+        }
+
+        return sender switch
+        {
+            AnySender => true,
+            OnlyDecided => stored.Origin.Class == EventClass.Waiting,
+            _ => sender == EventOrigin.HashOf(stored.Sender.Span),
+        };
+    }
 }

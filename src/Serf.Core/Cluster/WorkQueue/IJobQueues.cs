@@ -21,6 +21,9 @@ internal interface IJobQueues
     /// <summary>Only other members have event stores, so only they know the events without a handler.</summary>
     bool ReliesOnOtherStores { get; }
 
+    /// <summary>A live member would take over this node's events without a handler.</summary>
+    bool HasSuccessor { get; }
+
     /// <summary>
     /// The failed members that may have jobs, ordered by name. One that is only cut off does not hear of a change.
     /// </summary>

@@ -16,11 +16,13 @@ namespace Serf.Cluster.WorkQueue;
 /// completions, and how lost updates are repaired.
 /// </summary>
 /// <param name="unsent">Null without an event store.</param>
+/// <param name="handover">Null without an event store.</param>
 /// <param name="onFetched">Runs when a member's table has been fetched.</param>
 /// <param name="onAsked">Runs when a member has asked for a part of this node's table, or has stored all of it.</param>
 internal sealed class JobAntiEntropy(
     NodeContext node, UserEventState eventState, QueuePeers peers, PeerTransfers transfers, JobTable table,
-    JobClassifier classifier, JobUpdater updater, UnsentEvents? unsent, Action<Instant> onFetched,
+    JobClassifier classifier, JobUpdater updater, EventWithdrawals withdrawals, UnsentEvents? unsent,
+    WaitingEventHandover? handover, Action<Instant> onFetched,
     Action<QueuePeer, TableSection, IncomingCall?, Instant> onAsked)
     : NodePart(node)
 {
@@ -38,11 +40,14 @@ internal sealed class JobAntiEntropy(
     // Until then this node's early events may get other IDs.
     private bool IsSettled => eventState.IsContacted && (unsent is null || unsent.HiddenFrom == ulong.MaxValue);
 
+    // The sums do not cover the names that are handled, or their withdrawn times.
+    private bool NeedsAnyTable => !classifier.IsInformed || classifier.AwaitsTableSince != Instant.Never;
+
     public void HandleHello(JobHello hello, QueuePeer peer, Instant now)
     {
         bool handsOver = hello.Has(HelloTraits.HandsOver);
         bool differs = hello.Sum != table.Sum && hello.Sum != 0;
-        if (!handsOver && !differs && classifier.IsInformed)
+        if (!handsOver && !differs && !NeedsAnyTable)
         {
             return;
         }
@@ -99,18 +104,35 @@ internal sealed class JobAntiEntropy(
             return;
         }
 
+        if (request.Section == TableSection.Waiting && handover is not null)
+        {
+            int sizeMax = (call?.Header ?? CallHeader.Plain).PieceSize;
+            handover.Read(request, sizeMax, (piece, next, at) => Respond(new(request.Token, next, [], piece), at), now);
+            return;
+        }
+
         request.Queues.ForEach(entry => classifier.Merge(entry, now));
         using ByteBuffer records = new();
-        EventId? next = request.Section == TableSection.Unhandled ? null : Copy(request, call?.Header, records);
-        List<QueueEntry> queues = request.Section == TableSection.Tombstones ? Entries() : [];
-        JobTableResponse response = new(request.Token, next, queues, records.Written.ToArray());
-        if (call is null)
+        bool isInTable = request.Section is TableSection.Tombstones or TableSection.Jobs;
+        EventId? rest = isInTable ? Copy(request, call?.Header, records) : null;
+        if (request.Section == TableSection.Tombstones && rest is null && peer.Member.Release.SharesWaitingEvents)
         {
-            peers.Stream(peer, response, now);
+            withdrawals.WriteAll(records, now);
         }
-        else
+
+        List<QueueEntry> queues = request.Section == TableSection.Tombstones ? Entries() : [];
+        Respond(new JobTableResponse(request.Token, rest, queues, records.Written.ToArray()), now);
+
+        void Respond(JobTableResponse response, Instant at)
         {
-            call.Respond(Node.Name, response);
+            if (call is null)
+            {
+                peers.Stream(peer, response, at);
+            }
+            else
+            {
+                call.Respond(Node.Name, response);
+            }
         }
     }
 
@@ -131,6 +153,11 @@ internal sealed class JobAntiEntropy(
         else if (transfer.Section == TableSection.Tombstones)
         {
             Ask(transfer with { Section = TableSection.Jobs, From = default }, now);
+        }
+        else if (transfer is { Section: TableSection.Jobs, IsHandover: true } && handover is not null
+            && peer.Member.Release.SharesWaitingEvents)
+        {
+            Ask(transfer with { Section = TableSection.Waiting, From = default }, now);
         }
         else
         {
@@ -154,7 +181,7 @@ internal sealed class JobAntiEntropy(
         while (_transfer is null && _candidates is [{ Hello: { } hello } peer, ..])
         {
             _candidates.RemoveAt(0);
-            if (peer.HandsOver || hello.Sum != table.Sum || !classifier.IsInformed)
+            if (peer.HandsOver || hello.Sum != table.Sum || NeedsAnyTable)
             {
                 EventId from = new(table.Completions.Floor * BlockChecksums.BlockSize, 0);
                 Ask(new Transfer(peer, TableSection.Tombstones, from, peer.HandsOver), now);
@@ -194,7 +221,7 @@ internal sealed class JobAntiEntropy(
     {
         PieceFetch fetch = new(transfer.Peer.Member, "jobs", at => DueAt = at)
         {
-            Known = transfer.Section == TableSection.Tombstones || transfer.From == default
+            Known = transfer.Section != TableSection.Jobs || transfer.From == default
                 ? []
                 : JobsFrom(transfer.From, BlockChecksums.BlockOf(transfer.From.Time)).ConvertAll(HashOf),
         };
@@ -210,7 +237,11 @@ internal sealed class JobAntiEntropy(
         }
 
         List<QueueEntry> queues = transfer.Section == TableSection.Tombstones ? Entries() : [];
-        transfers.Begin(fetch, new JobTableRequest(transfer.Token, transfer.Section, transfer.From, queues, sums), now);
+        JobTableRequest request = new(transfer.Token, transfer.Section, transfer.From, queues, sums)
+        {
+            Until = handover?.StoredFrom ?? 0,
+        };
+        transfers.Begin(fetch, request, now);
     }
 
     private void Finish(Transfer transfer, Instant now)
@@ -288,6 +319,7 @@ internal sealed class JobAntiEntropy(
     private void Add(ReadOnlySpan<byte> records, Instant now)
     {
         UserEvent? before = null;
+        List<JobRecord> copies = [];
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
             if (record.Kind == (byte)JobRecordKind.Tombstones)
@@ -305,7 +337,19 @@ internal sealed class JobAntiEntropy(
                 before = job.Event;
                 classifier.Accept(job, now);
             }
+            else if (record.Kind == (byte)JobRecordKind.Withdrawn)
+            {
+                withdrawals.Merge(record, now);
+            }
+            else if (record.Kind == (byte)JobRecordKind.WaitingCopy && JobRecord.Read(record.Body, before) is { } copy
+                && Node.IsPlausible(copy.Event.LamportTime, eventState.Clock.Time, now))
+            {
+                before = copy.Event;
+                copies.Add(copy);
+            }
         }
+
+        handover?.Add(copies, now);
     }
 
     private sealed record Transfer(QueuePeer Peer, TableSection Section, EventId From, bool IsHandover)

@@ -86,7 +86,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
 
         ulong droppedCount = queue.Waiting is null ? _waitingCounts.GetValueOrDefault(queue) : 0;
         DropHandledCopies(queue);
-        bool hadCopies = unhandled.TakeCopies(queue, store.Start);
+        bool hadCopies = unhandled.TakeEarlierJobs(queue);
         if (droppedCount > 0)
         {
             unhandled.TakeDropped(queue, droppedCount, store.End);
@@ -172,13 +172,22 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
 
                 break;
             case JobRecordKind.Waiting when table.QueueOf(ByteString.Copy(parts.Text())) is { } named:
-                named.Waiting = new();
+                (named.Waiting ??= new()).Ranges.Clear();
                 while (!parts.Rest.IsEmpty && named.Waiting.Ranges.Count < WaitingRanges.RangeCountMax)
                 {
                     named.Waiting.Ranges.Add(EventRange.Read(ref parts));
                 }
 
                 named.Waiting.Ranges.RemoveAll(static range => range.First > range.Last);
+                break;
+            case JobRecordKind.Withdrawn when table.QueueOf(ByteString.Copy(parts.Text())) is { } withdrawing:
+                withdrawing.Withdrawn = WithdrawnTimes.Read(ref parts);
+                break;
+            case JobRecordKind.WaitingCopy when JobRecord.Read(record.Body, _lastEvent) is { } copy:
+                LoadCopy(copy);
+                break;
+            case JobRecordKind.Unindexed:
+                table.UnindexedEnd = Math.Min(parts.Number(), store.End);
                 break;
             case JobRecordKind.Job when JobRecord.Read(record.Body, _lastEvent) is { } job:
                 Load(job);
@@ -207,6 +216,16 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
             case JobRecordKind.MarkSupport when record.Body is [<= (byte)MarkSupport.Full and byte support]:
                 Progress.MarkSupport = (MarkSupport)support;
                 break;
+        }
+    }
+
+    private void LoadCopy(JobRecord record)
+    {
+        _lastEvent = record.Event;
+        record.Event.Position = EventStore.NoPosition;
+        if (table.QueueOf(record.Event.Name) is { } queue)
+        {
+            (queue.Waiting ??= new()).AddCopy(new WaitingEvent(record.Event, record.AcceptedAt));
         }
     }
 

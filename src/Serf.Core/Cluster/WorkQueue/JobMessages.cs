@@ -122,9 +122,13 @@ internal sealed record JobHello(
 
     private const byte NoWorker = 2;
     private const byte SilentWorker = 3;
+    private const byte NoWorkerWithTimes = 4;
 
     /// <summary>The last names whose entries have changed on the node, out of the order of events.</summary>
     public List<QueueEntry> Changed { get; init; } = [];
+
+    /// <summary>The withdrawn times of those <see cref="Changed"/> names that have any. Only to release 1.21.</summary>
+    public List<(ByteString Name, WithdrawnTimes Times)> Withdrawn { get; init; } = [];
 
     /// <summary>See <see cref="JobTable.Room"/>.</summary>
     public long Room { get; init; }
@@ -170,8 +174,13 @@ internal sealed record JobHello(
             && size - parts.Rest.Length < Limits.StorePieceSize;)
         {
             QueueEntry queue = QueueEntry.Read(ref parts);
-            ulong role = parts.Number(SilentWorker);
-            if (role == NoWorker)
+            ulong role = parts.Number(NoWorkerWithTimes);
+            if (role == NoWorkerWithTimes)
+            {
+                hello.Changed.Add(queue);
+                hello.Withdrawn.Add((queue.Name, WithdrawnTimes.Read(ref parts)));
+            }
+            else if (role == NoWorker)
             {
                 hello.Changed.Add(queue);
             }
@@ -205,7 +214,9 @@ internal sealed record JobHello(
         foreach (QueueEntry queue in Changed)
         {
             queue.Write(output);
-            output.WriteByte(NoWorker);
+            WithdrawnTimes? times = Withdrawn.Find(one => one.Name == queue.Name).Times;
+            output.WriteByte(times is null ? NoWorker : NoWorkerWithTimes);
+            times?.Write(output);
         }
     }
 }
@@ -221,6 +232,9 @@ internal enum TableSection : byte
 
     /// <summary>Only in a request: the node has written all sections to its disk.</summary>
     Stored = 3,
+
+    /// <summary>Only from a node that stops, from release 1.21: its waiting events. It comes before the last.</summary>
+    Waiting = 4,
 }
 
 /// <summary>Asks a member for the blocks of its table that differ from this node's.</summary>
@@ -233,12 +247,20 @@ internal sealed record JobTableRequest(
 {
     internal override SerfMessageType Type => SerfMessageType.JobTableRequest;
 
+    /// <summary>For <see cref="TableSection.Waiting"/>: the requester has the events from this time on.</summary>
+    public ulong Until { get; init; }
+
     internal static JobTableRequest Read(ref VarintReader parts)
     {
         JobTableRequest request = new(
-            parts.Number(), (TableSection)parts.Number((ulong)TableSection.Stored),
+            parts.Number(), (TableSection)parts.Number((ulong)TableSection.Waiting),
             JobCompletion.ReadId(ref parts),
             ReadQueues(ref parts), []);
+        if (request.Section == TableSection.Waiting)
+        {
+            return request with { Until = parts.Number() };
+        }
+
         while (!parts.Rest.IsEmpty && request.Sums.Count < CompletionIndex.BlockCountMax)
         {
             request.Sums.Add((parts.Number(), parts.Fixed(sizeof(ulong))));
@@ -270,6 +292,12 @@ internal sealed record JobTableRequest(
         output.WriteByte((byte)Section);
         JobCompletion.WriteId(From, output);
         WriteQueues(Queues, output);
+        if (Section == TableSection.Waiting)
+        {
+            Varint.Write(Until, output);
+            return;
+        }
+
         foreach ((ulong block, ulong sum) in Sums)
         {
             Varint.Write(block, output);

@@ -35,6 +35,11 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>The events that become jobs with the declaration; null if there have never been any.</summary>
     public WaitingRanges? Waiting { get; set; }
 
+    public bool HasWaiting => Waiting is { IsEmpty: false };
+
+    /// <summary>Null if no waiting event has ever been withdrawn.</summary>
+    public WithdrawnTimes? Withdrawn { get; set; }
+
     /// <summary>The journal has older values of the properties above.</summary>
     public bool IsUnsaved { get; set; }
 
@@ -83,6 +88,7 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>Writes the journal records of the properties.</summary>
     public void Write(ByteBuffer output)
     {
+        WriteWithdrawn(output);
         int start;
         if (Waiting is not null)
         {
@@ -99,6 +105,17 @@ internal sealed class JobQueue(ByteString name)
         Varint.Write(waitingCount, output);
         output.WriteByte((byte)((IsDeclared && waitingCount > 0 ? 1 : 0) | ((int)Role << 1)));
         StoreRecord.End(start, output);
+    }
+
+    public void WriteWithdrawn(ByteBuffer output)
+    {
+        if (Withdrawn is not null)
+        {
+            int start = StoreRecord.Begin((byte)JobRecordKind.Withdrawn, output);
+            Varint.WriteText(Name.Span, output);
+            Withdrawn.Write(output);
+            StoreRecord.End(start, output);
+        }
     }
 
     /// <summary>Adds the open and the failed jobs in a range of Lamport times to a list.</summary>

@@ -18,6 +18,9 @@ internal enum JobRecordKind : byte
     Progress = 8,
     MarkSupport = 9,
     Waiting = 10,
+    Withdrawn = 11,
+    WaitingCopy = 12,
+    Unindexed = 13,
 }
 
 /// <summary>A job as it is written. It never changes, so other threads may use it.</summary>
@@ -92,9 +95,9 @@ internal readonly record struct JobRecord(UserEvent Event, long AcceptedAt, JobS
     }
 
     /// <param name="isForPeer">Leaves out the position in this node's event store.</param>
-    public void Write(ByteBuffer output, bool isForPeer = false)
+    public void Write(ByteBuffer output, bool isForPeer = false, JobRecordKind kind = JobRecordKind.Job)
     {
-        int start = StoreRecord.Begin((byte)JobRecordKind.Job, output);
+        int start = StoreRecord.Begin((byte)kind, output);
         output.WriteByte((byte)((Event.Coalesce ? Coalesces : 0) | (Event.Payload is null ? 0 : HasPayload)
             | (State.Turn > 0 ? HasState : 0)));
         Varint.Write(Event.LamportTime, output);

@@ -18,7 +18,7 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="onFound">Runs when a scan has added jobs, which other members may lack.</param>
 internal sealed class JobScanner(
     NodeContext node, StoreWriter writer, JobTable table, JobClassifier classifier, JobUpdater updater,
-    UnhandledEvents unhandled, Action<Instant> onFound)
+    UnhandledEvents unhandled, EventWithdrawals withdrawals, Action<Instant> onFound)
 {
     // A start reads this many events at the end of a range, to list the newest ones.
     private const int ListedSpanMax = 1024;
@@ -26,6 +26,7 @@ internal sealed class JobScanner(
     // New Lamport times of early events, for those that a scan has read but not yet added.
     private readonly Dictionary<EventId, ulong> _retimed = [];
     private readonly HashSet<JobQueue> _adopting = [];
+    private readonly HashSet<JobQueue> _counting = [];
     private ulong _liveEnd;
     private int _scanCount;
     private bool _isRecovering = true;
@@ -36,7 +37,7 @@ internal sealed class JobScanner(
 
     /// <param name="end">The position after the last event at the start.</param>
     /// <param name="isDamaged">The journal may lack queues.</param>
-    public void Start(ulong end, bool isDamaged)
+    public void Start(ulong end, bool isDamaged, Instant start)
     {
         _liveEnd = end;
         ulong inheritedEnd = Journal.Progress.InheritedEnd;
@@ -47,8 +48,14 @@ internal sealed class JobScanner(
             Journal.Progress.Position = _liveEnd;
             Journal.OnChanged();
         });
-        table.Queues.ForEach(Adopt);
-        table.Queues.FindAll(static queue => !queue.IsDeclared && queue.Waiting is not null).ForEach(Relist);
+        unhandled.Refresh(start);
+        foreach (JobQueue queue in table.Queues.FindAll(static one => one.HasWaiting))
+        {
+            classifier.AwaitTable(queue, start);
+            unhandled.DropWithdrawn(queue);
+            Relist(queue);
+        }
+
         if (table.Completions.Count > 0 && inheritedEnd > 0)
         {
             FindQueues(inheritedEnd);
@@ -85,62 +92,116 @@ internal sealed class JobScanner(
     }
 
     /// <summary>Turns the waiting events of a queue into jobs.</summary>
-    public void Adopt(JobQueue queue)
+    public void Adopt(JobQueue queue, Instant start)
     {
-        if (queue is not { IsDeclared: true, Waiting: { Ranges.Count: > 0 } waiting } || !_adopting.Add(queue))
+        if (queue is not { IsDeclared: true, Waiting: { IsEmpty: false } or { DroppedCount: > 0 } }
+            || !_adopting.Add(queue))
         {
             return;
         }
 
+        unhandled.Refresh(start);
         UnhandledEvents.Interrupt(queue);
-        ByteString name = queue.Name;
+        WaitingRanges waiting = queue.Waiting!;
         ulong epoch = queue.Epoch;
-        ulong expiredCount = 0;
-        ulong first = ulong.MaxValue;
-        ulong last = 0;
-        foreach (EventRange range in waiting.Ranges)
+        List<EventRange> ranges = [.. waiting.Ranges];
+        List<WaitingEvent> copies = [.. waiting.Copies];
+        long storedCount = waiting.CountAt(node.WallTime) - copies.Count;
+        ReadWaiting([queue], static _ => true, Add, End);
+
+        void Add(JobQueue _, WaitingEvent found, Instant now)
         {
-            first = Math.Min(first, range.First);
-            last = Math.Max(last, range.Last);
+            if (queue.Epoch == epoch)
+            {
+                classifier.Add(queue, JobClassifier.OriginalOf(found.Event), now);
+            }
         }
 
-        Scan(first, last + 1, stored => stored.Name == name, Take, End);
+        void End(long foundCount, Instant now)
+        {
+            _adopting.Remove(queue);
+            if (queue.Epoch == epoch)
+            {
+                TakeCopies(queue, copies, now);
+                waiting.Remove(ranges.Contains);
+                table.OnChanged(queue);
+                Journal.Sync();
+                ReportLost(queue, (ulong)Math.Max(storedCount - foundCount, 0));
+            }
+
+            // More may have come meanwhile.
+            classifier.AwaitTable(queue, now);
+        }
+    }
+
+    /// <summary>Counts the events of the ranges that are <see cref="EventRange.IsStale"/>.</summary>
+    public void Recount(JobQueue queue)
+    {
+        if (queue.Waiting?.Ranges.Find(static one => one.IsStale) is not { } range || !_counting.Add(queue))
+        {
+            return;
+        }
+
+        range.IsStale = false;
+        EventRange counted = new(range.Sender);
+        ReadWaiting(
+            [queue],
+            one => one == range,
+            (_, found, _) => counted.Add(found.Event.Position, found.Event.LamportTime, found.AcceptedAt, 0),
+            (_, _) =>
+            {
+                _counting.Remove(queue);
+                if (queue.Waiting.Ranges.Contains(range))
+                {
+                    unhandled.ReportWithdrawn(queue, range.Count - Math.Min(range.Count, counted.Count));
+                    range.Count = counted.Count;
+                    range.LastTime = counted.LastTime;
+                    queue.Waiting.Remove(one => one == range && counted.Count == 0);
+                    table.OnChanged(queue);
+                }
+
+                Recount(queue);
+            });
+    }
+
+    /// <summary>Reads the events of some ranges that can still become jobs.</summary>
+    /// <param name="onCompleted">Receives the number of all events of those ranges that the store has.</param>
+    public void ReadWaiting(
+        List<JobQueue> queues, Predicate<EventRange> isWanted, Action<JobQueue, WaitingEvent, Instant> take,
+        Action<long, Instant> onCompleted)
+    {
+        // Ranges may be joined or removed while the store is read.
+        Dictionary<ByteString, (JobQueue Queue, List<EventRange> Ranges)> byName = new(ByteString.Comparer);
+        ulong first = ulong.MaxValue;
+        ulong end = 0;
+        foreach (JobQueue queue in queues)
+        {
+            List<EventRange> ranges = queue.Waiting!.Ranges.FindAll(isWanted);
+            byName.Add(queue.Name, (queue, ranges));
+            foreach (EventRange range in ranges)
+            {
+                first = Math.Min(first, range.First);
+                end = Math.Max(end, range.Last + 1);
+            }
+        }
+
+        long foundCount = 0;
+        Scan(first, end, stored => byName.ContainsKey(stored.Name), Take, now => onCompleted(foundCount, now));
 
         void Take(UserEvent stored, Instant now)
         {
-            if (queue.Epoch != epoch || waiting.RangeOf(stored) is not { } range)
+            (JobQueue queue, List<EventRange> ranges) = byName[stored.Name];
+            if (ranges.Find(one => one.Contains(stored)) is not { } range)
             {
                 return;
             }
 
-            range.Count -= Math.Min(range.Count, 1);
-            if (unhandled.EndOf(stored, stored.AcceptedAt) <= node.WallTime)
+            foundCount++;
+            WaitingEvent found = UnhandledEvents.EventOf(range, stored);
+            if (!unhandled.IsOver(queue, stored) && !unhandled.HasExpired(found))
             {
-                expiredCount++;
+                take(queue, found, now);
             }
-            else
-            {
-                classifier.Add(queue, stored, now);
-            }
-        }
-
-        void End(Instant now)
-        {
-            _adopting.Remove(queue);
-            if (queue.Epoch != epoch)
-            {
-                Adopt(queue);
-                return;
-            }
-
-            ulong lostCount = (ulong)waiting.CountAt(node.WallTime);
-            expiredCount += waiting.Remove(static _ => true) - lostCount;
-            classifier.LostCount += lostCount;
-            table.OnChanged(queue);
-            Journal.Sync();
-            unhandled.Report(LogLevel.Info, queue, expiredCount, "they have expired");
-            unhandled.Report(
-                LogLevel.Warn, queue, lostCount, "the event store had dropped them before the queue was created");
         }
     }
 
@@ -179,7 +240,7 @@ internal sealed class JobScanner(
     {
         if (first < _liveEnd)
         {
-            Scan(first, _liveEnd, IsNamed, classifier.RecordCaughtUp, static _ => { });
+            Scan(first, _liveEnd, IsNamed, withdrawals.RecordCaughtUp, static _ => { });
         }
 
         bool IsNamed(UserEvent stored) => filters.Exists(filter => filter.Names(stored));
@@ -204,9 +265,42 @@ internal sealed class JobScanner(
     /// <summary>Asserts that only running scans keep state.</summary>
     public void Verify()
     {
-        Invariant.Holds(_adopting.Count <= _scanCount);
+        Invariant.Holds(_adopting.Count + _counting.Count <= _scanCount);
         Invariant.Holds(IsScanning || _retimed.Count == 0);
         Invariant.Holds(IsScanning || !_isRecovering, "the journal's position stands still only during a scan");
+    }
+
+    private void ReportLost(JobQueue queue, ulong missingCount)
+    {
+        ulong count = missingCount + queue.Waiting!.DroppedCount;
+        queue.Waiting.DroppedCount = 0;
+        classifier.LostCount += count;
+        if (count > 0)
+        {
+            node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: {count} events of '{queue.Name}' do not become jobs unless another member has "
+                + "them, because the event store had dropped them before the queue was created");
+        }
+    }
+
+    private void TakeCopies(JobQueue queue, List<WaitingEvent> copies, Instant now)
+    {
+        if (copies.Count == 0)
+        {
+            return;
+        }
+
+        foreach (WaitingEvent copy in queue.Waiting!.RemoveCopies(copies.ToHashSet().Contains))
+        {
+            if (!unhandled.IsOver(queue, copy.Event) && !unhandled.HasExpired(copy))
+            {
+                classifier.Add(queue, copy.Event, now);
+            }
+        }
+
+        // No record says that a copy is gone, so the journal is written anew.
+        Journal.FileSize = null;
     }
 
     // The events that the last agent has listed are only in the store.
@@ -223,14 +317,15 @@ internal sealed class JobScanner(
             }
 
             count += range.Count;
-            List<ListedEvent> found = [];
+            List<WaitingEvent> found = [];
             Scan(
                 range.Last - Math.Min(range.Last - range.First, ListedSpanMax),
                 range.Last + 1,
                 stored => stored.Name == name,
-                (stored, _) => found.Add(new ListedEvent(stored, stored.AcceptedAt, Instant.LongAgo)),
+                (stored, _) => found.Add(UnhandledEvents.EventOf(range, stored)),
                 _ =>
                 {
+                    found.RemoveAll(one => unhandled.IsOver(queue, one.Event));
                     found.RemoveAll(one => waiting.Listed.Any(known => known.Event.Position == one.Event.Position));
                     found.AddRange(waiting.Listed);
                     found.Sort(static (left, right) => left.Event.Position.CompareTo(right.Event.Position));

@@ -44,6 +44,12 @@ internal sealed partial class JobTable(long room)
     /// </summary>
     public ulong UnknownUntil { get; set; }
 
+    /// <summary>Before this position, the store may have waiting events of names that were forgotten.</summary>
+    public ulong UnindexedEnd { get; set; }
+
+    /// <summary>The bytes of all <see cref="WaitingRanges.Copies"/>.</summary>
+    public long CopySize => Queues.Sum(static queue => queue.Waiting?.CopySize ?? 0);
+
     public bool HasQueues => Queues.Exists(static queue => queue.Epoch > 0);
 
     /// <summary>Equal on two nodes that have the same queues, jobs and completions.</summary>
@@ -287,6 +293,7 @@ internal sealed partial class JobTable(long room)
     private void Forget(JobQueue queue)
     {
         OnForgotten?.Invoke(queue);
+        queue.Waiting?.Ranges.ForEach(range => UnindexedEnd = Math.Max(UnindexedEnd, range.Last + 1));
         List<Job> jobs = [.. queue.Open, .. queue.Failed];
         jobs.ForEach(Unlink);
         _byName.Remove(queue.Name);

@@ -14,7 +14,8 @@ namespace Serf.Cluster.WorkQueue;
 internal sealed class QueueAdministration(
     NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, JobClassifier classifier,
     JobUpdater updater, JobAttempts attempts, WorkerRegistry registry, MinorityGuard guard, LeaseRequester requester,
-    JobUpdateReplicator replicator, OutdatedMembers outdated, JobScanner? scanner, UnhandledEvents? unhandled)
+    JobUpdateReplicator replicator, OutdatedMembers outdated, EventWithdrawals withdrawals, JobScanner? scanner,
+    UnhandledEvents? unhandled)
     : NodePart(node), IJobQueues
 {
     private const int UnconfirmedCountMax = 256;
@@ -38,6 +39,9 @@ internal sealed class QueueAdministration(
 
     public bool ReliesOnOtherStores => table.Journal is null && registry.HasLiveStore;
 
+    public bool HasSuccessor =>
+        peers.Others.Exists(static peer => peer.Member is { AnnouncesStore: true, Release.SharesWaitingEvents: true });
+
     public List<ByteString> FailedMembers => peers.All
         .FindAll(static peer => peer.Member is
         {
@@ -58,15 +62,19 @@ internal sealed class QueueAdministration(
 
     public List<QueueSummary> Summarize(Instant now)
     {
+        unhandled?.Refresh(now);
         List<QueueSummary> all = table.Queues.FindAll(IsShown).ConvertAll(queue => Summarize(queue, now));
         all.Sort(static (left, right) => left.Name.CompareTo(right.Name));
         return all;
     }
 
-    public QueueSummary? Summarize(ByteString name, Instant now) =>
-        table.Find(name) is { } queue && IsShown(queue) ? Summarize(queue, now) : null;
+    public QueueSummary? Summarize(ByteString name, Instant now)
+    {
+        unhandled?.Refresh(now);
+        return table.Find(name) is { } queue && IsShown(queue) ? Summarize(queue, now) : null;
+    }
 
-    public int CountOpen(ByteString name) => table.Find(name) is { } queue ? queue.Open.Count + WaitingOf(queue) : 0;
+    public int CountOpen(ByteString name) => table.Find(name) is { } queue ? OpenCountOf(queue) : 0;
 
     public bool IsQueue(ByteString name) =>
         table.Find(name) is { IsDeclared: true } or { HasOwnHandler: true };
@@ -194,13 +202,8 @@ internal sealed class QueueAdministration(
         }
 
         string subject = $"job {id}";
-        if (table.Find(id) is not null)
+        if (Find(id) is not null)
         {
-            Skip(id, now);
-        }
-        else if (unhandled?.Find(id) is { } waiting)
-        {
-            unhandled.OnCancelled(waiting.Event);
             Skip(id, now);
         }
         else if (!_unconfirmed.Contains(subject))
@@ -255,10 +258,10 @@ internal sealed class QueueAdministration(
             return $"no queue can be deleted {obstacle}";
         }
 
-        // Other senders drop their waiting events up to this time.
+        // Releases before 1.21 drop their waiting events up to this time.
         ulong newest = queue.IsDeclared ? 0 : Math.Max(eventState.Clock.Time, 1) - 1;
         List(name, phase: null, int.MaxValue).ForEach(job => Skip(job.Id, now));
-        queue.Waiting?.Remove(static _ => true);
+        withdrawals.WithdrawAll(queue, now);
         classifier.SetEpoch(queue, queue.Epoch + (queue.Epoch % 2), now);
         table.RecordHandled(queue, newest);
         registry.Announce(queue, now);
@@ -335,6 +338,10 @@ internal sealed class QueueAdministration(
 
     private int WaitingOf(JobQueue queue) => queue.Waiting?.CountAt(Node.WallTime) ?? 0;
 
+    // While waiting events become jobs, the same jobs arrive from the members.
+    private int OpenCountOf(JobQueue queue) =>
+        queue.IsDeclared ? Math.Max(queue.Open.Count, WaitingOf(queue)) : queue.Open.Count + WaitingOf(queue);
+
     private void Skip(EventId id, Instant now) =>
         updater.Publish(new JobCompletion(id, JobOutcome.Skipped, peers.Self.Hash, Node.WallTime), now);
 
@@ -389,7 +396,7 @@ internal sealed class QueueAdministration(
         return new QueueSummary(
             queue.Name,
             IsQueue(queue.Name),
-            queue.Open.Count + WaitingOf(queue) - runningCount,
+            OpenCountOf(queue) - runningCount,
             runningCount,
             queue.Failed.Count,
             OldestAtOf(queue),
@@ -400,6 +407,11 @@ internal sealed class QueueAdministration(
 
     private long OldestAtOf(JobQueue queue)
     {
+        if (queue.Waiting?.Copies.FirstOrDefault() is { } copy)
+        {
+            return copy.AcceptedAt;
+        }
+
         if (queue.Waiting?.CurrentAt(Node.WallTime).FirstOrDefault() is { } range)
         {
             return range.FirstAt;

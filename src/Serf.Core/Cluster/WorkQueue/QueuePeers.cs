@@ -76,6 +76,9 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>The session before the member's last restart. Its hellos may arrive late.</summary>
     public ulong? EndedSession { get; set; }
 
+    /// <summary>The Lamport time from which the member has had the handlers of its <see cref="Hello"/>.</summary>
+    public ulong HandledFrom { get; set; }
+
     public HelloState Greeting { get; set; }
 
     /// <summary>The member is stopping, and waits for this node to fetch its table.</summary>

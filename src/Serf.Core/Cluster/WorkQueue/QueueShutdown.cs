@@ -11,10 +11,10 @@ namespace Serf.Cluster.WorkQueue;
 /// Prepares the end of the agent (<c>docs/protocol/queue.md#stopping</c>): it waits for the running jobs, for
 /// the members to confirm this node's updates, and for one member to store this node's table.
 /// </summary>
+/// <param name="unhandled">Null without an event store.</param>
 internal sealed class QueueShutdown(
     NodeContext node, QueuePeers peers, JobTable table, JobAttempts attempts, JobUpdateReplicator replicator,
-    JobCollisionResolver collisions,
-    WorkerRegistry registry)
+    JobCollisionResolver collisions, WorkerRegistry registry, UnhandledEvents? unhandled)
     : NodePart(node)
 {
     private const int HandoverCountMax = 3;
@@ -39,6 +39,11 @@ internal sealed class QueueShutdown(
     // No member that was asked has stored the table, so claims must go on asking this node.
     private bool _hasHandoverFailed;
 
+    // The member that was asked last has also asked for the waiting events.
+    private bool _takesWaiting;
+
+    private bool HasTable => table.Journal is null ? table.JobSize > 0 : table.HasQueues;
+
     private bool IsIdle => attempts.Held.Count == 0 && collisions.IsIdle;
 
     /// <inheritdoc cref="SerfNode.FinishJobs"/>
@@ -46,8 +51,9 @@ internal sealed class QueueShutdown(
     public void Begin(TimeSpan limit, Func<Instant, bool> staysUp, Action<Instant> onCompleted, Instant now)
     {
         _staysUp = staysUp;
-        bool hasTable = table.Journal is null ? table.JobSize > 0 : table.HasQueues;
-        _isHandedOver |= !registry.IsActive || !hasTable;
+        unhandled?.Refresh(now);
+        bool hasWaiting = peers.Others.Count > 0 && unhandled?.Names.Any() == true;
+        _isHandedOver |= !registry.IsActive || !(HasTable || hasWaiting);
         bool owesStopped = (registry.Traits & (HelloTraits.Stopping | HelloTraits.Stopped)) == HelloTraits.Stopping;
         if (IsIdle && _isHandedOver && !owesStopped && replicator.CountPeers().Behind == 0)
         {
@@ -81,7 +87,15 @@ internal sealed class QueueShutdown(
         {
             _handoverUntil = now + TimeoutOf(peer);
             _lastCall = call;
-            _isHandedOver |= section == TableSection.Stored;
+            _takesWaiting |= section == TableSection.Waiting;
+            if (section == TableSection.Stored && !_isHandedOver)
+            {
+                _isHandedOver = true;
+                if (!_takesWaiting)
+                {
+                    WarnOfWaitingEvents();
+                }
+            }
         }
     }
 
@@ -146,19 +160,21 @@ internal sealed class QueueShutdown(
 
     private void HandOver(Instant now)
     {
-        List<QueuePeer> stores = peers.Others.FindAll(
-            peer => !_asked.Contains(peer) && peer.Hello?.Has(HelloTraits.HasStore) != false);
-        QueuePeer? next = stores.Find(static peer => peer.Hello?.Has(HelloTraits.Stopping) == false)
-            ?? stores.FirstOrDefault();
+        QueuePeer? next = peers.Others.Where(MayTakeOver)
+            .OrderBy(static peer => peer.Hello?.Has(HelloTraits.Stopping) != false)
+            .ThenBy(static peer => !peer.Member.Release.SharesWaitingEvents)
+            .FirstOrDefault();
         if (next is null || _asked.Count >= HandoverCountMax)
         {
             _isHandedOver = true;
             _hasHandoverFailed = _asked.Count > 0;
             WarnOfJobs();
+            WarnOfWaitingEvents();
             return;
         }
 
         _asked.Add(next);
+        _takesWaiting = false;
         _handoverUntil = now + TimeoutOf(next);
         peers.Stream(
             next,
@@ -171,6 +187,25 @@ internal sealed class QueueShutdown(
                     _handoverUntil = at;
                 }
             });
+    }
+
+    private bool MayTakeOver(QueuePeer peer)
+    {
+        if (_asked.Contains(peer) || peer.Hello?.Has(HelloTraits.HasStore) == false)
+        {
+            return false;
+        }
+
+        // Most names without a handler never become queues, so a whole cluster that stops does not wait for them.
+        return HasTable || peer.Hello?.Has(HelloTraits.Stopping) != true;
+    }
+
+    private void WarnOfWaitingEvents()
+    {
+        if (peers.Others.Count > 0 && unhandled?.Names.FirstOrDefault() is { } queue)
+        {
+            Node.Log.Write(LogLevel.Warn, $"serf: Work queue: {UnhandledEvents.LossOf(queue.Name)}");
+        }
     }
 
     private void WarnOfJobs()

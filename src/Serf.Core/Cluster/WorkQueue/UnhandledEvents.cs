@@ -1,34 +1,61 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
-/// Keeps the <see cref="WaitingRanges"/> of all names (<c>docs/protocol/queue.md#events-without-a-handler</c>).
-/// <see cref="JobScanner"/> turns them into jobs. Only a node with an event store has any.
+/// Keeps the <see cref="WaitingRanges"/> of all names, and their counts true
+/// (<c>docs/protocol/queue.md#events-without-a-handler</c>). <see cref="JobScanner"/> turns them into jobs. Only a
+/// node with an event store has any.
 /// </summary>
 /// <param name="ageMax">That of the event store.</param>
-internal sealed class UnhandledEvents(NodeContext node, JobTable table, TimeSpan ageMax)
+internal sealed class UnhandledEvents(NodeContext node, JobTable table, StoreWriter writer, TimeSpan ageMax)
+    : NodePart(node)
 {
-    // A range covers this part of the age at most, so an expired event is not counted for much longer.
+    // A range covers this part of its events' wait at most, so an expired event is not counted for much longer.
     private const int RangesPerAge = 16;
 
-    private readonly long _ageMax = (long)ageMax.TotalMilliseconds;
-    private readonly uint _self = EventOrigin.HashOf(node.Name.Span);
+    // A larger change of the wall clock against the monotonic one is a correction.
+    private const long ClockJumpMin = 60_000;
 
-    private IEnumerable<JobQueue> Queues => table.Queues.Where(static queue => queue.Waiting is not null);
+    private static readonly TimeSpan _refreshInterval = TimeSpan.FromMinutes(1);
+
+    private readonly long _ageMax = (long)ageMax.TotalMilliseconds;
+    private long? _clockOffset;
+    private ulong _tombstoneSum;
+
+    /// <summary>Runs when a name has a range that <see cref="EventRange.IsStale"/>.</summary>
+    public Action<JobQueue>? OnStale { get; set; }
+
+    /// <summary>The names with events that can still become jobs. Call <see cref="Refresh"/> first.</summary>
+    public IEnumerable<JobQueue> Names => Queues.Where(queue => queue.Waiting!.CountAt(Node.WallTime) > 0);
+
+    private IEnumerable<JobQueue> Queues => table.Queues.Where(static queue => queue.HasWaiting);
 
     /// <returns>Until when the event waits, in milliseconds since 1970.</returns>
     public long EndOf(UserEvent userEvent, long acceptedAt) => Math.Min(acceptedAt + _ageMax, userEvent.ExpiresAt);
 
     /// <summary>Whether an event from a store is too old to become a job.</summary>
-    public bool IsTooOld(UserEvent stored) => stored.AcceptedAt != 0 && stored.AcceptedAt + _ageMax <= node.WallTime;
+    public bool IsTooOld(UserEvent stored) => stored.AcceptedAt != 0 && stored.AcceptedAt + _ageMax <= Node.WallTime;
+
+    /// <summary>An event from a range, whose time replaces a stamp from a clock that was behind.</summary>
+    public static WaitingEvent EventOf(EventRange range, UserEvent stored) =>
+        new(stored, Math.Max(stored.AcceptedAt, range.FirstAt));
+
+    public bool HasExpired(WaitingEvent waiting) => EndOf(waiting.Event, waiting.AcceptedAt) <= Node.WallTime;
+
+    /// <summary>The event is withdrawn or cancelled, or has been a job.</summary>
+    public bool IsOver(JobQueue queue, UserEvent userEvent) =>
+        queue.Withdrawn?.Contains(userEvent.LamportTime) == true
+        || (table.Completions.Count > 0 && table.Completions.Contains(userEvent.Id));
 
     /// <summary>Remembers where a stored event is, unless a range has it already.</summary>
-    public void Add(JobQueue queue, UserEvent stored, Instant now)
+    /// <param name="acceptedAt">When its wait began.</param>
+    public void Add(JobQueue queue, UserEvent stored, long acceptedAt, Instant now)
     {
         WaitingRanges waiting = queue.Waiting ??= new();
         if (stored.IsFetched && waiting.RangeOf(stored) is not null)
@@ -36,98 +63,145 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, TimeSpan
             return;
         }
 
-        long acceptedAt = stored.IsFetched ? stored.AcceptedAt : node.WallTime;
-        uint sender = stored.Sender == node.Name ? _self : 0;
-        EventRange range = OpenRange(waiting, sender, acceptedAt) ?? Begin(queue, sender, now);
-        range.Add(stored.Position, stored.LamportTime, acceptedAt, EndOf(stored, acceptedAt));
-        waiting.List(new ListedEvent(stored, acceptedAt, now));
+        if (IsOver(queue, stored))
+        {
+            Interrupt(queue);
+            return;
+        }
+
+        FollowClock(now);
+        long endsAt = EndOf(stored, acceptedAt);
+        EventRange range = OpenRange(waiting, stored, acceptedAt, endsAt) ?? Begin(waiting, endsAt);
+        range.Add(stored.Position, stored.LamportTime, acceptedAt, endsAt);
+        waiting.List(new WaitingEvent(stored, acceptedAt));
+        table.OnChanged(queue);
+        DueAt = Instant.Min(DueAt, now + _refreshInterval);
+    }
+
+    /// <summary>Keeps an event that the store lacks.</summary>
+    public void AddCopy(JobQueue queue, WaitingEvent copy, Instant now)
+    {
+        if (IsOver(queue, copy.Event) || HasExpired(copy) || table.Find(copy.Event.Id) is not null)
+        {
+            return;
+        }
+
+        if ((queue.Waiting ??= new()).AddCopy(copy))
+        {
+            table.Journal!.Write(copy);
+            DueAt = Instant.Min(DueAt, now + _refreshInterval);
+        }
+    }
+
+    /// <summary>A new queue may have waiting events whose ranges had to make room for other names.</summary>
+    public void AddUnindexed(JobQueue queue)
+    {
+        if (table.UnindexedEnd <= writer.FirstPosition)
+        {
+            return;
+        }
+
+        WaitingRanges waiting = queue.Waiting ??= new();
+        MakeRoom(waiting);
+        waiting.Ranges.Add(new EventRange(EventRange.OnlyDecided)
+        {
+            First = writer.FirstPosition,
+            Last = table.UnindexedEnd - 1,
+            FirstTime = 0,
+            LastTime = Limits.LamportTimeMax - 1,
+            FirstAt = 0,
+            EndsAt = Node.WallTime + _ageMax,
+        });
         table.OnChanged(queue);
     }
 
     /// <summary>An event of the name does not wait, so no range may grow over it.</summary>
-    public static void Interrupt(JobQueue? queue) => queue?.Waiting?.Ranges.ForEach(static one => one.IsOpen = false);
-
-    /// <summary>The events up to a Lamport time do not become jobs.</summary>
-    /// <returns>How many have waited.</returns>
-    public ulong DropUntil(JobQueue queue, ulong time)
+    public static void Interrupt(JobQueue? queue)
     {
-        if (queue is not { IsDeclared: false, Waiting: { } waiting })
+        if (queue?.Waiting is { Ranges: [.., { } last] })
         {
-            return 0;
+            last.IsOpen = false;
         }
-
-        foreach (EventRange range in waiting.Ranges.FindAll(one => one.FirstTime <= time && time < one.LastTime))
-        {
-            range.FirstTime = time + 1;
-            range.Count = Math.Min(range.Count, range.LastTime - time);
-        }
-
-        table.OnChanged(queue);
-        return waiting.Remove(range => range.LastTime <= time);
     }
 
-    /// <summary>A member has a handler, of which this node has heard only after it had sent the last events.</summary>
-    /// <param name="since">When the member may have begun to handle them.</param>
-    /// <param name="firstTime">The member had no such handler for events before this Lamport time.</param>
-    public void DropHandledBy(JobHello hello, Instant since, ulong firstTime)
+    /// <summary>Takes the events at the <see cref="JobQueue.Withdrawn"/> times out of the count.</summary>
+    public void DropWithdrawn(JobQueue queue)
     {
-        foreach (JobQueue queue in Queues.Where(one => one.IsUnhandled && hello.Handles(one.Hash)))
+        if (queue is not { Waiting: { } waiting, Withdrawn: { } withdrawn })
+        {
+            return;
+        }
+
+        ulong count = waiting.Remove(range => withdrawn.Covers(range.FirstTime, range.LastTime));
+        count += (ulong)waiting.RemoveCopies(copy => withdrawn.Contains(copy.Event.LamportTime)).Count;
+        waiting.Relist(waiting.Listed.Where(one => !withdrawn.Contains(one.Event.LamportTime)));
+        table.OnChanged(queue);
+        ReportWithdrawn(queue, count);
+        foreach (EventRange range in waiting.Ranges.FindAll(one => withdrawn.Overlaps(one.FirstTime, one.LastTime)))
+        {
+            range.IsOpen = false;
+            range.IsStale = true;
+        }
+
+        OnStale?.Invoke(queue);
+    }
+
+    /// <summary>Takes out of the counts what has expired, has been cancelled, or is no longer in the store.</summary>
+    public void Refresh(Instant now)
+    {
+        FollowClock(now);
+        bool hasNewTombstones = _tombstoneSum != table.Completions.Sums.Total;
+        _tombstoneSum = table.Completions.Sums.Total;
+        DueAt = Instant.Never;
+        foreach (JobQueue queue in table.Queues.FindAll(static one => one.HasWaiting))
         {
             WaitingRanges waiting = queue.Waiting!;
-            ulong count = waiting.Remove(range => range.OpenedAt >= since && range.FirstTime >= firstTime);
-            foreach (ListedEvent late in waiting.Listed.Where(one => one.CameAt >= since).Reverse())
+            int countBefore = waiting.CountAt(wallTime: 0);
+            waiting.RemoveCopies(HasExpired);
+            DropUnstored(waiting);
+            if (hasNewTombstones && !queue.IsDeclared)
             {
-                if (late.Event.LamportTime < firstTime)
-                {
-                    break;
-                }
-
-                if (waiting.RangeOf(late.Event) is { Count: > 0 } range && late.Event.Position > range.First)
-                {
-                    range.Last = late.Event.Position - 1;
-                    range.Count--;
-                    count++;
-                }
+                DropCancelled(waiting);
             }
 
-            Interrupt(queue);
-            waiting.Relist(waiting.Listed);
-            table.OnChanged(queue);
-            Report(LogLevel.Info, queue, count, "a member's new handler may have received them");
+            if (waiting.CountAt(wallTime: 0) != countBefore)
+            {
+                table.OnChanged(queue);
+            }
+
+            DueAt = now + _refreshInterval;
         }
     }
+
+    public override void Advance(Instant now) => Refresh(now);
 
     /// <returns>Null unless the event waits, and is among the newest of its name.</returns>
     public JobInfo? Find(EventId id) => Queues.SelectMany(List).FirstOrDefault(one => one.Id == id);
 
     /// <summary>The newest waiting events, oldest first.</summary>
-    public IEnumerable<JobInfo> List(JobQueue queue) => (queue.Waiting?.Listed ?? [])
-        .Select(Describe)
-        .Where(one => one.KeptUntil > node.WallTime)
-        .Where(one => table.Find(one.Id) is null && !table.Completions.Contains(one.Id));
-
-    /// <summary>An event that <see cref="Find"/> knows gets a tombstone.</summary>
-    public void OnCancelled(UserEvent stored)
+    public IEnumerable<JobInfo> List(JobQueue queue)
     {
-        JobQueue queue = table.Find(stored.Name)!;
-        if (queue.Waiting!.RangeOf(stored) is { Count: > 0 } range)
+        if (queue.Waiting is not { } waiting)
         {
-            range.Count--;
-            table.OnChanged(queue);
+            return [];
         }
+
+        return waiting.Copies.Concat(waiting.Listed)
+            .TakeLast(WaitingRanges.ListedCountMax)
+            .Where(one => !HasExpired(one) && !IsOver(queue, one.Event) && table.Find(one.Event.Id) is null)
+            .Select(Describe);
     }
 
     /// <summary>Other nodes receive an early event of this node only now, and under another Lamport time.</summary>
-    public void Retime(EventId stored, ulong time, Instant now)
+    public void Retime(EventId stored, ulong time)
     {
         foreach (JobQueue queue in Queues)
         {
             WaitingRanges waiting = queue.Waiting!;
             foreach (EventRange range in waiting.Ranges.FindAll(
-                one => one.Sender == _self && one.FirstTime <= stored.Time && stored.Time <= one.LastTime))
+                one => one.FirstTime <= stored.Time && stored.Time <= one.LastTime))
             {
                 range.LastTime = Math.Max(range.LastTime, time);
-                range.OpenedAt = now;
                 table.OnChanged(queue);
             }
 
@@ -140,35 +214,39 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, TimeSpan
     }
 
     /// <summary>
-    /// Releases before 1.20 keep a copy of each such event in the journal. This replaces the copies by ranges, unless
-    /// only the journal has the event.
+    /// Releases before 1.20 keep each such event as a job in the journal. This replaces those by a range, or by copies
+    /// if the store lacks them.
     /// </summary>
-    /// <param name="storeStart">The first position of the event store.</param>
     /// <returns>Whether the journal has changed.</returns>
-    public bool TakeCopies(JobQueue queue, ulong storeStart)
+    public bool TakeEarlierJobs(JobQueue queue)
     {
-        List<Job> copies = queue.IsDeclared ? [] : [.. queue.Open];
-        EventRange range = new(sender: 0);
-        foreach (Job job in copies)
+        if (queue.IsDeclared || queue.Open.Count == 0)
         {
-            long endsAt = EndOf(job.Event, job.AcceptedAt);
-            if (job.Event.IsStored && job.Event.Position >= storeStart)
+            return false;
+        }
+
+        WaitingRanges waiting = queue.Waiting ??= new();
+        EventRange range = new(EventRange.AnySender);
+        foreach (Job job in queue.Open.ToList())
+        {
+            table.Unlink(job);
+            if (job.Event.IsStored && job.Event.Position >= writer.FirstPosition)
             {
-                range.Add(job.Event.Position, job.Id.Time, job.AcceptedAt, endsAt);
-                table.Unlink(job);
+                range.Add(job.Event.Position, job.Id.Time, job.AcceptedAt, EndOf(job.Event, job.AcceptedAt));
             }
-            else if (endsAt <= node.WallTime)
+            else
             {
-                table.Unlink(job);
+                waiting.AddCopy(new WaitingEvent(job.Event, job.AcceptedAt));
             }
         }
 
         if (range.Count > 0)
         {
-            (queue.Waiting ??= new()).Ranges.Add(range);
+            MakeRoom(waiting);
+            waiting.Ranges.Add(range);
         }
 
-        return queue.Open.Count < copies.Count;
+        return true;
     }
 
     /// <summary>A release before 1.20 has counted older events, which only the event store has.</summary>
@@ -178,87 +256,148 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, TimeSpan
         List<EventRange> ranges = (queue.Waiting ??= new()).Ranges;
         if (ranges.Count == 0)
         {
-            ranges.Add(new EventRange(sender: 0));
+            ranges.Add(new EventRange(EventRange.AnySender));
         }
 
         ulong time = Math.Max(queue.HandledUntil, table.UnknownUntil) + 1;
-        long wallTime = node.WallTime;
-        ranges[0].Add(0, time, wallTime, wallTime + _ageMax);
-        ranges[0].Last = Math.Max(storeEnd, 1) - 1;
+        long wallTime = Node.WallTime;
+        ranges[0].Add(writer.FirstPosition, time, wallTime, wallTime + _ageMax);
+        ranges[0].Last = Math.Max(storeEnd, writer.FirstPosition + 1) - 1;
+        ranges[0].LastTime = Math.Max(ranges[0].LastTime, writer.TimeMax);
         ranges[0].Count += count - 1;
     }
 
-    /// <summary>This node leaves for good.</summary>
-    public void WarnOfLoss()
-    {
-        foreach (JobQueue queue in Queues)
-        {
-            if (queue.Waiting!.CountAt(node.WallTime) is > 0 and int count)
-            {
-                node.Log.Write(LogLevel.Warn, $"serf: Work queue: {LossOf(queue.Name, count)}");
-            }
-        }
-    }
+    /// <summary>For the user whose node goes while no other store is there to take its waiting events.</summary>
+    /// <param name="name">One of their names.</param>
+    public static string LossOf(ByteString name) =>
+        $"no other member has taken over the events that no handler has received, such as those of '{name}'. "
+        + "If they are jobs, keep this event store, and start its agent again";
 
-    /// <summary>For the user who retires a node.</summary>
-    public static string LossOf(ByteString name, int count) =>
-        $"no handler has received {count} of the events '{name}', and only this node's event store may have them "
-        + $"for a first worker. If they are jobs, run 'serf queue -create {name}' while this node is a member. "
-        + "If it has left already, start its agent once more";
-
-    /// <param name="reason">Completes a sentence that ends with "because".</param>
-    public void Report(LogLevel level, JobQueue queue, ulong count, string reason)
+    public void ReportWithdrawn(JobQueue queue, ulong count)
     {
         if (count > 0)
         {
-            node.Log.Write(
-                level, $"serf: Work queue: {count} events of '{queue.Name}' do not become jobs, because {reason}");
+            Node.Log.Write(
+                LogLevel.Info,
+                $"serf: Work queue: {count} events of '{queue.Name}' do not become jobs, because a handler has "
+                + "received them after all, or their name was deleted");
         }
     }
 
-    public void Verify()
+    public override void Verify()
     {
         foreach (JobQueue queue in Queues)
         {
             WaitingRanges waiting = queue.Waiting!;
+            Invariant.Holds(waiting.Ranges.Count <= WaitingRanges.RangeCountMax);
             Invariant.Holds(waiting.Ranges.TrueForAll(static range => range.First <= range.Last));
             Invariant.Holds(
                 waiting.Listed.All(one => waiting.RangeOf(one.Event) is not null), "a listed event is in a range");
+            Invariant.Holds(waiting.CopySize == waiting.Copies.Sum(static copy => (long)copy.Size));
         }
     }
 
-    private EventRange? OpenRange(WaitingRanges waiting, uint sender, long acceptedAt)
+    private EventRange Begin(WaitingRanges waiting, long endsAt)
     {
-        for (int index = waiting.Ranges.Count - 1; index >= 0; index--)
-        {
-            if (waiting.Ranges[index] is { IsOpen: true } range && range.Sender == sender)
-            {
-                range.IsOpen = acceptedAt - range.FirstAt < _ageMax / RangesPerAge;
-                return range.IsOpen ? range : null;
-            }
-        }
-
-        return null;
-    }
-
-    private EventRange Begin(JobQueue queue, uint sender, Instant now)
-    {
-        WaitingRanges waiting = queue.Waiting!;
-        while (waiting.Ranges.Count >= WaitingRanges.RangeCountMax)
-        {
-            EventRange oldest = waiting.Ranges[0];
-            ulong count = waiting.Remove(range => range == oldest);
-            if (oldest.EndsAt > node.WallTime)
-            {
-                Report(LogLevel.Warn, queue, count, "its handlers have come and gone too often since");
-            }
-        }
-
-        waiting.Ranges.Add(new EventRange(sender) { IsOpen = true, OpenedAt = now });
+        MakeRoom(waiting);
+        waiting.Ranges.Add(new EventRange(EventRange.AnySender) { IsOpen = true, FirstEndsAt = endsAt });
         return waiting.Ranges[^1];
     }
 
-    private JobInfo Describe(ListedEvent listed) =>
+    // Joins the two neighbours with the fewest positions, so that the counts stay as exact as they can.
+    private void MakeRoom(WaitingRanges waiting)
+    {
+        List<EventRange> ranges = waiting.Ranges;
+        if (ranges.Count >= WaitingRanges.RangeCountMax)
+        {
+            waiting.Remove(range => range.EndsAt <= Node.WallTime);
+        }
+
+        if (ranges.Count < WaitingRanges.RangeCountMax)
+        {
+            return;
+        }
+
+        int index = Enumerable.Range(0, ranges.Count - 1).MinBy(one => ranges[one + 1].Last - ranges[one].First);
+        ranges[index] = EventRange.Join(ranges[index], ranges[index + 1]);
+        ranges.RemoveAt(index + 1);
+        waiting.Relist(waiting.Listed);
+    }
+
+    private EventRange? OpenRange(WaitingRanges waiting, UserEvent stored, long acceptedAt, long endsAt)
+    {
+        if (waiting.Ranges is not [.., { IsOpen: true, FirstEndsAt: { } firstEndsAt } range])
+        {
+            return null;
+        }
+
+        // The store drops whole files, and then no count has to be divided.
+        bool isInNewFile = range.First < writer.LastFilePosition && writer.LastFilePosition <= stored.Position;
+        bool endsWithFirst = Math.Abs(endsAt - firstEndsAt) < (endsAt - acceptedAt) / RangesPerAge;
+        range.IsOpen = !isInNewFile && endsWithFirst;
+        return range.IsOpen ? range : null;
+    }
+
+    // As for the files of the store, the age of what has arrived since the start does not depend on the wall clock.
+    private void FollowClock(Instant now)
+    {
+        long offset = Node.WallTime - (now.Nanoseconds / 1_000_000);
+        long jump = offset - (_clockOffset ?? offset);
+        _clockOffset = offset;
+        if (Math.Abs(jump) < ClockJumpMin)
+        {
+            return;
+        }
+
+        foreach (JobQueue queue in Queues)
+        {
+            WaitingRanges waiting = queue.Waiting!;
+            foreach (EventRange range in waiting.Ranges.FindAll(static one => one.FirstEndsAt is not null))
+            {
+                range.FirstAt += jump;
+                range.EndsAt += jump;
+                range.FirstEndsAt += jump;
+            }
+
+            waiting.Relist(waiting.Listed.Select(one => waiting.RangeOf(one.Event)!.FirstEndsAt is null
+                ? one
+                : one with { AcceptedAt = one.AcceptedAt + jump }));
+            table.OnChanged(queue);
+        }
+    }
+
+    private void DropUnstored(WaitingRanges waiting)
+    {
+        ulong start = writer.FirstPosition;
+        int countBefore = waiting.CountAt(Node.WallTime);
+        waiting.Remove(range => range.Last < start);
+
+        // Only a joined range, or one of an earlier release, has several files. Its events count as evenly spread.
+        foreach (EventRange range in waiting.Ranges.FindAll(one => one.First < start))
+        {
+            range.Count = (ulong)(range.Count * ((range.Last - start + 1.0) / (range.Last - range.First + 1.0)));
+            range.First = start;
+            waiting.Relist(waiting.Listed);
+        }
+
+        waiting.DroppedCount += (ulong)Math.Max(countBefore - waiting.CountAt(Node.WallTime), 0);
+    }
+
+    private void DropCancelled(WaitingRanges waiting)
+    {
+        waiting.RemoveCopies(IsCancelled);
+        foreach (WaitingEvent cancelled in waiting.Listed.Where(IsCancelled))
+        {
+            EventRange range = waiting.RangeOf(cancelled.Event)!;
+            range.Count -= Math.Min(range.Count, 1);
+        }
+
+        waiting.Relist(waiting.Listed.Where(one => !IsCancelled(one)));
+
+        bool IsCancelled(WaitingEvent one) => table.Completions.Contains(one.Event.Id);
+    }
+
+    private JobInfo Describe(WaitingEvent listed) =>
         new(listed.Event.Id, listed.Event, listed.AcceptedAt, JobPhase.Waiting, "", JobState.New)
         {
             KeptUntil = EndOf(listed.Event, listed.AcceptedAt),

@@ -5,14 +5,20 @@ using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
 
-/// <summary>A waiting event that a client can list or cancel.</summary>
-/// <param name="AcceptedAt">Milliseconds since 1970.</param>
-/// <param name="CameAt">Long ago if an earlier agent has accepted it.</param>
-internal sealed record ListedEvent(UserEvent Event, long AcceptedAt, Instant CameAt);
+/// <summary>A waiting event in memory.</summary>
+/// <param name="AcceptedAt">When its wait began, in milliseconds since 1970.</param>
+internal sealed record WaitingEvent(UserEvent Event, long AcceptedAt)
+{
+    /// <summary>As for a <see cref="Job"/>.</summary>
+    public int Size => Event.WireName.Length + (Event.Payload?.Length ?? 0) + Limits.EventOverhead;
+
+    public JobRecord Record => new(Event, AcceptedAt, JobState.New);
+}
 
 /// <summary>
-/// Where the event store has the events of one name that wait for a first worker
-/// (<c>docs/protocol/queue.md#events-without-a-handler</c>). Only the newest ones are also in memory.
+/// Where this node has the events of one name that wait for a first worker
+/// (<c>docs/protocol/queue.md#events-without-a-handler</c>). Of those in the event store, only the newest ones are
+/// also in memory.
 /// </summary>
 internal sealed class WaitingRanges
 {
@@ -24,14 +30,32 @@ internal sealed class WaitingRanges
     // With all names that a table can have, the lists take 32 MiB at most.
     private const int ListedSizeMax = 32 * 1024;
 
-    private readonly Queue<ListedEvent> _listed = new();
+    private static readonly Comparer<EventId> _byId = Comparer<EventId>.Create(EventId.Compare);
+
+    private readonly Queue<WaitingEvent> _listed = new();
+    private readonly SortedDictionary<EventId, WaitingEvent> _copies = new(_byId);
     private int _listedSize;
 
     /// <summary>Oldest first.</summary>
     public List<EventRange> Ranges { get; } = [];
 
     /// <summary>Oldest first.</summary>
-    public IEnumerable<ListedEvent> Listed => _listed;
+    public IEnumerable<WaitingEvent> Listed => _listed;
+
+    /// <summary>Events that the store lacks, from a member that has stopped. Oldest first.</summary>
+    public IReadOnlyCollection<WaitingEvent> Copies => _copies.Values;
+
+    /// <summary>The sum of the sizes of the <see cref="Copies"/>.</summary>
+    public long CopySize { get; private set; }
+
+    /// <summary>Events that the store has dropped while they waited, since this agent's start.</summary>
+    public ulong DroppedCount { get; set; }
+
+    public bool IsEmpty => Ranges.Count == 0 && _copies.Count == 0;
+
+    /// <summary>No event has a later Lamport time.</summary>
+    public ulong LastTime => Ranges.Select(static range => range.LastTime)
+        .Concat(_copies.Keys.Select(static id => id.Time)).DefaultIfEmpty().Max();
 
     /// <summary>The ranges with an event that has not expired.</summary>
     public IEnumerable<EventRange> CurrentAt(long wallTime) =>
@@ -39,7 +63,7 @@ internal sealed class WaitingRanges
 
     public int CountAt(long wallTime)
     {
-        ulong count = 0;
+        ulong count = (ulong)_copies.Count;
         foreach (EventRange range in Ranges)
         {
             count += range.EndsAt > wallTime ? range.Count : 0;
@@ -48,7 +72,7 @@ internal sealed class WaitingRanges
         return int.CreateSaturating(count);
     }
 
-    public void List(ListedEvent listed)
+    public void List(WaitingEvent listed)
     {
         _listed.Enqueue(listed);
         _listedSize += SizeOf(listed);
@@ -59,9 +83,9 @@ internal sealed class WaitingRanges
     }
 
     /// <summary>Replaces the list, and leaves out the events that no range contains.</summary>
-    public void Relist(IEnumerable<ListedEvent> events)
+    public void Relist(IEnumerable<WaitingEvent> events)
     {
-        List<ListedEvent> all = [.. events];
+        List<WaitingEvent> all = [.. events];
         _listed.Clear();
         _listedSize = 0;
         all.FindAll(one => RangeOf(one.Event) is not null).ForEach(List);
@@ -74,11 +98,45 @@ internal sealed class WaitingRanges
     {
         ulong count = 0;
         Ranges.FindAll(match).ForEach(range => count += range.Count);
-        Ranges.RemoveAll(match);
-        Relist(_listed);
+        if (Ranges.RemoveAll(match) > 0)
+        {
+            Relist(_listed);
+        }
+
         return count;
     }
 
-    private static int SizeOf(ListedEvent listed) =>
+    /// <returns>False if the node has this copy already.</returns>
+    public bool AddCopy(WaitingEvent copy)
+    {
+        if (!_copies.TryAdd(copy.Event.Id, copy))
+        {
+            return false;
+        }
+
+        CopySize += copy.Size;
+        return true;
+    }
+
+    /// <returns>The copies that were removed.</returns>
+    public List<WaitingEvent> RemoveCopies(Func<WaitingEvent, bool> match)
+    {
+        List<WaitingEvent> removed = [.. _copies.Values.Where(match)];
+        foreach (WaitingEvent copy in removed)
+        {
+            _copies.Remove(copy.Event.Id);
+            CopySize -= copy.Size;
+        }
+
+        return removed;
+    }
+
+    public void Clear()
+    {
+        Remove(static _ => true);
+        RemoveCopies(static _ => true);
+    }
+
+    private static int SizeOf(WaitingEvent listed) =>
         listed.Event.WireName.Length + (listed.Event.Payload?.Length ?? 0);
 }

@@ -47,9 +47,6 @@ internal sealed class WorkerRegistry(
     private (HashSet<uint> Names, bool IsAll)? _coverage;
     private long? _storeRoom;
 
-    // Many events have the same sender as the previous one.
-    private QueuePeer? _lastSender;
-
     /// <summary>The traits of this node. Call <see cref="OnChanged"/> after setting them.</summary>
     public HelloTraits Traits { get; set; }
 
@@ -147,7 +144,6 @@ internal sealed class WorkerRegistry(
     {
         _coverage = null;
         _storeRoom = null;
-        _lastSender = null;
         if (IsActive)
         {
             // After a rollback, the member's last hello is no longer true.
@@ -177,16 +173,38 @@ internal sealed class WorkerRegistry(
         return names.Count > 0 && names.Contains(queue?.Hash ?? EventOrigin.HashOf(name.Span));
     }
 
-    /// <summary>Whether a sender remembers its events without a handler, so that no other node has to.</summary>
-    public bool KeepsOwnEvents(ByteString sender)
+    /// <returns>The Lamport time from which a present handler has received the name's events; null for none.</returns>
+    public ulong? HandledFrom(JobQueue queue)
     {
-        if (_lastSender?.Member.Name != sender)
+        if (!IsHandled(queue.Name, queue))
         {
-            _lastSender = members.Find(sender.Span) is { } member ? peers.Of(member) : null;
+            return null;
         }
 
-        return _lastSender is { Member.Release.KeepsOwnEvents: true }
-            && _lastSender.Hello?.Has(HelloTraits.HasStore) != false;
+        ulong first = ulong.MaxValue;
+        if (MayHandle(Node.Name, queue.Name))
+        {
+            first = Math.Max(_gainedAt, eventState.ContactedAt);
+        }
+
+        foreach (ClusterMember member in members.All)
+        {
+            if (!MayFetchEvents(member))
+            {
+                continue;
+            }
+
+            if (!member.SharesWork)
+            {
+                first = Math.Min(first, eventState.ContactedAt);
+            }
+            else if (peers.Existing(member) is { Hello: { } hello } peer && hello.Handles(queue.Hash))
+            {
+                first = Math.Min(first, peer.HandledFrom);
+            }
+        }
+
+        return first;
     }
 
     /// <summary>Whether this node has a <c>user:NAME</c> handler for this name, or a member announces one.</summary>
@@ -247,6 +265,7 @@ internal sealed class WorkerRegistry(
 
         if (last?.Stamp != hello.Stamp)
         {
+            peer.HandledFrom = HandledFrom(hello, isFirst: last is null);
             _coverage = null;
             _storeRoom = null;
         }
@@ -274,7 +293,7 @@ internal sealed class WorkerRegistry(
     public JobHello HelloFor(QueuePeer peer, HelloTraits further, Instant now)
     {
         // An older release would take the time for a sum, and compare tables in vain.
-        if (peer.Member.Release.KeepsOwnEvents)
+        if (peer.Member.Release.KnowsHandlerTimes)
         {
             further |= HelloTraits.HasHandledFrom;
         }
@@ -285,6 +304,9 @@ internal sealed class WorkerRegistry(
         {
             Room = table.Room,
             Changed = _changed.ConvertAll(static queue => queue.Entry),
+            Withdrawn = _changed
+                .FindAll(queue => queue.Withdrawn is not null && peer.Member.Release.SharesWaitingEvents)
+                .ConvertAll(static queue => (queue.Name, queue.Withdrawn!)),
             HandledFrom = Math.Max(_gainedAt, eventState.ContactedAt),
         };
     }
@@ -372,14 +394,28 @@ internal sealed class WorkerRegistry(
         return room;
     }
 
+    // Releases before 1.20 do not tell. The handlers of their first hello may have received this node's first events.
+    private ulong HandledFrom(JobHello hello, bool isFirst)
+    {
+        if (hello.Has(HelloTraits.HasHandledFrom))
+        {
+            return hello.HandledFrom;
+        }
+
+        return isFirst ? eventState.ContactedAt : eventState.Clock.Time;
+    }
+
     // A member that has failed or stopped may come back and fetch the event.
+    private bool MayFetchEvents(ClusterMember member) =>
+        (member.Status != MemberStatus.Left || member.IsExpected) && member.Name != Node.Name;
+
     private (HashSet<uint>, bool) FindCoverage()
     {
         HashSet<uint> names = [.. _handled];
         bool isAll = (Traits & HelloTraits.HandlesAll) != 0;
         foreach (ClusterMember member in IsActive ? members.All : [])
         {
-            if ((member.Status != MemberStatus.Left || member.IsExpected) && member.Name != Node.Name)
+            if (MayFetchEvents(member))
             {
                 JobHello? hello = peers.Existing(member)?.Hello;
                 isAll |= !member.SharesWork || hello?.Has(HelloTraits.HandlesAll) == true;

@@ -81,6 +81,13 @@ internal record struct QueueList(
     /// <summary>The agent knows <see cref="EventRequest.IsJob"/>. Earlier releases skip that key.</summary>
     public bool Declares { get; set; }
 
+    /// <inheritdoc cref="IJobQueues.HasSuccessor"/>
+    public bool HasSuccessor { get; set; }
+
+    /// <summary>The names whose events wait for a first worker, those with the most first.</summary>
+    public readonly List<QueueSummary> Unhandled =>
+        [.. Summaries.Where(static queue => !queue.IsQueue).OrderByDescending(static queue => queue.WaitingCount)];
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Declares = fields.Flag(5, "Declares"u8, Declares, isOptional: true);
@@ -89,6 +96,7 @@ internal record struct QueueList(
         NotReadyReason = fields.Text(4, "Obstacle"u8, NotReadyReason);
         Pause = fields.Text(3, "Pause"u8, Pause);
         Queues = fields.Records(0, "Queues"u8, Queues);
+        HasSuccessor = fields.Flag(6, "Successor"u8, HasSuccessor, isOptional: true);
     }
 }
 

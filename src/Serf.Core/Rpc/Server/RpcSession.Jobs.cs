@@ -22,6 +22,7 @@ internal sealed partial class RpcSession
         Queues.NotReadyReason)
     {
         Declares = true,
+        HasSuccessor = _agent.Jobs.HasSuccessor,
     });
 
     private void ListJobs(JobsRequest request)

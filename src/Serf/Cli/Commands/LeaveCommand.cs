@@ -83,9 +83,9 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
             return;
         }
 
-        foreach (QueueSummary queue in client.Queues().Summaries.FindAll(static queue => !queue.IsQueue))
+        if (client.Queues() is { HasSuccessor: false, Unhandled: [{ } first, ..] })
         {
-            Hint.Write(context, VisibleText.Of(UnhandledEvents.LossOf(queue.Name, queue.WaitingCount)));
+            Hint.Write(context, VisibleText.Of(UnhandledEvents.LossOf(first.Name)));
         }
     }
 

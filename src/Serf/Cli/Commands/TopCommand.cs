@@ -79,7 +79,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         context.Output.Write(isJson
             ? Json(state) + "\n"
-            : string.Join('\n', TopLayout.Draw(state, now).ConvertAll(static row => row.Text)) + "\n");
+            : string.Concat(TopLayout.Draw(state, now, isForScript: true).ConvertAll(static row => row.Text + "\n")));
         return 0;
     }
 

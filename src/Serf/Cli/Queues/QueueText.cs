@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cli.Formatting;
 using Serf.Cli.Top;
@@ -21,6 +22,14 @@ internal static class QueueText
         ["ID", "QUEUE", "STATE", "ATTEMPTS", "NODE", "AGE", "REASON", "PAYLOAD"];
 
     /// <param name="now">Milliseconds since 1970, as in all methods.</param>
+    /// <summary>One sentence for all names that are no queues.</summary>
+    public static string Unhandled(List<QueueSummary> names)
+    {
+        long count = names.Sum(static name => (long)name.WaitingCount);
+        return $"no handler has received {count} {(count == 1 ? "event" : "events")}: "
+            + NameList.Of(names.ConvertAll(static name => $"{name.Name}"), countMax: 3);
+    }
+
     public static string[] Row(QueueSummary queue, long now) =>
     [
         queue.Name.ToString(), $"{queue.WaitingCount}", $"{queue.RunningCount}", $"{queue.FailedCount}",

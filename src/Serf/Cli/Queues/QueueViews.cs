@@ -48,6 +48,12 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
             return Conclude(list.NotReadyReason);
         }
 
+        // Most such names never become queues. A script still gets their rows.
+        if (context.IsTerminal && name.IsEmpty)
+        {
+            queues.RemoveAll(static queue => !queue.IsQueue);
+        }
+
         WriteTable(QueueText.QueueHeading, queues.ConvertAll(static queue => QueueText.Row(queue, Now)));
         if (QueueText.NodeState(list) is { Length: > 0 } state)
         {
@@ -58,11 +64,13 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
         {
             Hint.Write(context, "there are no queues; a one: handler or 'serf queue -create NAME' makes one");
         }
-        else if (queues.Exists(static queue => !queue.IsQueue))
+
+        if (list.Unhandled is { Count: > 0 } unhandled)
         {
             Hint.Write(
                 context,
-                "events that no handler has received become jobs if a node gets a one: handler within event_store_age");
+                VisibleText.Of(QueueText.Unhandled(unhandled))
+                + ". They become jobs if their name gets a one: handler within event_store_age");
         }
 
         foreach (QueueSummary queue in queues.FindAll(static queue => queue is { IsQueue: false, OverflowCount: > 0 }))

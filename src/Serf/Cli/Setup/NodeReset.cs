@@ -11,6 +11,7 @@ using Serf.Cluster.WorkQueue;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 using static Serf.Cli.Setup.Service.ServiceFiles;
 
 namespace Serf.Cli.Setup;
@@ -166,7 +167,8 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
     private void WarnOfJobs(RpcClient agent, string name)
     {
         bool isAlone = LocalAgent.LiveMembers(agent).Count <= 1;
-        foreach (QueueSummary queue in agent.Queues().Summaries)
+        QueueList list = agent.Queues();
+        foreach (QueueSummary queue in list.Summaries)
         {
             int count = queue.WaitingCount + queue.FailedCount + queue.OverflowCount;
             if (queue.IsQueue && count > 0
@@ -176,10 +178,12 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
                     ? "No other member is up, so any that only this node has will be lost"
                     : "No other member works on it"));
             }
-            else if (!queue.IsQueue && count > 0)
-            {
-                Warn(UnhandledEvents.LossOf(queue.Name, count));
-            }
+        }
+
+        if (!list.HasSuccessor && list.Unhandled.Count > 0)
+        {
+            Warn($"{QueueText.Unhandled(list.Unhandled)}. No member is up to take them over, so any that only this "
+                + "node has will be lost");
         }
     }
 

@@ -105,9 +105,10 @@ internal static class TopLayout
     /// <param name="now">Milliseconds since 1970.</param>
     /// <param name="filter">Only rows that contain this string are shown (case-insensitive).</param>
     /// <param name="fieldWidth">Longer fields are truncated, except for the last one in a row.</param>
+    /// <param name="isForScript">Names without a handler get rows like queues, as in earlier releases.</param>
     /// <returns>The summary, then each table after an empty row.</returns>
     public static List<ScreenRow> Draw(
-        TopState state, long now, string filter = "", int fieldWidth = int.MaxValue)
+        TopState state, long now, string filter = "", int fieldWidth = int.MaxValue, bool isForScript = false)
     {
         List<RpcMember> gone = state.Gone;
         string summary = $"{VisibleText.Of(state.Node)}: {Summary(state)}{JobSummary(state.Queues)}";
@@ -145,7 +146,7 @@ internal static class TopLayout
 
         table.End("EVENT", "AGE", "RESULT");
         AddKept(table, state.Kept, now);
-        AddQueues(table, state.Queues, now);
+        AddQueues(table, state.Queues, isForScript, now);
         foreach (HandlerState handler in state.Handlers ?? [])
         {
             string status = handler.LastStatus.Length > 0 ? handler.LastStatus : "none";
@@ -251,9 +252,9 @@ internal static class TopLayout
         _ => Colour.Faint,
     };
 
-    private static void AddQueues(Table table, QueueList list, long now)
+    private static void AddQueues(Table table, QueueList list, bool isForScript, long now)
     {
-        foreach (QueueSummary queue in list.Summaries)
+        foreach (QueueSummary queue in list.Summaries.FindAll(one => one.IsQueue || isForScript))
         {
             bool isStuck = queue.WaitingCount > 0 && queue.Workers.TrueForAll(static one => one.IsDraining);
             table.Add(

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace Serf.Core.Tests.Cluster.WorkQueue;
 
-/// <summary>An event without a handler waits in its sender's store for a first worker.</summary>
+/// <summary>An event without a handler waits in every store for a first worker.</summary>
 public sealed class UnhandledEventsTests
 {
     private const int Age = 100;
@@ -154,12 +154,12 @@ public sealed class UnhandledEventsTests
     }
 
     [Fact]
-    public void Only_the_sender_remembers_them_and_all_members_get_the_jobs()
+    public void Each_store_remembers_them_without_a_second_copy()
     {
         (SerfHost other, MemoryDirectory folder) = AddMember();
         Send(3000);
         _world.Run(5);
-        Assert.Equal([3000, 0], _world.Hosts.Select(WaitingCount));
+        Assert.Equal([3000, 3000], _world.Hosts.Select(WaitingCount));
         Assert.All([_folder, folder], static one => Assert.InRange(one.Files[JobJournal.File].Length, 1, 2048));
 
         Create(other);
@@ -254,7 +254,7 @@ public sealed class UnhandledEventsTests
         _world.Run(10);
 
         Assert.Equal([0, 0], _world.Hosts.Select(WaitingCount));
-        Assert.Contains(other.Lines, static line => line.Contains("1 events of 'item' do not become jobs", StringComparison.Ordinal));
+        Assert.Contains(other.Lines, static line => line.Contains("2 events of 'item' do not become jobs", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -272,13 +272,195 @@ public sealed class UnhandledEventsTests
     }
 
     [Fact]
-    public void A_sender_that_retires_names_the_way_to_keep_them()
+    public void A_node_that_stops_beside_no_other_store_warns_once_for_all_names()
+    {
+        _world.Add("n1").Join([_host]);
+        _world.Run(6);
+        Send(2);
+        _host.BeginEvent("other", "");
+        _world.Run(1);
+
+        Stop(_host);
+
+        Assert.Single(_host.Lines, static line => line.Contains("keep this event store", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void They_outlive_a_sender_that_is_killed()
+    {
+        (SerfHost other, _) = AddMember();
+        Send(5);
+        _world.Run(1);
+        _world.Kill(_host);
+
+        Create(other);
+
+        Assert.Equal(5, JobCount(other));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_member_that_was_down_learns_from_the_event_whether_it_waits(bool senderHasStore)
+    {
+        (SerfHost other, MemoryDirectory folder) = AddMember();
+        SerfHost sender = senderHasStore ? _host : _world.Add("n2");
+        sender.Join([other]);
+        _world.Run(6);
+        _world.Kill(other);
+        sender.BeginEvent("item", "waits");
+        _world.Run(1);
+        _host.Serf.ConfigureJobs(HandlerRule.Parse("user:item=log"), 1, _world.Now);
+        _world.Run(1);
+        sender.BeginEvent("item", "handled");
+        _world.Run(1);
+        _host.Serf.ConfigureJobs([], 1, _world.Now);
+        other = Return(other, folder);
+        _world.Kill(_host);
+
+        Create(other);
+
+        JobInfo job = Assert.Single(other.Serf.Jobs.List(_name, phase: null, 9));
+        Assert.Equal("waits"u8.ToArray(), job.Event.Payload);
+    }
+
+    [Fact]
+    public void A_node_that_stops_hands_them_to_a_newer_store_which_keeps_them_through_a_restart()
+    {
+        Send(3000);
+        (SerfHost heir, MemoryDirectory folder) = AddMember();
+        Assert.InRange(WaitingCount(heir), 0, 512);
+        Stop(_host);
+        Assert.DoesNotContain(_host.Lines, static line => line.Contains("keep this event store", StringComparison.Ordinal));
+        _world.Kill(heir);
+        heir = _world.Add("n1", address: heir.Address, store: folder);
+        _world.Run(70);
+        Assert.Equal(3000, WaitingCount(heir));
+
+        Create(heir);
+
+        Assert.Equal(3000, JobCount(heir));
+    }
+
+    [Fact]
+    public void Events_that_were_handed_over_expire_when_they_would_have_on_their_sender()
     {
         Send(2);
+        _world.Run(Age / 2);
+        (SerfHost heir, _) = AddMember();
+        Stop(_host);
+        Assert.Equal(2, WaitingCount(heir));
 
-        _host.Serf.BeginLeave(static (_, _, _) => { }, _world.Now, retires: true);
+        _world.Run(Age / 2);
 
-        Assert.Contains(_host.Lines, static line => line.Contains("'serf queue -create ", StringComparison.Ordinal));
+        Assert.Equal(0, WaitingCount(heir));
+    }
+
+    [Fact]
+    public void A_member_that_returns_after_a_deletion_and_a_new_queue_brings_nothing_back()
+    {
+        (SerfHost other, MemoryDirectory folder) = AddMember();
+        Send(2 * WaitingRanges.ListedCountMax);
+        _world.Run(2);
+        _world.Kill(other);
+        Assert.Null(_host.Serf.Jobs.Delete(_name, _world.Now));
+        Create(_host);
+
+        // A new agent no longer announces the deletion.
+        _world.Run(2);
+        Restart(downSeconds: 1);
+        other = Return(other, folder);
+
+        Assert.Equal([0, 0], _world.Hosts.Select(WaitingCount));
+        Assert.NotNull(other.Serf.Jobs.Summarize(_name, _world.Now));
+    }
+
+    [Fact]
+    public void An_event_from_before_its_senders_join_does_not_wait_if_a_member_has_a_handler()
+    {
+        (SerfHost other, _) = AddMember();
+        other.Serf.ConfigureJobs(HandlerRule.Parse("user:item=log"), 1, _world.Now);
+        Send(3);
+        SerfHost early = _world.Add("n2", store: Folder());
+        early.BeginEvent("item", "early");
+        _world.Run(1);
+        Assert.Equal(1, WaitingCount(early));
+
+        early.Join([_host]);
+        _world.Run(10);
+
+        Assert.Equal(4, other.CountOf("user item"));
+        Assert.Equal([0, 0, 0], _world.Hosts.Select(WaitingCount));
+    }
+
+    [Fact]
+    public void A_cancelled_event_leaves_the_count_of_every_store()
+    {
+        (SerfHost other, _) = AddMember();
+        Send(3);
+        _world.Run(1);
+
+        Assert.Null(other.Serf.Jobs.Cancel(Listed()[0].Id, _world.Now));
+        _world.Run(1);
+
+        Assert.Equal([2, 2], _world.Hosts.Select(WaitingCount));
+    }
+
+    [Fact]
+    public void A_correction_of_the_clock_does_not_end_their_wait()
+    {
+        _host.Skew = -TimeSpan.FromDays(30);
+        Send(5);
+        _world.Run(2);
+        _host.Skew = default;
+        _world.Run(2);
+        Assert.Equal(5, WaitingCount(_host));
+
+        Create(_host);
+
+        Assert.Equal(5, JobCount(_host));
+    }
+
+    [Fact]
+    public void Only_those_that_the_store_still_has_are_counted()
+    {
+        _world.Kill(_host);
+        StoreOptions small = new() { Node = default, SizeMax = 256 * 1024 };
+        _host = _world.Add("n0", store: new MemoryDirectory { Limits = small });
+        Random random = new(1);
+        for (int round = 0; round < 40; round++)
+        {
+            Send(5);
+            for (int index = 0; index < 50; index++)
+            {
+                _host.BeginEvent("noise", random.GetHexString(400));
+            }
+
+            _world.Run(2);
+        }
+
+        int shown = WaitingCount(_host);
+        Create(_host);
+
+        Assert.InRange(shown, 1, 199);
+        Assert.Equal(shown, JobCount(_host));
+    }
+
+    [Fact]
+    public void They_are_found_although_too_many_other_names_have_had_no_handler()
+    {
+        Send(1);
+        for (int number = 0; number < 1500; number++)
+        {
+            _host.BeginEvent($"done-{number}", "");
+        }
+
+        _world.Run(2);
+        Restart(downSeconds: 1);
+
+        Create(_host);
+
+        Assert.Equal(1, JobCount(_host));
     }
 
     [Fact]
@@ -302,6 +484,25 @@ public sealed class UnhandledEventsTests
         new() { Limits = new StoreOptions { Node = default, AgeMax = TimeSpan.FromSeconds(Age) } };
 
     private int WaitingCount(SerfHost host) => host.Serf.Jobs.Summarize(_name, _world.Now)?.WaitingCount ?? 0;
+
+    private static int JobCount(SerfHost host) => host.Serf.JobTables.Open;
+
+    private void Stop(SerfHost host)
+    {
+        bool hasFinished = false;
+        host.Serf.FinishJobs(TimeSpan.FromSeconds(20), _ => hasFinished = true, _world.Now);
+        _world.Run(2);
+        Assert.True(hasFinished);
+        _world.Kill(host);
+    }
+
+    private SerfHost Return(SerfHost member, MemoryDirectory folder)
+    {
+        SerfHost back = _world.Add("n1", address: member.Address, store: folder);
+        back.Join([_host]);
+        _world.Run(15);
+        return back;
+    }
 
     private List<JobInfo> Listed() => _host.Serf.Jobs.List(_name, phase: null, int.MaxValue);
 

@@ -16,6 +16,9 @@ internal readonly ref struct EventRecord
         IsCopy = 8,
     }
 
+    // The two bits above the marks are the event's class.
+    private const int ClassShift = 4;
+
     /// <summary>When a node first accepted the event, in milliseconds since 1970.</summary>
     public long AcceptedAt { get; private init; }
 
@@ -73,12 +76,13 @@ internal readonly ref struct EventRecord
         long acceptedAt = (long)parts.Number(long.MaxValue);
         ulong time = parts.Number(Limits.LamportTimeMax - 1);
         ulong firstTime = (marks & Marks.IsCopy) != 0 ? FirstTimeIn(record.Rest, time) : 0;
+        EventOrigin origin = hasOrigin ? EventOrigin.Read(ref parts) with { FirstTime = firstTime } : default;
         eventRecord = new EventRecord
         {
             AcceptedAt = acceptedAt,
             Time = time,
             Coalesce = (marks & Marks.Coalesce) != 0,
-            Origin = hasOrigin ? EventOrigin.Read(ref parts) with { FirstTime = firstTime } : default,
+            Origin = origin with { Class = (EventClass)(((int)marks >> ClassShift) & 3) },
             Name = parts.Text(),
             Payload = (marks & Marks.HasPayload) != 0 ? parts.Rest : default,
             Rest = record.Rest,
@@ -94,7 +98,7 @@ internal readonly ref struct EventRecord
             | (userEvent.Payload is null ? Marks.None : Marks.HasPayload)
             | (userEvent.Origin.IsKnown ? Marks.HasOrigin : Marks.None)
             | (userEvent.Origin.FirstTime > 0 ? Marks.IsCopy : Marks.None);
-        output.WriteByte((byte)marks);
+        output.WriteByte((byte)((int)marks | ((int)userEvent.Origin.Class << ClassShift)));
         Varint.Write((ulong)acceptedAt, output);
         Varint.Write(userEvent.LamportTime, output);
         if (userEvent.Origin.IsKnown)

@@ -8,4 +8,8 @@ namespace Serf.Cluster.Store.Pipeline;
 /// <param name="Floor">The store accepts no event of an earlier Lamport time.</param>
 /// <param name="HasDamage">Files of the store lack events that other members may have.</param>
 /// <param name="MissingCount">The number of missing events.</param>
-internal sealed record StoreStatus(BlockChecksums Changes, ulong Total, ulong Floor, bool HasDamage, int MissingCount);
+/// <param name="FirstPosition">The position of the oldest event.</param>
+/// <param name="LastFilePosition">The position at which the last file begins.</param>
+internal sealed record StoreStatus(
+    BlockChecksums Changes, ulong Total, ulong Floor, bool HasDamage, int MissingCount, ulong FirstPosition,
+    ulong LastFilePosition);

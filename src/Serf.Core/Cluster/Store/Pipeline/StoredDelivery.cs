@@ -107,6 +107,11 @@ internal sealed class StoredDelivery
     /// <summary>Accepts an event from another node.</summary>
     public void Accept(UserEvent userEvent, Instant now)
     {
+        if (userEvent.Origin.Class == EventClass.Unknown)
+        {
+            userEvent.Origin = userEvent.Origin with { Class = _node.Observer.ClassOf(userEvent) };
+        }
+
         if (CatchUp.IsReplaying)
         {
             CatchUp.ReleaseUntil(userEvent.LamportTime, now);
@@ -186,6 +191,7 @@ internal sealed class StoredDelivery
             IsOwn = true,
             IsAwaited = isAwaited,
         };
+        sent.Origin = sent.Origin with { Class = _node.Observer.ClassOf(sent) };
         _lastSent = sent;
 
         // A copy is not sent again after a collision, because no node would recognise it then.
