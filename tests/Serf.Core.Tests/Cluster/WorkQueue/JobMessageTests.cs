@@ -57,6 +57,10 @@ public sealed class JobMessageTests
         (new RelayRequest(0x04030201, new JobUpdates(7, [new(_id, _mark, null)])), "e0" + From + "01020304" + "07" + Id + "00" + End),
         (new JobUpdates(7, [new(_id, _mark, null), new(_id, null, _state)]), "d5" + From + "07" + Id + "00" + End + Id + "01" + State),
         (new JobTableRequest(7, TableSection.Jobs, _id, [_queue], [(2, 3)]), "d6" + From + "07" + "01" + Id + "01" + Queue + "02" + "0300000000000000"),
+        (new JobTableRequest(7, TableSection.Waiting, _id, [], []) { Until = 9 }, "d6" + From + "07" + "04" + Id + "00" + "09"),
+        (
+            new JobHello(1, 2, 3, HelloTraits.HasStore, 4, 5, [], []) { Changed = [_queue], Withdrawn = [(_queue.Name, Times(2, 5))] },
+            "d4" + From + "010203" + "02" + "0400000000000000" + "0500000000000000" + "00" + "00" + Queue + "04" + "010205"),
         (new JobTableResponse(7, _id, [_queue], [9]), "d7" + From + "07" + "01" + Id + "01" + Queue + "0109"),
     ];
 
@@ -134,5 +138,12 @@ public sealed class JobMessageTests
         using ByteBuffer output = new();
         message.Write("n1"u8, output);
         return output.Written.ToArray();
+    }
+
+    private static WithdrawnTimes Times(ulong first, ulong last)
+    {
+        WithdrawnTimes times = new();
+        times.Add(first, last);
+        return times;
     }
 }
