@@ -69,15 +69,17 @@ public sealed class QueueCommandTests : QueueTest
     }
 
     [Fact]
-    public void A_sender_that_retires_warns_of_the_events_that_it_takes_along()
+    public void The_last_node_with_a_store_warns_once_of_the_events_that_it_takes_along()
     {
         Agent store = Life("store", null);
         AwaitWhole(store, Start("other", $"-join={store.Gossip}"));
+        store.Run("event", "other");
         AwaitState(store, Submit(store, "a"), "waiting");
 
         store.Run("leave");
 
-        store.Process.WaitForOutput("If they are jobs, run 'serf queue -create queue'", Patience);
+        store.Process.WaitForExit();
+        Assert.Single(store.Process.Output.Split('\n'), static line => line.Contains("keep this event store", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -101,13 +103,13 @@ public sealed class QueueCommandTests : QueueTest
         Agent second = Life("n1", first);
         AwaitWhole(first, second);
         string id = Submit(first, "a");
-        AwaitState(first, id, "waiting");
+        AwaitState(second, id, "waiting");
 
         first.Run("queue", "-delete", "queue");
 
         AwaitState(second, id, "cancelled");
-        AwaitState(first, Submit(first, "b"), "waiting");
-        Assert.Contains("not a queue yet", first.Run("queue"), StringComparison.Ordinal);
+        AwaitState(second, Submit(first, "b"), "waiting");
+        Assert.Contains("not a queue yet", second.Run("queue"), StringComparison.Ordinal);
     }
 
     [Fact]

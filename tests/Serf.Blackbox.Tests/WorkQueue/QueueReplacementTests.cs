@@ -11,13 +11,12 @@ namespace Serf.Blackbox.WorkQueue;
 public sealed class QueueReplacementTests : QueueTest
 {
     [Fact]
-    public void Jobs_sent_before_their_queue_was_created_outlive_their_sender()
+    public void Jobs_sent_before_any_worker_existed_outlive_their_sender()
     {
         Agent sender = Life("sender", null);
         Send(sender, "a", 50);
         Agent heir = Life("heir", sender);
         AwaitWhole(sender, heir);
-        CreateQueue(heir, 50);
         sender.Run("leave");
 
         Agent worker = Life("worker", heir, Handler, $"-event-handler=user={Recorder("ordinary")}");
@@ -40,8 +39,8 @@ public sealed class QueueReplacementTests : QueueTest
 
         Agent heir = Life("heir", sender);
         AwaitWhole(sender, heir);
-        CreateQueue(heir, 3000);
         sender.Run("leave");
+        AwaitOutput(heir, " 3000 ", "queue");
         Assert.Matches(Row, heir.Run("queue"));
 
         Agent worker = Life("worker", heir, $"-event-worker=one:queue=while read -r l; do echo \"$l\" >> '{PathOf("all")}'; echo ok; done");
@@ -119,7 +118,7 @@ public sealed class QueueReplacementTests : QueueTest
         AwaitWhole(other, web);
         Reload(web);
         Eventually.True("an event is unhandled", Patience, () => other.Run("event", "-coalesce=false", "queue", "old") is not null && other.Run("queue").Contains("not a queue yet", StringComparison.Ordinal));
-        AwaitOutput(web, "queue old", "history");
+        AwaitOutput(web, "not a queue yet", "queue");
 
         Reload(web, $"user:queue={Recorder("handled")}");
 
@@ -406,11 +405,5 @@ public sealed class QueueReplacementTests : QueueTest
     {
         Handlers(handlers);
         agent.Run("reload");
-    }
-
-    private void CreateQueue(Agent agent, int waitingCount)
-    {
-        Eventually.True("the queue exists", Patience, () => agent.Cli("queue", "-create", "queue").ExitCode == 0, DescribeAll);
-        AwaitOutput(agent, $"\"waiting\": {waitingCount},", "queue", "-format=json");
     }
 }

@@ -21,7 +21,6 @@ internal static class QueueText
     public static string[] JobHeading =>
         ["ID", "QUEUE", "STATE", "ATTEMPTS", "NODE", "AGE", "REASON", "PAYLOAD"];
 
-    /// <param name="now">Milliseconds since 1970, as in all methods.</param>
     /// <summary>One sentence for all names that are no queues.</summary>
     public static string Unhandled(List<QueueSummary> names)
     {
@@ -30,6 +29,7 @@ internal static class QueueText
             + NameList.Of(names.ConvertAll(static name => $"{name.Name}"), countMax: 3);
     }
 
+    /// <param name="now">Milliseconds since 1970, as in all methods.</param>
     public static string[] Row(QueueSummary queue, long now) =>
     [
         queue.Name.ToString(), $"{queue.WaitingCount}", $"{queue.RunningCount}", $"{queue.FailedCount}",

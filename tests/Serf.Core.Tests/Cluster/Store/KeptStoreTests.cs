@@ -196,9 +196,11 @@ public class KeptStoreTests
     }
 
     // The first journal has a copy of its event without a handler, and the second, of release 1.20, has ranges.
+    // The third, of release 1.21, also has withdrawn times, and a copy from a member that has left.
     [Theory]
     [InlineData("version1-jobs", "letter")]
     [InlineData("version1-waiting", "first second")]
+    [InlineData("version1-revision8", "first second")]
     public void Events_without_a_handler_still_become_jobs(string name, string payloads)
     {
         MemoryDirectory folder = Load(name, new() { Limits = new StoreOptions { Node = default, AgeMax = TimeSpan.FromDays(36_500) } });
