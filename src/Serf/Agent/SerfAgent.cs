@@ -353,6 +353,9 @@ internal sealed class SerfAgent
         done.Wait();
     }
 
+    /// <inheritdoc cref="RpcPort.SetAccess"/>
+    public bool SetRpcAccess(AgentOptions options) => _rpcPort.SetAccess(options);
+
     /// <summary>Ends a reload that changes nothing.</summary>
     public void RejectReload(ReloadReply reply, Action<ReloadReply, Instant> response) =>
         _loop.Post(_ => LiveSettings.EndReload(reply, response));

@@ -89,6 +89,22 @@ public sealed class UnixSocketTests : BlackboxTest
         }
     }
 
+    [Fact]
+    public void A_reload_opens_and_closes_the_socket_file()
+    {
+        string group = CliResult.Of("sh", ["-c", "id -g"]).Output.Trim();
+        Start("n1", $"-rpc-addr={Address}", "-config-file=" + Write("group.json", "{}"));
+        (int, string) Reload(string settings)
+        {
+            Write("group.json", settings);
+            return (Cli("reload", $"-rpc-addr={Address}").ExitCode, CliResult.Of("stat", ["-c", "%a %g", SocketPath]).Output);
+        }
+
+        Assert.Equal((0, $"660 {group}\n"), Reload($$"""{"rpc_group": "{{group}}"}"""));
+        Assert.Equal((2, $"660 {group}\n"), Reload("""{"rpc_group": "no-such-group"}"""));
+        Assert.Equal((0, $"600 {group}\n"), Reload("{}"));
+    }
+
     [Theory]
     [InlineData("-rpc-mode=rw", "\"rw\" is not a file mode such as 0660")]
     [InlineData("-rpc-group=no-such-group", "rpc_group \"no-such-group\" is not in /etc/group")]

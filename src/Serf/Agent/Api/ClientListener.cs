@@ -68,6 +68,9 @@ internal sealed class ClientListener
     /// <summary>Removes the socket file. The socket itself stays open.</summary>
     public void RemoveFile() => _file?.RemoveFile();
 
+    /// <inheritdoc cref="UnixListener.SetAccess"/>
+    public void SetAccess(uint mode, uint group) => _file?.SetAccess(mode, group);
+
     /// <summary>
     /// Describes a client for the log: <c>127.0.0.1:40112</c>, or <c>unix:pid=12,uid=0</c> on a socket file.
     /// </summary>

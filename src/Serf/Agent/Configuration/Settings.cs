@@ -192,12 +192,14 @@ internal static class Settings
         Flag = "rpc-group=GROUP",
         Help = "Group that may use the RPC Unix socket. Give a number, or a name in /etc/group. The agent must be "
             + "a member, or root.",
+        IsReloaded = true,
     };
 
     public static readonly TextSetting RpcMode = new("rpc_mode", Commands)
     {
         Flag = "rpc-mode=MODE",
         Help = "File mode of the RPC Unix socket. The default is 0600, or 0660 with `rpc_group`.",
+        IsReloaded = true,
     };
 
     public static readonly TextSetting RpcAuth = new("rpc_auth", Commands)
@@ -311,8 +313,8 @@ internal static class Settings
     public static readonly SignersSetting Signers = new("signers", Events)
     {
         Help = "Who may trigger the handlers for an event or query. Maps each event or query name to a "
-            + "list of `PERSON:PUBLIC_KEY` strings. A name can end with the wildcard `*`. See [Signed "
-            + "events](security.md#signed-events).",
+            + "list of `PERSON:PUBLIC_KEY` strings. A name can end with the wildcard `*`. In a list, `*` stands for "
+            + "the signers of `*`. See [Signed events](security.md#signed-events).",
         IsReloaded = true,
         WrongNames = ["signer", "signing_keys", "allowed_signers"],
     };

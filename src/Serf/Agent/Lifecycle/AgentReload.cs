@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Api;
 using Serf.Agent.Configuration;
 using Serf.Agent.Keys;
 using Serf.Agent.Logging;
@@ -46,6 +47,7 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
 
         // Before the log level changes: the same reload may raise it.
         SignerReview.Of(options, current).ForEach(warning => Warn(_warnings, warning));
+        SetRpcAccess(options);
         SetLogLevel(options);
         if (options.Config.NeedingRestart(started) is { Count: > 0 } changed)
         {
@@ -121,6 +123,21 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
         }
 
         return null;
+    }
+
+    private void SetRpcAccess(AgentOptions options)
+    {
+        try
+        {
+            if (agent.SetRpcAccess(options) && SocketAccess.RpcWarning(options) is { } warning)
+            {
+                Warn(_warnings, warning);
+            }
+        }
+        catch (SerfException exception)
+        {
+            Warn(_errors, "Failed to apply rpc_group and rpc_mode: " + exception.Message);
+        }
     }
 
     private void SetLogLevel(AgentOptions options)

@@ -396,7 +396,7 @@ internal static unsafe partial class Libc
     }
 
     [LibraryImport("libc", EntryPoint = "getegid")]
-    private static partial uint OwnGroup();
+    public static partial uint OwnGroup();
 
     [LibraryImport("libc", EntryPoint = "getgroups")]
     private static partial int OwnGroups(int count, uint* groups);

@@ -32,6 +32,9 @@ internal sealed class UnixListener
 
     public Socket Socket { get; }
 
+    private bool HasFile => Libc.TryStat(_path, followsLinks: false, out FileStat stat)
+        && stat.Inode == _stat.Inode && stat.Device == _stat.Device;
+
     /// <exception cref="SerfException">
     /// <c>listen unix /run/serf.sock: bind: address already in use</c>
     /// </exception>
@@ -68,10 +71,30 @@ internal sealed class UnixListener
     /// <summary>Removes the file if it is still the one that this listener made.</summary>
     public void RemoveFile()
     {
-        bool exists = Libc.TryStat(_path, followsLinks: false, out FileStat stat);
-        if (exists && stat.Inode == _stat.Inode && stat.Device == _stat.Device)
+        if (HasFile)
         {
             Libc.RemoveFile(_path);
+        }
+    }
+
+    /// <summary>Changes who may connect. Open connections stay.</summary>
+    /// <exception cref="SerfException">The file keeps its mode.</exception>
+    public void SetAccess(uint mode, uint group)
+    {
+        if (!HasFile)
+        {
+            throw new SerfException($"{_path} is no longer the socket of this agent");
+        }
+
+        if (Libc.SetGroup(_path, group == Libc.KeepOwner ? Libc.OwnGroup() : group) is not 0 and int refusal)
+        {
+            throw new SerfException($"chown {_path}: {Errno.Text(refusal)}. The agent's user must be a member of "
+                + "rpc_group: run usermod -aG GROUP USER, and restart the agent");
+        }
+
+        if (Libc.SetMode(_path, mode) is not 0 and int error)
+        {
+            throw new SerfException($"chmod {_path}: {Errno.Text(error)}");
         }
     }
 

@@ -13,14 +13,17 @@ namespace Serf.Agent.Api.Rpc;
 internal sealed class RpcPort
 {
     private readonly SerfException? _error;
-    private ClientListener? _listener;
+    private readonly ClientListener? _listener;
+    private (uint Mode, uint Group) _access;
+    private bool _isTaken;
 
     public RpcPort(AgentOptions options)
     {
         string address = options.Get(Settings.RpcAddress);
         try
         {
-            _listener = ClientListener.Open(address, SocketAccess.RpcMode(options), SocketAccess.RpcGroup(options));
+            _access = (SocketAccess.RpcMode(options), SocketAccess.RpcGroup(options));
+            _listener = ClientListener.Open(address, _access.Mode, _access.Group);
         }
         catch (SerfException exception)
         {
@@ -41,16 +44,34 @@ internal sealed class RpcPort
     /// <exception cref="SerfException">It could not be opened.</exception>
     public ClientListener Take()
     {
-        ClientListener listener = _listener ?? throw _error!;
-        _listener = null;
-        return listener;
+        _isTaken = true;
+        return _listener ?? throw _error!;
+    }
+
+    /// <summary>Applies <c>rpc_group</c> and <c>rpc_mode</c> of a reload.</summary>
+    /// <returns>Whether they have changed.</returns>
+    /// <exception cref="SerfException">A setting is wrong, or the file cannot be changed.</exception>
+    public bool SetAccess(AgentOptions options)
+    {
+        (uint Mode, uint Group) access = (SocketAccess.RpcMode(options), SocketAccess.RpcGroup(options));
+        if (access == _access)
+        {
+            return false;
+        }
+
+        _listener?.SetAccess(access.Mode, access.Group);
+        _access = access;
+        return true;
     }
 
     /// <summary>Closes the socket if the start has failed before <see cref="Take"/>.</summary>
     public void CloseUnused()
     {
-        _listener?.RemoveFile();
-        _listener?.Socket.Dispose();
+        if (!_isTaken)
+        {
+            _listener?.RemoveFile();
+            _listener?.Socket.Dispose();
+        }
     }
 
     // A relative path stays if the absolute path is too long for a socket.
