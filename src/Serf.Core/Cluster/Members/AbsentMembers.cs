@@ -175,6 +175,7 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
             Reason = hasStopped ? ClusterMember.StoppedReason : "failed before the start of this agent",
             HasUnknownTags = gone is null,
             Lifetime = Intents.LifetimeOf(name),
+            Signers = gone?.Signers ?? default,
             IsExpected = IsUnseenExpected(name, now),
         };
     }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Signing;
 using Serf.Coordinates;
 using Serf.Primitives;
 using Serf.Swim.Gossip.Eager;
@@ -40,6 +41,16 @@ internal sealed class ClusterMember(ByteString name)
     public MemberStatus Status { get; private set; }
 
     public NodeLifetime Lifetime
+    {
+        get;
+        set
+        {
+            field = value;
+            _info = null;
+        }
+    }
+
+    public SignerSummary Signers
     {
         get;
         set
@@ -160,6 +171,7 @@ internal sealed class ClusterMember(ByteString name)
         Since = Since,
         Reason = Reason,
         Lifetime = Lifetime,
+        Signers = Signers,
         IsExpected = IsExpected,
     };
 

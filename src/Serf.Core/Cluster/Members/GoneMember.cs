@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -17,6 +18,8 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
 
     public NodeLifetime Lifetime { get; init; }
 
+    public SignerSummary Signers { get; init; }
+
     /// <inheritdoc cref="ClusterMember.HasStopped"/>
     public bool HasStopped { get; init; }
 
@@ -27,6 +30,7 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
             ? NodeLifetime.Unspecified
             : member.Lifetime,
         HasStopped = member.HasStopped,
+        Signers = member.Signers,
     };
 
     /// <summary>Writes an element of the state's key <c>GoneFor</c>.</summary>
@@ -46,7 +50,7 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
     {
         Varint.WriteText(name.Span, output);
         Varint.Write(GoneAt, output);
-        WriteTags(LifetimeTag.AddTo(Tags, Lifetime, HasStopped), output);
+        WriteTags(LifetimeTag.AddTo(Signers.AddTo(Tags), Lifetime, HasStopped), output);
     }
 
     public static void WriteTags(Tags tags, ByteBuffer output)
@@ -94,7 +98,8 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
         }
 
         NodeLifetime lifetime = LifetimeTag.TakeFrom(ref tags, out bool hasStopped);
-        return new GoneMember(tags, goneAt) { Lifetime = lifetime, HasStopped = hasStopped };
+        SignerSummary signers = SignerSummary.TakeFrom(ref tags);
+        return new GoneMember(tags, goneAt) { Lifetime = lifetime, HasStopped = hasStopped, Signers = signers };
     }
 
     /// <returns>Null if the tags are damaged or oversized.</returns>

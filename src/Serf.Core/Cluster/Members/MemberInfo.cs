@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Swim.Membership;
 using Serf.Wire.Messages;
@@ -19,6 +20,8 @@ internal sealed record MemberInfo(
     public string Reason { get; init; } = "";
 
     public NodeLifetime Lifetime { get; init; }
+
+    public SignerSummary Signers { get; init; }
 
     /// <summary>It is absent and expected back: it has failed, or has left only to stop.</summary>
     public bool IsExpected { get; init; }

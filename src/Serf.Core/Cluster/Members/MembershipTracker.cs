@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Gossip;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim.Membership;
@@ -296,6 +297,7 @@ internal sealed class MembershipTracker(
         // A damaged map still yields the tags before the damage.
         _ = TagsCodec.Read(member.Meta, out Tags tags);
         record.Lifetime = LifetimeTag.TakeFrom(ref tags, out _);
+        record.Signers = SignerSummary.TakeFrom(ref tags);
         if (!tags.IsSameAs(record.Tags))
         {
             if (until is { } end)

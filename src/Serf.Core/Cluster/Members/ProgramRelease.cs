@@ -68,6 +68,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It can read a hello which says that a worker's client does not answer.</summary>
     public bool KnowsSilentClients => IsAtLeast(20);
 
+    /// <summary>It finds the queue of a client's job whose name has a signature.</summary>
+    public bool TakesSignedJobs => IsAtLeast(21);
+
     /// <param name="version">Such as <c>1.18.0.220617870</c>. Only the first three numbers count.</param>
     public static ProgramRelease Parse(string version)
     {

@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Swim.Gossip.Eager;
 using Serf.Wire.Messages;
@@ -15,6 +16,7 @@ internal sealed class LocalTags
 
     private readonly NodeContext _node;
     private readonly BroadcastWaiters _calls;
+    private SignerSummary _signers;
     private byte[] _meta;
 
     public LocalTags(NodeContext node, BroadcastWaiters calls)
@@ -41,13 +43,7 @@ internal sealed class LocalTags
         if (error is null)
         {
             _node.Tags = tags;
-            _meta = Encode(tags);
-
-            // The new announcement replaces the one that earlier calls wait for.
-            _calls.EndAll(isSent: true);
-
-            // A node that is leaving no longer announces anything, so there is nothing to wait for.
-            if (_node.IsAlive && _node.Swim.UpdateMeta(now))
+            if (Announce(now))
             {
                 _calls.Add(onCompleted, now);
                 return;
@@ -57,10 +53,36 @@ internal sealed class LocalTags
         onCompleted(error, 0, now);
     }
 
+    public void SetSigners(SignerSummary signers, Instant now)
+    {
+        _signers = signers;
+        if (!Encode(_node.Tags).AsSpan().SequenceEqual(_meta))
+        {
+            _ = Announce(now);
+        }
+    }
+
     private static byte[] EncodeMap(Tags tags, SerfOptions options) =>
         TagsCodec.Encode(LifetimeTag.AddTo(tags, options.Lifetime), options.ProtocolVersion);
 
+    /// <returns>Whether there is an announcement to wait for. A node that is leaving makes none.</returns>
+    private bool Announce(Instant now)
+    {
+        _meta = Encode(_node.Tags);
+
+        // The new announcement replaces the one that earlier calls wait for.
+        _calls.EndAll(isSent: true);
+        return _node.IsAlive && _node.Swim.UpdateMeta(now);
+    }
+
+    // The summary only helps senders, so it never takes the room of the user's tags or of the release.
     private byte[] Encode(Tags tags)
+    {
+        byte[] whole = EncodeWithRelease(_signers.AddTo(tags));
+        return _signers == default || ProgramRelease.In(whole).IsKnown ? whole : EncodeWithRelease(tags);
+    }
+
+    private byte[] EncodeWithRelease(Tags tags)
     {
         byte[] meta = EncodeMap(tags, _node.Options);
         if (!TagsCodec.HasMap(meta))

@@ -53,6 +53,12 @@ internal sealed class Signature
     /// <summary>The longest time limit: 194 days.</summary>
     public static TimeSpan LimitMax { get; } = TimeSpan.FromSeconds((1 << (8 * LimitSize)) - 1);
 
+    /// <summary>The time limit of an event or a job, unless its sender chooses one.</summary>
+    public static TimeSpan EventLimit => TimeSpan.FromHours(24);
+
+    /// <summary>That of a query, a retry or a stop. They are not stored, so it only allows for the clocks.</summary>
+    public static TimeSpan RequestLimit => TimeSpan.FromMinutes(10);
+
     /// <summary>Milliseconds since 1970, by the signer's clock.</summary>
     public long SignedAt { get; }
 

@@ -324,7 +324,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     private Admission Verify(
         List<Signer> signers, Signature? signature, in SignedContent content,
-        string rejection = "the key is not among the signers of this name")
+        string rejection = Signers.NotListed)
     {
         if (signature is null)
         {

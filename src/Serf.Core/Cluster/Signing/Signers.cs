@@ -1,5 +1,8 @@
 using System;
 using System.Collections.Generic;
+using System.IO.Hashing;
+using System.Linq;
+using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -76,6 +79,11 @@ internal sealed record Signer(string Name, ByteString Key)
 /// </summary>
 internal sealed class Signers
 {
+    /// <summary>The entry for all other names. In the list of another entry, it stands for its signers.</summary>
+    public const string Widest = "*";
+
+    public const string NotListed = "the key is not among the signers of this name";
+
     private readonly Dictionary<ByteString, List<Signer>> _names = new(ByteString.Comparer);
 
     // Entries that end with a star, without it. The longest comes first.
@@ -84,9 +92,11 @@ internal sealed class Signers
     /// <param name="entries">Names, with texts for <see cref="Signer.Parse(string, out string)"/>.</param>
     public Signers(IEnumerable<KeyValuePair<string, List<string>>> entries)
     {
-        foreach ((string name, List<string> texts) in entries)
+        using ByteBuffer table = new();
+        foreach ((string name, List<string> texts) in Expand(entries))
         {
             List<Signer> signers = texts.ConvertAll(Signer.Of);
+            WriteEntry(name, signers, table);
             if (name.EndsWith('*'))
             {
                 _prefixes.Add((ByteString.FromText(name[..^1]), signers));
@@ -98,6 +108,7 @@ internal sealed class Signers
         }
 
         _prefixes.Sort(static (one, other) => other.Prefix.Length.CompareTo(one.Prefix.Length));
+        Summary = IsEmpty ? default : new SignerSummary((uint)XxHash3.HashToUInt64(table.Written), CoversAll);
     }
 
     public static Signers None { get; } = new([]);
@@ -112,6 +123,37 @@ internal sealed class Signers
 
     /// <summary>There is an entry <c>*</c>.</summary>
     public bool CoversAll => _prefixes is [.., { Prefix.IsEmpty: true }];
+
+    public SignerSummary Summary { get; }
+
+    /// <summary>Replaces <see cref="Widest"/> in the lists, and orders the entries by name.</summary>
+    public static List<KeyValuePair<string, List<string>>> Expand(
+        IEnumerable<KeyValuePair<string, List<string>>> entries)
+    {
+        List<KeyValuePair<string, List<string>>> all = [.. entries];
+        all.Sort(static (one, other) => string.CompareOrdinal(one.Key, other.Key));
+        List<string> widest = all.Find(static entry => entry.Key == Widest).Value ?? [];
+        return all.ConvertAll(entry => entry.Value.Contains(Widest)
+            ? new(entry.Key, [.. entry.Value.Where(static text => text != Widest).Union(widest)])
+            : entry);
+    }
+
+    /// <summary>Tells what a node with these signers would say of a key. It does not verify the signature.</summary>
+    /// <returns>Null if the name needs no signature, or the key is listed for it.</returns>
+    public string? RejectionOfKey(ByteString name, Signature? signature)
+    {
+        if (Of(name) is not { } signers)
+        {
+            return null;
+        }
+
+        if (signature is null)
+        {
+            return FailureText.Unsigned;
+        }
+
+        return signers.Exists(signer => signer.Key.Span.StartsWith(signature.KeyHint)) ? null : NotListed;
+    }
 
     /// <summary>Finds the entry for the exact name, or else the entry for its longest prefix.</summary>
     /// <returns>Null if the name needs no signature.</returns>
@@ -137,5 +179,17 @@ internal sealed class Signers
         }
 
         return null;
+    }
+
+    // Nodes may have the keys in another order, or for people of other names.
+    private static void WriteEntry(string name, List<Signer> signers, ByteBuffer output)
+    {
+        SortedSet<ByteString> keys = [.. signers.ConvertAll(static signer => signer.Key)];
+        Varint.WriteText(ByteText.ToBytes(name), output);
+        Varint.Write((ulong)keys.Count, output);
+        foreach (ByteString key in keys)
+        {
+            output.Write(key.Span);
+        }
     }
 }

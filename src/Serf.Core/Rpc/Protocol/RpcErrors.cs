@@ -25,6 +25,9 @@ internal enum RpcErrorKind : byte
     NotReady,
 
     UnsignedRetry,
+
+    /// <summary>Nothing was sent, because it lacks a signature that any node would accept.</summary>
+    RefusedByAll,
 }
 
 /// <summary>
@@ -52,6 +55,7 @@ internal static class RpcErrors
         ("no member is named", RpcErrorKind.BadTarget),
         ("no member matches", RpcErrorKind.BadTarget),
         (RpcNames.NotReady, RpcErrorKind.NotReady),
+        (RpcNames.RefusedByAll, RpcErrorKind.RefusedByAll),
     ];
 
     public static RpcErrorKind KindOf(string error)

@@ -42,6 +42,7 @@ internal static class RpcNames
     public const string ReservedQueryName = "Queries cannot contain the '_serf_' prefix";
     public const string NoSuchHandler = "no handler has this command";
     public const string ChainBroken = "event queue is full: the previous event was refused";
+    public const string RefusedByAll = "every node would refuse it: ";
 
     /// <summary>The prefix of the reason why an agent has not joined.</summary>
     public const string NotJoined = "the agent has not joined its cluster yet: ";
@@ -54,6 +55,9 @@ internal static class RpcNames
 
     /// <summary>The section of the statistics that names the members that cannot write.</summary>
     public const string DiskErrors = "disk_errors";
+
+    /// <summary>The section of the statistics that counts the members with stricter signers.</summary>
+    public const string MemberSigners = "member_signers";
 
     /// <summary>The reason why a node that has joined is no longer ready.</summary>
     public const string Leaving = "leaving";

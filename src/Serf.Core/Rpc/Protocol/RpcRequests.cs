@@ -46,6 +46,9 @@ internal record struct EventRequest(
     /// <summary>The event must not overtake the connection's previous one, if the agent had no room for that.</summary>
     public bool IsChained { get; set; }
 
+    /// <summary>The agent must not send an event that every node would refuse for its signature.</summary>
+    public bool IsChecked { get; set; }
+
     /// <summary>Only for <c>publish</c>: the name must be a queue, and is made one if it is none.</summary>
     public bool IsJob { get; set; }
 
@@ -64,6 +67,7 @@ internal record struct EventRequest(
             IsChained = fields.Flag(5, "Chained"u8, IsChained);
         }
 
+        IsChecked = fields.Flag(8, "Checked"u8, IsChecked, isOptional: true);
         Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
         IsJob = fields.Flag(6, "Job"u8, IsJob, isOptional: true);
         if (fields.Includes(Lifetime != 0))
@@ -86,7 +90,7 @@ internal record struct EventRequest(
 /// </summary>
 internal record struct PublishToRequest(
     ByteString Name, byte[]? Payload, bool Coalesce, uint Lifetime, IReadOnlyList<ByteString> FilterNodes,
-    Tags FilterTags, bool IsAwaited = false, bool IsChained = false) : IRecord
+    Tags FilterTags, bool IsAwaited = false, bool IsChained = false, bool IsChecked = false) : IRecord
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
 
@@ -95,6 +99,7 @@ internal record struct PublishToRequest(
         Target = new EventTarget(FilterNodes ?? [], FilterTags ?? Tags.Empty),
         IsAwaited = IsAwaited,
         IsChained = IsChained,
+        IsChecked = IsChecked,
     };
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -109,6 +114,7 @@ internal record struct PublishToRequest(
             IsChained = fields.Flag(7, "Chained"u8, IsChained);
         }
 
+        IsChecked = fields.Flag(8, "Checked"u8, IsChecked, isOptional: true);
         Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
         FilterNodes = fields.Texts(4, "FilterNodes"u8, FilterNodes);
         FilterTags = fields.Tags(5, "FilterTags"u8, FilterTags);
@@ -251,13 +257,17 @@ internal record struct QueryRequest(
     byte[]? Payload,
     bool Prompt = false,
     bool Reports = false,
-    bool Batch = false) : IRecord
+    bool Batch = false,
+    bool IsChecked = false) : IRecord
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
+
+    public readonly EventTarget Target => new(FilterNodes ?? [], FilterTags ?? Tags.Empty);
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Batch = fields.Flag(9, "Batch"u8, Batch, isOptional: true);
+        IsChecked = fields.Flag(10, "Checked"u8, IsChecked, isOptional: true);
         FilterNodes = fields.Texts(0, "FilterNodes"u8, FilterNodes);
         FilterTags = fields.Tags(1, "FilterTags"u8, FilterTags);
         Name = fields.Text(5, "Name"u8, Name);

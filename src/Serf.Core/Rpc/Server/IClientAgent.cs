@@ -94,6 +94,9 @@ internal interface IClientAgent
     /// <summary>The protected names in effect, in order, each with its signers as <c>NAME:KEY</c>.</summary>
     IReadOnlyList<KeyValuePair<string, List<string>>> ProtectedNames => [];
 
+    /// <inheritdoc cref="SerfNode.RefusalByAll"/>
+    string? RefusalByAll(ByteString wireName, EventTarget? target) => null;
+
     /// <summary>Null if the agent has no event store.</summary>
     IJobClients? JobClients => null;
 

@@ -147,11 +147,28 @@ internal sealed partial class RpcSession
 
     private bool WouldOvertake(in EventRequest request) => _wasEventTooMany &= request.IsChained;
 
-    private void SendEvent(EventRequest request)
+    private string? RefusalByAll(ByteString wireName, EventTarget? target) =>
+        _agent.RefusalByAll(wireName, target) is { } reason ? RpcNames.RefusedByAll + reason : null;
+
+    /// <returns>Null, or why the event must not be sent.</returns>
+    private string? RefusalOf(in EventRequest request)
     {
         if (WouldOvertake(request))
         {
-            Reply(RpcNames.ChainBroken);
+            return RpcNames.ChainBroken;
+        }
+
+        return request.IsChecked ? RefusalByAll(request.Name, request.Target) : null;
+    }
+
+    private string? DeclareQueueOf(in EventRequest request) =>
+        request.IsJob ? Queues.Declare(new UserEvent(0, request.Name, null, coalesce: false).Name) : null;
+
+    private void SendEvent(EventRequest request)
+    {
+        if (RefusalOf(request) is { } refusal)
+        {
+            Reply(refusal);
             return;
         }
 
@@ -182,8 +199,7 @@ internal sealed partial class RpcSession
             return;
         }
 
-        if ((WouldOvertake(request) ? RpcNames.ChainBroken : request.IsJob ? Queues.Declare(request.Name) : null)
-            is { } refusal)
+        if ((RefusalOf(request) ?? DeclareQueueOf(request)) is { } refusal)
         {
             _wasEventTooMany |= RpcErrors.KindOf(refusal) == RpcErrorKind.Overload;
             Reply(refusal, new PublishReply(""));

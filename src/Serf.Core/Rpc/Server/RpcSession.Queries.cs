@@ -47,6 +47,12 @@ internal sealed partial class RpcSession
             return;
         }
 
+        if (request.IsChecked && RefusalByAll(request.Name, request.Target) is { } refusal)
+        {
+            Reply(refusal);
+            return;
+        }
+
         QueryParameters parameters = new()
         {
             Name = request.Name,

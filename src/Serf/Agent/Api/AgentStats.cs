@@ -47,6 +47,9 @@ internal sealed class AgentStats(
         new("event_handlers", HandlerStats()),
         .. hasStore ? [new("event_store", AgentOptions.ToTags(node.StoreStats()))] : (Section[])[],
         .. LossStats(),
+        .. node.CountStricterMembers() is > 0 and int count
+            ? [new(RpcNames.MemberSigners, AgentOptions.ToTags([new("all_names", $"{count}")]))]
+            : (Section[])[],
         .. node.OnceStats() is { Count: > 0 } once
             ? [new("once", AgentOptions.ToTags(once))]
             : (Section[])[],

@@ -89,6 +89,13 @@ internal sealed class ClientApi(
 
     IReadOnlyList<Section> IClientAgent.Stats() => stats.Sections();
 
+    // Until the node has joined, it does not know who gets the event.
+    string? IClientAgent.RefusalByAll(ByteString wireName, EventTarget? target) =>
+        _node.RefusalByAll(wireName, target, countsThisNode: true, MonotonicClock.Now) is { } refusal
+        && router.Joins.NotReadyReason is null
+            ? refusal
+            : null;
+
     void IClientAgent.Reload(Action<ReloadReply, Instant> onCompleted) =>
         reloads.Add(onCompleted, MonotonicClock.Now);
 

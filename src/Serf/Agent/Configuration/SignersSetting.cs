@@ -33,7 +33,9 @@ internal sealed class SignersSetting(string key, string topic)
             decoding.RecordPlace(this, entry, entry.Name);
             foreach (JsonValue item in entry.Items)
             {
-                if (Signer.Parse(item.Kind == JsonKind.Text ? item.Text : "", out string error) is not null)
+                string text = item.Kind == JsonKind.Text ? item.Text : "";
+                if (Signer.Parse(text, out string error) is not null
+                    || (text == Signers.Widest && entry.Name != Signers.Widest))
                 {
                     signers.Add(item.Text);
                 }

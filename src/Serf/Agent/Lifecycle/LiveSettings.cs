@@ -49,6 +49,7 @@ internal sealed class LiveSettings(
     {
         _options = options;
         gate.Signers = options.Signers;
+        node.AnnounceSigners(MonotonicClock.Now);
         handlers.SetRetries(options.HandlerRetries);
         handlers.SetLimits(options.Get(Settings.HandlerTimeout), options.Get(Settings.HandlerConcurrency));
         SetClientRules(ClientRules);

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -14,9 +15,9 @@ internal sealed class Protection
     public Protection(AgentOptions options)
     {
         SortedDictionary<string, List<string>> names = new(StringComparer.Ordinal);
-        foreach (string name in options.Get(Settings.Signers).Keys)
+        foreach ((string name, List<string> texts) in options.Get(Settings.Signers))
         {
-            names[name] = [];
+            names[name] = texts.Contains(Signers.Widest) ? [Signers.Widest] : [];
         }
 
         HashSet<(string, string)> seen = [];
@@ -28,7 +29,7 @@ internal sealed class Protection
             }
         }
 
-        Names = [.. names];
+        Names = Signers.Expand(names);
         Section = AgentOptions.ToTags(
             Names.ConvertAll(static entry => KeyValuePair.Create(entry.Key, TextOf(entry.Value))));
         SortedDictionary<string, string> people = new(StringComparer.Ordinal);

@@ -1,0 +1,93 @@
+using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster;
+
+// What a sender can know about the signers of the members (docs/protocol/signatures.md#what-senders-know).
+internal sealed partial class SerfNode
+{
+    private Signers OwnSigners => _node.Effects.Gate?.Signers ?? Signers.None;
+
+    /// <summary>Tells the members of the gate's present signers. The host may call this before the start.</summary>
+    public void AnnounceSigners(Instant now) => _operations.Tags.SetSigners(OwnSigners.Summary, now);
+
+    /// <summary>Counts the members that need a signature for every name; 0 if this node is one of them.</summary>
+    public int CountStricterMembers() => OwnSigners.CoversAll
+        ? 0
+        : _members.FindOthers(static member => member.Signers.CoversAll && IsCounted(member.Info)).Count;
+
+    /// <summary>
+    /// Finds out whether an event or a query would be refused wherever it arrives. A node that does not refuse it may
+    /// handle it even without a handler: it may have a stream, or get a worker later.
+    /// </summary>
+    /// <param name="wireName">The name, with its signature if it has one.</param>
+    /// <param name="target">Null for all nodes.</param>
+    /// <param name="countsThisNode">False if nothing here can ever read it.</param>
+    /// <returns>Null unless that is certain.</returns>
+    public string? RefusalByAll(ByteString wireName, EventTarget? target, bool countsThisNode, Instant now)
+    {
+        ByteString name = EventTarget.NameIn(Signature.TakeFrom(wireName, out Signature? signature));
+        string? own = OwnSigners.RejectionOfKey(name, signature);
+        string? refusal = null;
+        if (countsThisNode && IsSelected(target, Name, Tags))
+        {
+            if (own is null)
+            {
+                return null;
+            }
+
+            refusal = own;
+        }
+
+        foreach (MemberInfo member in OtherRecipients(now))
+        {
+            if (!IsCounted(member) || !(member.HasUnknownTags || IsSelected(target, member.Name, member.Tags)))
+            {
+                continue;
+            }
+
+            if (own is not null && member.Signers == OwnSigners.Summary)
+            {
+                refusal = own;
+            }
+            else if (signature is null && member.Signers.CoversAll)
+            {
+                refusal = FailureText.Unsigned;
+            }
+            else
+            {
+                return null;
+            }
+        }
+
+        return refusal;
+    }
+
+    private static bool IsSelected(EventTarget? target, ByteString name, Tags tags) =>
+        target is null || target.IsEverybody || target.Selects(name, tags);
+
+    // A member that is down gets an event when it returns.
+    private static bool IsCounted(MemberInfo member) =>
+        member.Status is MemberStatus.Alive or MemberStatus.Leaving || member.IsExpected;
+
+    // One at a time, because on most clusters the first one decides.
+    private IEnumerable<MemberInfo> OtherRecipients(Instant now)
+    {
+        for (int index = 0; index < _members.Count; index++)
+        {
+            if (_members.At(index) is { } member && member.Name != Name)
+            {
+                yield return member.Status == MemberStatus.Alive ? member.Info : InfoForEvents(member);
+            }
+        }
+
+        foreach (ByteString name in Absent.Unseen(now))
+        {
+            yield return Absent.InfoOf(name, now);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.Signing;
+
+/// <summary>
+/// What a node tells the members about its <see cref="Signers"/>, in a reserved tag that the member list does not show
+/// (<c>docs/protocol/signatures.md#what-senders-know</c>). A sender so knows without asking, also of a member that is
+/// down. The default stands for a node that has no signers, or does not say.
+/// </summary>
+/// <param name="Digest">Equal for nodes that list the same keys for the same names.</param>
+/// <param name="CoversAll">Every name needs a signature.</param>
+internal readonly record struct SignerSummary(uint Digest, bool CoversAll)
+{
+    private const int DigitCount = 8;
+
+    private static ReadOnlySpan<byte> Key => "serf.signers"u8;
+
+    /// <summary>Removes the tag, unless its value is unknown.</summary>
+    public static SignerSummary TakeFrom(ref Tags tags)
+    {
+        ReadOnlySpan<byte> value = tags[Key].Span;
+        bool coversAll = value.StartsWith("*"u8);
+        ReadOnlySpan<byte> digits = coversAll ? value[1..] : value;
+        if (digits.Length != DigitCount
+            || !uint.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out uint digest))
+        {
+            return default;
+        }
+
+        List<KeyValuePair<ByteString, ByteString>> entries = [.. tags.Entries];
+        entries.RemoveAll(static entry => entry.Key.Equals(Key));
+        tags = Tags.From(entries);
+        return new(digest, coversAll);
+    }
+
+    public Tags AddTo(Tags tags)
+    {
+        if (this == default)
+        {
+            return tags;
+        }
+
+        string value = (CoversAll ? "*" : "") + Digest.ToString("x8", CultureInfo.InvariantCulture);
+        List<KeyValuePair<ByteString, ByteString>> entries =
+            [.. tags.Entries, new(ByteString.Copy(Key), ByteString.FromText(value))];
+        return Tags.From(entries);
+    }
+}
