@@ -145,10 +145,9 @@ public sealed class MessageTests : InviteTest
         CliResult sent = agent.Cli("event", "deploy");
         CliResult awaited = agent.Cli("event", "-wait", "deploy");
 
-        Assert.Equal((0, "Event 'deploy' dispatched! Coalescing enabled: true\n"), (sent.ExitCode, sent.Output));
-        Assert.Matches(@"\AHint: .* -sign=KEY.*\n\z", sent.Error);
-        Assert.Equal(sent.Error, agent.Cli("event", "-print-id", "deploy").Error);
-        Machine.Fail(awaited, "it is not signed", sent.Error);
+        Machine.Fail(sent, "it is not signed", "-sign=KEY");
+        Assert.Equal(sent, agent.Cli("event", "-print-id", "deploy"));
+        Machine.Fail(awaited, "it is not signed", "-sign=KEY");
         Assert.Empty(agent.Cli("event", "other").Error);
         Assert.Empty(agent.Cli("event", $"-sign={PathOf("key")}", "deploy").Error);
     }

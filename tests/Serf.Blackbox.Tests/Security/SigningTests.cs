@@ -101,7 +101,8 @@ public sealed class SigningTests : MixedTest
     {
         Agent hub = Nodes("store", "hub")[0];
         hub.Run("event", Sign("anna"), "deploy", "v1");
-        hub.Run("event", "deploy", "forged");
+        using RpcConnection forger = hub.Connect();
+        Assert.Equal("", forger.Call("event", new() { ["Name"] = "deploy", ["Payload"] = "forged", ["Coalesce"] = true }).Error);
         Assert.Equal(["hub deploy v1 anna"], AwaitRecorded("runs", 1));
     }
 

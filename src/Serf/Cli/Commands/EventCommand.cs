@@ -70,7 +70,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     ignores nodes that were already down. Default: 100%.
           -expires=TIME             Do not run handlers after this time, such as 10m; a
                                     node that comes back later skips the event.
-                                    Default: no limit, or 24h with -sign.
+                                    Default: no limit, or 24h if it is signed.
         {{FileUpload.Help}}
           -follow                   Print the output of the handlers as it appears.
                                     Implies -wait. Default: false.
@@ -79,9 +79,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
           -format=text|json         Output format for -wait and -stdin; json prints one
                                     object per line. Default: text.
           -keep                     After it has succeeded on the live nodes, run it on
-                                    each node that joins or returns. Implies -batch,
-                                    and signs where that is needed. See "serf kept".
-                                    Default: false.
+                                    each node that joins or returns. Implies -batch.
+                                    See "serf kept". Default: false.
           -node=NODE                Run handlers only on this node. May be repeated, or
                                     be a list with commas. Default: all nodes.
           -tag=KEY=EXPRESSION       Run handlers only on nodes with a matching tag.
@@ -93,7 +92,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     Default: false.
           -retry=ID                 Retry an earlier event on the nodes where it failed,
                                     and wait. Does not send a new event. Default: none.
-        {{SignFlag.Help}}
+        {{SignFlag.AutomaticHelp}}
           -stdin                    Send one uncoalesced event for each line of stdin,
                                     in order. Skips empty lines. Waits while the agent
                                     is full. Exits with 0 only if all are confirmed.
@@ -211,6 +210,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         if (!_target.HasLists && !target.IsPacked && !_files.IsSet && !_dryRun.Value && !_keep.Value)
         {
+            using SigningKey? atHand = OpenKeyAtHand(context, target);
             return waits ? SendAndWait(context, target, null, expectation, timeout, isJson) : Send(context, target);
         }
 
@@ -233,7 +233,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             target = _kept.Mark(_kept.WithKeptFilters(target), KeepStep.Batch, details);
         }
 
-        using SigningKey? key = _dryRun.Value ? null : _kept?.OpenKey();
+        using SigningKey? key = _dryRun.Value ? null : _kept?.OpenKey() ?? OpenKeyAtHand(context, target);
         if (_files.IsSet)
         {
             RefuseFileAsName(new ClusterSelection(context, client, target));
@@ -252,6 +252,10 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         upload?.Send(client, target);
         return waits ? SendAndWait(context, target, upload, expectation, timeout, isJson) : Send(context, target);
     }
+
+    private SigningKey? OpenKeyAtHand(CliContext context, EventTarget target) => _retry.IsSet
+        ? _sign.OpenAtHand(context, SharedClient(context, "Error retrying event: "), name: null, target)
+        : _sign.OpenAtHand(context, SharedClient(context, "Error sending event: "), ByteString.FromText(_name), target);
 
     private void WarnOfFlagAsPayload(CliContext context)
     {
@@ -454,9 +458,10 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
-        WarnOfNoSignature(context, client);
+        EventRequest template = Request(target) with { Coalesce = false, IsChecked = true };
+        _sign.WarnIfUnsigned(context, client, template.Name);
         LineReader reader = new(context, _endsWithNul.Value);
-        LineSender sender = new(context, client, reader, Request(target) with { Coalesce = false }, _sign)
+        LineSender sender = new(context, client, reader, template, _sign)
         {
             Pacer = new(context, client, members),
             Waiter = waiter,
@@ -472,7 +477,18 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             return SendLines(context, target);
         }
 
-        string? hint = Send(context, Request(target), wantsId: context.IsTerminal || _printsId.Value);
+        // Nobody sees the results of this event, so the agent must say now if all nodes would refuse it.
+        EventRequest request = Request(target) with { IsChecked = true };
+        string? hint;
+        try
+        {
+            hint = Send(context, request, wantsId: context.IsTerminal || _printsId.Value);
+        }
+        catch (RpcClientException exception) when (exception.Kind == RpcErrorKind.RefusedByAll)
+        {
+            throw new RpcClientException(UnsignedHint.AddTo(exception.Message));
+        }
+
         string merged = _coalesce.Value ? "true" : "false";
         context.Output.Write(_printsId.Value
             ? ""
@@ -492,7 +508,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         if (!wantsId && request.Target is null)
         {
             client.Call(RpcCommands.Event, _sign.Sign(request));
-            WarnOfNoSignature(context, client);
+            _sign.WarnIfUnsigned(context, client, request.Name);
             return null;
         }
 
@@ -505,7 +521,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
             }
 
-            WarnOfNoSignature(context, client);
+            _sign.WarnIfUnsigned(context, client, request.Name);
             return _printsId.Value || !context.IsTerminal ? null
                 : IsQueue(client, request.Name) ? $"to see the state of the job, run: serf queue -id={id}"
                 : $"to see the results, run: serf history -id={id}";
@@ -518,14 +534,6 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             return _printsId.Value
                 ? throw new RpcClientException("-print-id needs an agent of Serf.Native")
                 : Send(context, request, wantsId: false);
-        }
-    }
-
-    private void WarnOfNoSignature(CliContext context, RpcClient client)
-    {
-        if (!_sign.IsSet)
-        {
-            UnsignedHint.WriteIfNeeded(context, client, ByteString.FromText(_name));
         }
     }
 

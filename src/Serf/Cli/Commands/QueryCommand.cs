@@ -8,6 +8,7 @@ using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Rollouts;
 using Serf.Cli.Signing;
+using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -57,7 +58,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
           -relay-factor=NUMBER      Also relay each response through this many other
                                     nodes (0 to 255); helps on lossy networks.
                                     Default: 0.
-        {{SignFlag.Help}}
+        {{SignFlag.AutomaticHelp}}
           -tag=KEY=EXPRESSION       Query only nodes with a matching tag. Matches
                                     anywhere in the value; a missing tag is treated as
                                     an empty string. May be repeated; all must match.
@@ -109,6 +110,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         bool isRollout = _rollout.IsWanted();
         using SigningKey? key = _sign.Open(context, () => SharedClient(context, Failure));
         RpcClient client = SharedClient(context, "Error sending query: ");
+        using SigningKey? atHand = _sign.OpenAtHand(context, client, request.Name, request.Target);
         using Interrupt interrupt = new(client.Interrupt, onAnySignal: isRollout);
         if (_format.Value is not ("text" or "json"))
         {
@@ -309,6 +311,10 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             PrintAll(RpcNames.TooLong, "Response too long from");
             PrintAll(RpcNames.NoOutput, "The handler printed nothing on");
             PrintAll(RpcNames.NoHandler, "No handler on");
+            if (SilentNodes(RpcNames.Failed).Exists(from => FailureText.IsUnsigned(_silent[from].Detail)))
+            {
+                UnsignedHint.Write(context, "query");
+            }
         }
 
         private List<string> SilentNodes(string kind)

@@ -215,7 +215,7 @@ internal sealed class LineSender(
                 _fullReason ??= reply.Error;
                 break;
             default:
-                _report.Error ??= $"{LineReport.Name(line.Number)} was refused: {reply.Error}";
+                _report.Error ??= $"{LineReport.Name(line.Number)} was refused: {UnsignedHint.AddTo(reply.Error)}";
                 break;
         }
     }

@@ -5,14 +5,16 @@ using System.Text;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
 namespace Serf.Cli.Signing;
 
-/// <summary>The flag <c>-sign</c>. Without it, requests stay as they are.</summary>
+/// <summary>The flag <c>-sign</c>, or the key at hand in its place. Without a key, requests stay unsigned.</summary>
 internal sealed class SignFlag(FlagSet flags)
 {
     /// <summary>The help text for the flag.</summary>
@@ -29,13 +31,10 @@ internal sealed class SignFlag(FlagSet flags)
                                     ssh-agent, where a signature is needed.
         """;
 
-    private static readonly TimeSpan _eventLimit = TimeSpan.FromHours(24);
-
-    // Queries and retries are not stored. The time allows for clocks that differ.
-    private static readonly TimeSpan _requestLimit = TimeSpan.FromMinutes(10);
-
     private readonly Flag<string> _source = flags.AddText("sign");
     private SigningKey? _key;
+    private SignatureNeed? _need;
+    private bool _isUnasked;
 
     public bool IsSet => _source.IsSet || _key is not null;
 
@@ -61,22 +60,73 @@ internal sealed class SignFlag(FlagSet flags)
     public SigningKey? OpenIfNeeded(CliContext context, RpcClient client, ByteString name, bool isSigned)
     {
         bool needsKey = !_source.IsSet && SourceAtHand(context) is not null
-            && (isSigned || UnsignedHint.IsProtected(client, name));
+            && (isSigned || NeedOf(client).OwnSignersOf(name) is not null);
         return IsRequired || needsKey ? OpenAny(context, () => client) : Open(context, () => client);
     }
 
-    public byte[] SignStop(EventId id) => Sign(SignatureGate.StopOf(id), _requestLimit)!.Bytes.ToArray();
+    /// <summary>
+    /// Takes the key at hand if no key is open yet, and a node needs a signature for the name. Other nodes may run the
+    /// request without one, so a key that cannot be used is only a warning.
+    /// </summary>
+    /// <param name="name">Null for a retry, whose name is not known.</param>
+    /// <returns>The caller disposes of it; null if no key was taken.</returns>
+    public SigningKey? OpenAtHand(CliContext context, RpcClient client, ByteString? name, EventTarget target)
+    {
+        if (IsSet || SourceAtHand(context) is not { } source || !NeedOf(client).Covers(name))
+        {
+            return null;
+        }
+
+        List<Signer>? listed = NeedOf(client).OwnSignersOf(name);
+        List<RpcMember> selected = client.MembersOfCluster().FindAll(member => IsSelected(member, target));
+        if (listed is null && !selected.Exists(static member => member.NeedsSignatures))
+        {
+            return null;
+        }
+
+        // No retry reaches such a member.
+        if (name is not null && selected.FindAll(IsOriginal) is [{ } original, ..])
+        {
+            context.Error.Write($"Warning: not signing, because {VisibleText.Of(original.Name.ToString())} seems to "
+                + "run HashiCorp Serf, which would then run no handler\n");
+            return null;
+        }
+
+        try
+        {
+            _key = OpenListed(source, context, client, listed);
+            _isUnasked = true;
+        }
+        catch (CommandException exception)
+        {
+            context.Error.Write($"Warning: not signing. {exception.Message}\n");
+        }
+
+        return _key;
+    }
+
+    /// <summary>For a sender that sees no results.</summary>
+    public void WarnIfUnsigned(CliContext context, RpcClient client, ByteString name)
+    {
+        if (!IsSet && NeedOf(client).Covers(name))
+        {
+            UnsignedHint.Write(context);
+        }
+    }
+
+    public byte[] SignStop(EventId id) => Sign(SignatureGate.StopOf(id), Signature.RequestLimit)!.Bytes.ToArray();
 
     /// <summary>
-    /// The expiry time moves into the signature, so the agent does not need an event store.
+    /// The expiry time moves into the signature, so the agent does not need an event store. If the user has not asked
+    /// for a signature, it also stays in the event, for the nodes that check none.
     /// </summary>
     public EventRequest Sign(EventRequest request)
     {
-        TimeSpan limit = request.Lifetime > 0 ? TimeSpan.FromSeconds(request.Lifetime) : _eventLimit;
+        TimeSpan limit = request.Lifetime > 0 ? TimeSpan.FromSeconds(request.Lifetime) : Signature.EventLimit;
         SignedKind kind = request.Target?.Keep is { Step: not KeepStep.Batch } ? SignedKind.Record : SignedKind.Event;
         SignedContent content = new(kind, request.Name, request.Target?.Bytes ?? default, request.Payload);
         return Sign(content, limit) is { } signature
-            ? request with { Name = signature.AddTo(request.Name), Lifetime = 0 }
+            ? request with { Name = signature.AddTo(request.Name), Lifetime = _isUnasked ? request.Lifetime : 0 }
             : request;
     }
 
@@ -84,14 +134,14 @@ internal sealed class SignFlag(FlagSet flags)
     {
         ByteString target = EventTarget.Encode(request.FilterNodes, request.FilterTags);
         SignedContent content = new(SignedKind.Query, request.Name, target, request.Payload);
-        return Sign(content, _requestLimit) is { } signature
+        return Sign(content, Signature.RequestLimit) is { } signature
             ? request with { Name = signature.AddTo(request.Name) }
             : request;
     }
 
     /// <returns>Null without the flag, or for a wrong ID, which the agent refuses.</returns>
     public byte[]? SignRetry(string id) => EventId.TryParse(id, out EventId parsed)
-        ? Sign(SignatureGate.RetryOf(parsed), _requestLimit)?.Bytes.ToArray()
+        ? Sign(SignatureGate.RetryOf(parsed), Signature.RequestLimit)?.Bytes.ToArray()
         : null;
 
     private static string? SourceAtHand(CliContext context)
@@ -101,12 +151,43 @@ internal sealed class SignFlag(FlagSet flags)
             return source;
         }
 
-        return context.Environment("SSH_AUTH_SOCK") is { Length: > 0 } ? "ssh-agent" : null;
+        return context.Environment("SSH_AUTH_SOCK") is { Length: > 0 } ? SigningKey.AgentSource : null;
     }
+
+    private static bool IsSelected(RpcMember member, EventTarget target) =>
+        (member.Status != "left" || member.IsExpected)
+        && (target.IsEverybody || target.Selects(member.Name, member.Tags));
+
+    // Nothing is known about the program of a member that has failed before the agent's start.
+    private static bool IsOriginal(RpcMember member) =>
+        !ProgramRelease.Parse(member.Release ?? "").IsKnown && member.Versions != default;
 
     private static string DefaultSource(CliContext context) => SourceAtHand(context) ?? throw new CommandException(
         "Error: a command must be signed. Use -sign=KEY, set SERF_SIGN, or start ssh-agent. "
         + "sudo passes these on only with --preserve-env");
+
+    private SignatureNeed NeedOf(RpcClient client) => _need ??= new SignatureNeed(client);
+
+    /// <param name="listed">Null if only other nodes have signers for the name.</param>
+    private SigningKey OpenListed(string source, CliContext context, RpcClient client, List<Signer>? listed)
+    {
+        if (listed is null)
+        {
+            return SigningKey.Open(source, context, () => ListedKeys(() => client));
+        }
+
+        string keys = string.Join('\n', listed.ConvertAll(static signer => Convert.ToBase64String(signer.Key.Span)));
+        SigningKey key = SigningKey.Open(source, context, () => keys);
+
+        // SERF_SIGN is the user's choice, and other nodes may list it. Most ssh keys are only there for logins.
+        if (source == SigningKey.AgentSource && !listed.Exists(signer => signer.Key.Equals(key.PublicKey)))
+        {
+            key.Dispose();
+            throw new CommandException("The key in ssh-agent is not among the signers of this name");
+        }
+
+        return key;
+    }
 
     /// <returns>A text with the keys that the agent accepts for this kind of request, in base64.</returns>
     private string ListedKeys(Func<RpcClient> connect)

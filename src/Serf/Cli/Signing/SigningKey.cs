@@ -10,7 +10,8 @@ namespace Serf.Cli.Signing;
 /// <summary>A person's Ed25519 key. The private half is in this process or in an ssh agent.</summary>
 internal sealed class SigningKey : IDisposable
 {
-    private const string AgentSource = "ssh-agent";
+    public const string AgentSource = "ssh-agent";
+
     private const string DescriptorPrefix = "fd:";
 
     // Large enough for any OpenSSH private key, so that one can be recognized and reported.

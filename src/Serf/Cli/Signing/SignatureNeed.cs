@@ -1,0 +1,63 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cli.Client;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
+
+namespace Serf.Cli.Signing;
+
+/// <summary>Which names need a signature, as far as the agent's statistics tell.</summary>
+internal sealed class SignatureNeed
+{
+    private readonly Signers _own;
+    private readonly List<Signer> _allOwn;
+    private readonly bool _isNeededByMembers;
+
+    public SignatureNeed(RpcClient client)
+    {
+        List<KeyValuePair<string, Tags>> stats = StatsOf(client);
+        List<KeyValuePair<string, List<string>>> entries = [];
+        foreach ((ByteString name, ByteString list) in
+            (stats.Find(static section => section.Key == "signers").Value ?? Tags.Empty).Entries)
+        {
+            entries.Add(new(name.ToString(), [.. list.ToString().Split(", ").Where(IsSigner)]));
+        }
+
+        _own = new Signers(entries);
+        _allOwn = [.. entries.SelectMany(static entry => entry.Value).Select(Signer.Of)];
+        _isNeededByMembers = stats.Exists(static section => section.Key == RpcNames.MemberSigners);
+    }
+
+    /// <summary>Whether some node is known to run no handler for the name without a signature.</summary>
+    /// <param name="name">Null for any name.</param>
+    public bool Covers(ByteString? name) => _isNeededByMembers || OwnSignersOf(name) is not null;
+
+    /// <param name="name">Null for any name.</param>
+    /// <returns>Null if the agent itself needs no signature.</returns>
+    public List<Signer>? OwnSignersOf(ByteString? name)
+    {
+        if (name is { } known)
+        {
+            return _own.Of(known);
+        }
+
+        return _own.IsEmpty ? null : _allOwn;
+    }
+
+    private static bool IsSigner(string text) => Signer.Parse(text, out _) is not null;
+
+    private static List<KeyValuePair<string, Tags>> StatsOf(RpcClient client)
+    {
+        try
+        {
+            return client.Stats();
+        }
+        catch (RpcClientException)
+        {
+            // The nodes then say so themselves.
+            return [];
+        }
+    }
+}
