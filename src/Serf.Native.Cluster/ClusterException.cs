@@ -49,4 +49,7 @@ public enum ClusterError
 
     /// <summary>The node has stopped after an unexpected error.</summary>
     NodeFailed,
+
+    /// <summary>Nothing was sent, because every node wants a signature by a key that the caller has not used.</summary>
+    SignatureNeeded,
 }

@@ -52,6 +52,7 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     /// the node has accepted the event, not that it was delivered.
     /// </summary>
     /// <exception cref="ArgumentException">The event is too large, or its options select no member.</exception>
+    /// <exception cref="ClusterException"><see cref="ClusterError.SignatureNeeded"/>.</exception>
     ValueTask PublishAsync(
         string name, ReadOnlyMemory<byte> payload, PublishOptions? options = null, CancellationToken cancel = default);
 
@@ -65,6 +66,7 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     /// arrive. The replies of members without an answer come last.
     /// </summary>
     /// <exception cref="ArgumentException">The query is too large, or a tag expression is invalid.</exception>
+    /// <exception cref="ClusterException"><see cref="ClusterError.SignatureNeeded"/>.</exception>
     IAsyncEnumerable<QueryReply> QueryAsync(
         string name, ReadOnlyMemory<byte> payload = default, QueryOptions? options = null,
         CancellationToken cancel = default);
@@ -116,6 +118,7 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     /// <exception cref="ArgumentException">The job has more than about 9,100 bytes.</exception>
     /// <exception cref="ClusterException">
     /// <see cref="ClusterError.Unsupported"/>: jobs need a Serf.Native agent, and an event store in the cluster.
+    /// <see cref="ClusterError.SignatureNeeded"/>: every node would refuse the job.
     /// </exception>
     ValueTask<string> SendJobAsync(string queue, ReadOnlyMemory<byte> payload, CancellationToken cancel = default) =>
         throw NoJobs();
@@ -140,7 +143,7 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     /// <summary>Lets a failed job wait again, with all its attempts.</summary>
     /// <returns>False if the job is waiting or running, or has ended.</returns>
     /// <exception cref="ClusterException">
-    /// <see cref="ClusterError.Rejected"/>: the agent does not know the job, it has expired, its queue needs a
+    /// <see cref="ClusterError.Rejected"/>: the agent does not know the job, it has expired, its queue needs another
     /// signature, or a member has not confirmed the change.
     /// </exception>
     ValueTask<bool> RetryJobAsync(string id, CancellationToken cancel = default) => throw NoJobs();

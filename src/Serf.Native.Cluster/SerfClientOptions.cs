@@ -1,5 +1,6 @@
 using System;
 using System.Diagnostics;
+using Serf.Cluster.Signing;
 using Serf.Native.Client;
 using Serf.Native.Front;
 
@@ -31,6 +32,18 @@ public sealed class SerfClientOptions
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);
 
+    /// <inheritdoc cref="SerfNodeOptions.SigningKey"/>
+    public string? SigningKey { get; set; }
+
+    /// <inheritdoc cref="SerfNodeOptions.SigningKeyFile"/>
+    public string? SigningKeyFile { get; set; }
+
+    /// <inheritdoc cref="SerfNodeOptions.SignatureLifetime"/>
+    public TimeSpan SignatureLifetime { get; set; } = Signature.EventLimit;
+
+    /// <summary>Stands for the three options above.</summary>
+    internal CallSigner? Signer { get; init; }
+
     /// <summary>The start succeeds without an agent, after waiting for it for <see cref="Timeout"/>.</summary>
     internal bool ConnectsLater { get; init; }
 
@@ -51,4 +64,7 @@ public sealed class SerfClientOptions
     }
 
     internal ClusterHooks Hooks() => _hooks;
+
+    /// <exception cref="ArgumentException">An option is invalid.</exception>
+    internal CallSigner NewSigner() => Signer ?? new(SigningKey, SigningKeyFile, SignatureLifetime, Time);
 }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Diagnostics;
+using Serf.Cluster.Signing;
 using Serf.Native.Front;
 
 namespace Serf.Native;
@@ -59,6 +60,21 @@ public sealed class SerfNodeOptions
     public bool AllowUnencrypted { get; set; }
 
     /// <summary>
+    /// The content of a key file from <c>serf keygen -sign</c>, without a passphrase. With a key, all events, jobs and
+    /// queries are signed. Members that run HashiCorp Serf run no handler for those.
+    /// </summary>
+    public string? SigningKey { get; set; }
+
+    /// <summary>The path of such a file, in place of <see cref="SigningKey"/>.</summary>
+    public string? SigningKeyFile { get; set; }
+
+    /// <summary>
+    /// How long after it was signed an event or a job may start on the nodes that check its signature: 24 hours by
+    /// default, and at most 194 days.
+    /// </summary>
+    public TimeSpan SignatureLifetime { get; set; } = Signature.EventLimit;
+
+    /// <summary>
     /// Keeps the known members, rotated keys and votes across restarts. Each node needs its own directory.
     /// <see cref="ISerfCluster.TryClaimAsync"/> requires one.
     /// </summary>
@@ -93,6 +109,9 @@ public sealed class SerfNodeOptions
     }
 
     internal ClusterHooks Hooks() => _hooks;
+
+    /// <exception cref="ArgumentException">An option is invalid.</exception>
+    internal CallSigner NewSigner(TimeProvider clock) => new(SigningKey, SigningKeyFile, SignatureLifetime, clock);
 }
 
 /// <summary>What the absence of a node means to the other members.</summary>

@@ -85,6 +85,7 @@ internal sealed class ClusterService(
         {
             Address = options.Agent,
             Token = options.Token,
+            Signer = options.Node.NewSigner(TimeProvider.System),
             ConnectsLater = true,
             JoinTimeout = options.Node.JoinTimeout,
         });

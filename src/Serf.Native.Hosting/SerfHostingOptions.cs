@@ -41,8 +41,8 @@ public sealed class SerfHostingOptions
     public bool UseServiceHostName { get; set; } = true;
 
     /// <summary>
-    /// The settings of the embedded node. With an agent, only <see cref="SerfNodeOptions.JoinTimeout"/> applies. In a
-    /// configuration section they stand next to <see cref="Agent"/>.
+    /// The settings of the embedded node. With an agent, only <see cref="SerfNodeOptions.JoinTimeout"/> and those for
+    /// signatures apply. In a configuration section they stand next to <see cref="Agent"/>.
     /// </summary>
     public SerfNodeOptions Node { get; } = new();
 

@@ -40,6 +40,12 @@ public sealed class TestCluster(int seed = 0) : IAsyncDisposable
     }
 
     /// <summary>
+    /// The <see cref="SerfNodeOptions.SigningKey"/> of the nodes that are added from now on. A signature counts toward
+    /// the limits of size, as in a real cluster, but no node checks it.
+    /// </summary>
+    public string? SigningKey { get; set; }
+
+    /// <summary>
     /// Starts a node, and returns when it and all nodes that it can reach know each other, or after 30 virtual seconds.
     /// A node that was killed or disposed returns with its address, votes, jobs and side of a partition.
     /// </summary>
@@ -51,7 +57,7 @@ public sealed class TestCluster(int seed = 0) : IAsyncDisposable
         string name, IReadOnlyDictionary<string, string>? tags = null, CancellationToken cancel = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        SerfNodeOptions options = new() { Name = name };
+        SerfNodeOptions options = new() { Name = name, SigningKey = SigningKey };
         tags?.ToList().ForEach(options.Tags.Add);
         ClusterFront front = new(new ClusterHooks { Time = Time });
         MemoryNode node;
@@ -71,7 +77,7 @@ public sealed class TestCluster(int seed = 0) : IAsyncDisposable
                 options.Join.Add(peer.Address.ToString());
             }
 
-            node = new MemoryNode(_world, machine, new NodeSettings(options));
+            node = new MemoryNode(_world, machine, new NodeSettings(options), options.NewSigner(Time));
             (_machines[name], machine.Front, machine.LastNode) = (machine, front, node);
         }
 

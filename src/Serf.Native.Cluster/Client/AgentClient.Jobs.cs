@@ -19,6 +19,7 @@ internal sealed partial class AgentClient : IJobBackend
     private readonly SemaphoreSlim _jobChanges = new(8);
     private readonly SemaphoreSlim _outputReads = new(32);
     private readonly ConcurrentDictionary<JobWorker, string?> _workers = new();
+    private WorkerCheck? _workerCheck;
 
     /// <summary>How long a sender waits for an agent that restarts, and a job or its output is looked for.</summary>
     public TimeSpan JobPatience { get; set; } = TimeSpan.FromSeconds(30);
@@ -37,26 +38,37 @@ internal sealed partial class AgentClient : IJobBackend
     public async ValueTask<string> SendJobAsync(OutgoingEvent job, CancellationToken cancel)
     {
         long start = Stopwatch.GetTimestamp();
+        ByteString trace = ByteString.FromText(JobActivities.CurrentTrace);
+        EventRequest request = new(_signer.SignJob(job, trace).Name, job.Payload, Coalesce: false)
+        {
+            IsJob = true,
+            IsChecked = true,
+            Trace = trace,
+        };
+        AgentConnection? connection = null;
         RpcResponse reply = await RetryOverloadAsync(_publishes, PublishAsync, cancel).ConfigureAwait(false);
-        return AgentErrors.IsTooLarge(reply)
-            ? throw ClusterErrors.Invalid("job", job.Name.Length + job.Payload.Length, reply.Error)
+        string id = AgentErrors.IsTooLarge(reply)
+            ? throw ClusterErrors.Invalid("job", request.Name.Length + job.Payload.Length, reply.Error)
             : AgentConnection.Read<PublishReply>(AgentErrors.Check(reply).Body).Id;
+        await _workerCheck!.OnJobSentAsync(job.Name, connection!, cancel).ConfigureAwait(false);
+        return id;
 
         async Task<RpcResponse> PublishAsync()
         {
             AgentSession session =
                 await WhenConnectedAsync(CheckAsync, start, JobPatience, cancel).ConfigureAwait(false);
-            EventRequest request = new(job.Name, job.Payload, Coalesce: false)
-            {
-                IsJob = true,
-                Trace = ByteString.FromText(JobActivities.CurrentTrace),
-            };
-            return await session.Connection.Call(RpcCommands.Publish, request).ConfigureAwait(false);
+            connection = session.Connection;
+            return await connection.Call(RpcCommands.Publish, request).ConfigureAwait(false);
         }
 
         async Task<AgentSession> CheckAsync(AgentSession session)
         {
             await _link.WaitForJoinAsync(cancel).ConfigureAwait(false);
+            if (_signer.HasKey && !session.Release.TakesSignedJobs)
+            {
+                throw new ClusterException(ClusterError.Unsupported, "Signed jobs need an agent of release 1.21.");
+            }
+
             return (await ProbeQueuesAsync(session, cancel).ConfigureAwait(false)).Declares
                 ? session
                 : throw new ClusterException(ClusterError.Unsupported, "The agent is too old to take clients' jobs.");
@@ -96,7 +108,7 @@ internal sealed partial class AgentClient : IJobBackend
 
     public ValueTask<bool> RetryJobAsync(string id, CancellationToken cancel) => ChangeJobAsync(
         id,
-        connection => connection.Call(RpcCommands.RetryJobs, new([new(id)])),
+        connection => connection.Call(RpcCommands.RetryJobs, new([new(id, _signer.SignRetry(id))])),
         static state => state == "failed",
         cancel);
 

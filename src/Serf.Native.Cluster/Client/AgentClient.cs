@@ -23,6 +23,7 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
     private const int PauseMillisecondsMax = 250;
 
     private readonly AgentLink _link = new(options);
+    private readonly CallSigner _signer = options.NewSigner();
 
     // Further calls wait here. That bounds the unsent bytes, the retries and the connections.
     private readonly SemaphoreSlim _publishes = new(256);
@@ -33,8 +34,11 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
     // HashiCorp Serf can lose one of two concurrent changes of tags.
     private readonly SemaphoreSlim _tags = new(1);
 
-    public async ValueTask StartAsync(ClusterFeed feed, CancellationToken cancel) =>
+    public async ValueTask StartAsync(ClusterFeed feed, CancellationToken cancel)
+    {
+        _workerCheck = new WorkerCheck(feed.Log);
         await _link.StartAsync(feed, cancel).ConfigureAwait(false);
+    }
 
     public async ValueTask ListenAsync(CancellationToken cancel)
     {
@@ -107,6 +111,7 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
     public async ValueTask PublishAsync(OutgoingEvent outgoing, CancellationToken cancel)
     {
         await _link.WaitForJoinAsync(cancel).ConfigureAwait(false);
+        outgoing = _signer.Sign(outgoing);
         (ByteString name, byte[] payload, bool coalesce, _) = outgoing;
         AgentSession session = outgoing.Target is null ? _link.Session : NativeSession("events for selected members");
         AgentErrors.CheckCount(outgoing.Target?.Nodes.Count ?? 0, "nodes");
@@ -114,8 +119,8 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
             _publishes,
             () => outgoing.Target is { } target
                 ? session.Connection.Call(
-                    RpcCommands.PublishTo, new(name, payload, coalesce, 0, target.Nodes, target.Tags))
-                : session.Connection.Call(RpcCommands.Event, new(name, payload, coalesce)),
+                    RpcCommands.PublishTo, new(name, payload, coalesce, 0, target.Nodes, target.Tags, IsChecked: true))
+                : session.Connection.Call(RpcCommands.Event, new(name, payload, coalesce) { IsChecked = true }),
             cancel).ConfigureAwait(false);
         _ = AgentErrors.IsTooLarge(reply) ? throw ClusterErrors.Invalid(outgoing, reply.Error)
             : AgentErrors.IsBadTarget(reply) ? throw new ArgumentException(reply.Error)
@@ -134,9 +139,11 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
         }
 
         AgentQuery records = new(query, session.Members.Members, session.IsNative, reply);
+        query = _signer.Sign(query);
         QueryRequest request = new(
             query.FilterNodes, query.FilterTags, RequestAck: false, query.RelayFactor,
-            query.Timeout.Ticks * TimeSpan.NanosecondsPerTick, query.Name, query.Payload, Prompt: true, Reports: true);
+            query.Timeout.Ticks * TimeSpan.NanosecondsPerTick, query.Name, query.Payload, Prompt: true, Reports: true,
+            IsChecked: true);
         RpcResponse opened = await RetryOverloadAsync(
             _queries, () => session.Connection.Call(RpcCommands.Query, request, records.Take), cancel)
             .ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using System;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Native.Front;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Codec;
@@ -20,6 +21,7 @@ internal static class AgentErrors
         RpcNames.AuthenticationRequired or RpcNames.InvalidToken or RpcNames.ReadOnlyToken =>
             throw Refused(ClusterError.WrongToken, reply),
         _ when Is(reply, RpcErrorKind.MissingFeature) => throw Refused(ClusterError.Unsupported, reply),
+        _ when Is(reply, RpcErrorKind.RefusedByAll) => throw ClusterErrors.RefusedByAll(reply.Error),
         _ => throw Refused(ClusterError.Rejected, reply),
     };
 

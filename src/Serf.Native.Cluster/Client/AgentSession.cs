@@ -4,6 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Cluster.Members;
 using Serf.Native.Front;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -53,6 +54,9 @@ internal sealed class AgentSession
     public string? JoinError => _joinError;
 
     public ByteString Name { get; private set; }
+
+    /// <summary>The agent's release, if it shows one.</summary>
+    public ProgramRelease Release { get; private set; }
 
     public CancellationToken Ended => _ended.Token;
 
@@ -116,6 +120,7 @@ internal sealed class AgentSession
 
             _feed.SetMembers(members.Select(static member =>
                 CallArguments.ToMember(member.Name, member.Address, StateOf(member.Status), member.Tags)));
+            Release = ProgramRelease.Parse(members.FirstOrDefault(member => member.Name == Name).Release ?? "");
             _isJoining = notReadyReason.Length > 0;
             _joinError = _joinError is null || !_isJoining ? null : notReadyReason;
             if (_isActive)

@@ -54,6 +54,7 @@ internal sealed class EmbeddedNode : NodeBackend, INodeHost, IEntropy
 
     /// <exception cref="ArgumentException">An option is invalid.</exception>
     public EmbeddedNode(SerfNodeOptions options)
+        : base((options ?? throw new ArgumentNullException(nameof(options))).NewSigner(TimeProvider.System))
     {
         _settings = new NodeSettings(options);
         _bind = HostAddresses.Parse(options.Bind, HostAddresses.DefaultPort, nameof(options.Bind));

@@ -9,12 +9,13 @@ using Serf.Cluster.Operations;
 using Serf.Cluster.Queries;
 using Serf.Native.Front;
 using Serf.Primitives;
+using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
 namespace Serf.Native.Node;
 
 /// <summary>Passes calls from any thread to a <see cref="NodeRunner"/>, whose host is the derived class.</summary>
-internal abstract class NodeBackend : IClusterBackend
+internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
 {
     /// <summary>Calls that have not begun. Further callers wait. Events have a limit of their own.</summary>
     private const int CallCountMax = 4096;
@@ -24,6 +25,8 @@ internal abstract class NodeBackend : IClusterBackend
 
     /// <summary>Set before the start ends.</summary>
     protected NodeRunner Runner { get; set; } = null!;
+
+    protected CallSigner Signer => signer;
 
     public abstract ValueTask StartAsync(ClusterFeed feed, CancellationToken cancel);
 
@@ -62,12 +65,16 @@ internal abstract class NodeBackend : IClusterBackend
     public async ValueTask UpdateTagsAsync(Tags set, IReadOnlyList<ByteString> delete, CancellationToken cancel) =>
         await CallAsync(null, (call, now) => SetTags(call, set, delete, now), cancel).ConfigureAwait(false);
 
-    public async ValueTask PublishAsync(OutgoingEvent outgoing, CancellationToken cancel) =>
-        await CallAsync(Runner.Events, (call, now) => TryPublish(call, outgoing, now), cancel).ConfigureAwait(false);
+    public async ValueTask PublishAsync(OutgoingEvent outgoing, CancellationToken cancel)
+    {
+        OutgoingEvent signed = signer.Sign(outgoing);
+        await CallAsync(Runner.Events, (call, now) => TryPublish(call, signed, now), cancel).ConfigureAwait(false);
+    }
 
     public async ValueTask QueryAsync(QueryParameters query, Action<QueryReply> reply, CancellationToken cancel)
     {
         QuerySink sink = new(reply);
+        query = signer.Sign(query);
         try
         {
             await CallAsync(Runner.Queries, (call, now) => TryQuery(call, query, sink, now), cancel)
@@ -98,6 +105,10 @@ internal abstract class NodeBackend : IClusterBackend
     protected virtual void OnCall(Task ended, CancellationToken cancel)
     {
     }
+
+    private static bool Reads(ClusterInterests all, string name) => all.AllEvents || all.EventNames.Contains(name);
+
+    private static bool Answers(ClusterInterests all, string name) => all.QueryNames.Contains(name);
 
     /// <param name="line">Where the call waits for the first join, and if it cannot begin; null for no wait.</param>
     /// <param name="tryBegin">Runs on the node's thread.</param>
@@ -163,6 +174,12 @@ internal abstract class NodeBackend : IClusterBackend
             return true;
         }
 
+        if (RefusalByAll(outgoing.Name, outgoing.Target, Reads, now) is { } refusal)
+        {
+            call.End(refusal);
+            return true;
+        }
+
         // Without an event store, the result comes at once.
         EventRejection? rejection = null;
         ByteString name = outgoing.Target?.AddTo(outgoing.Name) ?? outgoing.Name;
@@ -179,6 +196,12 @@ internal abstract class NodeBackend : IClusterBackend
 
     private bool TryQuery(Call call, QueryParameters query, QuerySink sink, Instant now)
     {
+        if (RefusalByAll(query.Name, new(query.FilterNodes, query.FilterTags), Answers, now) is { } refusal)
+        {
+            call.End(refusal);
+            return true;
+        }
+
         sink.Call = call;
         EventRejection? rejection = Runner.Node.BeginQuery(query, sink, now);
         if (rejection is { Kind: not EventRejectionKind.Overload })
@@ -187,6 +210,20 @@ internal abstract class NodeBackend : IClusterBackend
         }
 
         return rejection is not { Kind: EventRejectionKind.Overload };
+    }
+
+    // This node checks no signatures, and stores nothing. It therefore counts exactly if it listens for the name now.
+    private ClusterException? RefusalByAll(
+        ByteString name, EventTarget? target, Func<ClusterInterests, string, bool> listens, Instant now)
+    {
+        // The members come first, because listing the interests is too slow for each event.
+        string? reason = Runner.Node.RefusalByAll(name, target, countsThisNode: false, now);
+        if (reason is not null && listens(Runner.Interests, name.ToString()))
+        {
+            reason = Runner.Node.RefusalByAll(name, target, countsThisNode: true, now);
+        }
+
+        return reason is null ? null : ClusterErrors.RefusedByAll(RpcNames.RefusedByAll + reason);
     }
 
     private bool TryClaim(Call call, OnceParameters claim, Instant now, CancellationToken cancel)

@@ -73,6 +73,8 @@ internal sealed class NodeRunner : ISerfEffects
 
     public NodeJoins Joins { get; }
 
+    public ClusterInterests Interests => _feed.Interests;
+
     public WaitingCalls Events { get; } = new();
 
     public WaitingCalls Queries { get; } = new();

@@ -52,6 +52,7 @@ internal sealed partial class MemoryNode : IJobBackend
         AgentClient client = new(new()
         {
             Agent = new(Host.Machine.Name, () => _world.Agents.Connect(Host.Machine)),
+            Signer = Signer,
             Time = _world.Time.Awaited,
             Timeout = TimeSpan.FromDays(1),
         });

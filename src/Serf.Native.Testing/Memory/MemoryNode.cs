@@ -16,7 +16,8 @@ internal sealed partial class MemoryNode : NodeBackend, IMemoryProcess
     private readonly NodeSettings _settings;
     private ClusterFeed? _feed;
 
-    public MemoryNode(MemoryWorld world, Machine machine, NodeSettings settings)
+    public MemoryNode(MemoryWorld world, Machine machine, NodeSettings settings, CallSigner signer)
+        : base(signer)
     {
         (_world, _settings) = (world, settings);
         Host = new MemoryHost(world, machine, machine.Address, this);

@@ -472,7 +472,9 @@ public sealed class JobTests : IAsyncDisposable
         ISerfCluster client = await _fixture.ConnectAsync(new() { Address = agent.RpcAddress });
         await client.HandleJobsAsync("q", _held.HandleAsync);
 
-        JobResult result = await ResultAsync(client, await client.SendJobAsync("q", "x"));
+        // The library would not send it.
+        RpcResponse reply = await (await OpenAsync(agent)).Call(RpcCommands.Publish, new(ByteString.FromText("q"), [], false));
+        JobResult result = await ResultAsync(client, AgentConnection.Read<PublishReply>(reply.Body).Id);
 
         Assert.StartsWith("refused: ", result.Failure, StringComparison.Ordinal);
         Assert.Empty(_held.Begun);
