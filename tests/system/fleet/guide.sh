@@ -19,12 +19,6 @@ save() {
     block docs/guide.md "$1" >"$home/$1"
 }
 
-# all_have NAME SERVER...: waits until these servers have the kept version of a deploy.
-all_have() {
-    host=web1
-    await "all have $1" "serf kept $1 | grep ' kept .* $(($# - 1)) of $(($# - 1))\$'"
-}
-
 # go_down SERVER: cuts its power, and waits until the others know that.
 go_down() {
     power_off "$1"
@@ -44,9 +38,9 @@ refuses_bob() {
     [ ! -e "$directory/$1/bob" ] || fail "bob's command has run on $1"
 }
 
-# exchange WORD: web4 and web1 each send an event. Neither needs a signature to reach the other's history.
+# exchange WORD: web4 and web1 each send an event, which reaches the other's history although no handler may run.
 exchange() {
-    for host in web4 web1; do check 'it sends an event' "serf event -coalesce=false $1-from-$host"; done
+    for host in web4 web1; do check 'it sends an event' "serf event -wait=1s -expect=0 -coalesce=false $1-from-$host"; done
 }
 
 # is_shut_out WORD SERVER...: web4 keeps running and trying, but nothing passes between it and these servers.
@@ -69,12 +63,7 @@ is_shut_out() {
     done
 }
 
-if [ "$is_untouched" = false ]; then
-    say "The guide starts over"
-    for old in $members $balancer laptop; do power_off "$old"; done
-    rm -rf "${directory:?}"/web? "$directory"/web?? "$directory/laptop"
-    follow_readme
-fi
+start_over
 
 say "Deploy and roll back"
 printf '[Service]\nEnvironmentFile=-/etc/myapp.env\n' >>"$home/build/myapp.service"

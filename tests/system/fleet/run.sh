@@ -27,9 +27,18 @@ follow_readme() {
     serves v1 web4
 }
 
+# For a part that needs the cluster just as the README leaves it.
+start_over() {
+    [ "$is_untouched" = false ] || return 0
+    say "Starting over"
+    for old in $members $balancer laptop; do power_off "$old"; done
+    rm -rf "${directory:?}"/web? "$directory"/web?? "$directory/laptop"
+    follow_readme
+}
+
 follow_readme
 is_untouched=true
-[ $# -gt 0 ] || set -- lifetime reboots balancer guide
+[ $# -gt 0 ] || set -- lifetime reboots balancer application guide
 for part; do
     . "$parts/$part.sh"
     is_untouched=false

@@ -1,0 +1,77 @@
+# Events and a .NET application on the cluster that the README leaves, where everything needs a signature.
+
+# Builds Program.cs from the library's packages, as the README's application.
+build_application() (
+    root=$(realpath "$parts/../../..")
+    [ -n "${PACKAGES:-}" ] || make -C "$root" packages >/dev/null
+    set -- "${PACKAGES:-$root/out/packages}"
+    . "$root/tests/system/packages/environment.sh"
+    dotnet new web -o myapp --no-restore --no-update-check >/dev/null
+    cp "$parts/Program.cs" myapp
+    dotnet add myapp package Serf.Native.Hosting --version '*' --no-restore >/dev/null
+    dotnet build myapp -o "$home/build" --nologo -v quiet -p:NuGetAudit=false -p:InvariantGlobalization=true
+    sed -i 's|^ExecStart=.*|ExecStart=/opt/dotnet/dotnet /srv/myapp/myapp.dll --urls=http://*:8080 --Serf:Agent=local|' \
+        "$home/build/myapp.service"
+)
+
+add_runtime() {
+    runtime=$(dirname "$(realpath "$(command -v dotnet)")")
+    mkdir "$directory/$1/opt/dotnet"
+    cp -a "$runtime/dotnet" "$runtime/host" "$runtime/shared" "$directory/$1/opt/dotnet"
+}
+
+# sends_job SERVER...: its application sends a job, and gets the result from any instance.
+sends_job() {
+    for host; do
+        await 'its application sends a job, and one receives it' \
+            'curl -fsS localhost:8080/send/myapp.mail | grep -x "Succeeded: letter from myapp, not as root"'
+    done
+}
+
+start_over
+
+say "An event"
+locally 'the handler is deployed' "serf deploy handlers v1 -- \"serf init -event-handler='user:queue=cat >>/var/log/queue'\""
+host=web2
+check 'without a key it fails, and names the way out' \
+    '! serf event -coalesce=false queue lost >/tmp/out 2>&1 && grep SERF_SIGN /tmp/out && ! serf history | grep lost'
+locally 'with the key in ssh-agent it is sent' 'serf event -coalesce=false queue item'
+for host in $members; do await 'the handler has run' '[ "$(cat /var/log/queue)" = item ]'; done
+
+say "An application"
+build_application
+for server in $members; do add_runtime "$server"; done
+deploy
+follow docs/library.md access
+sends_job $members
+host=web1
+check 'it sends no other name' 'curl -fsS localhost:8080/send/queue | grep "^SignatureNeeded: .*not among the signers"'
+locally 'its key runs no command' '! serf run -sign=myapp.key -- true'
+said 'not in run_signers'
+locally 'its key deploys nothing' '! serf deploy -sign=myapp.key other v1 -- true'
+said 'not in run_signers'
+check 'other users get neither its key nor the socket' \
+    'su anna -c "! cat /etc/myapp.key && ! serf members -rpc-addr=unix:///run/serf/serf.sock"'
+
+say "People come and go"
+locally 'bob has a key' 'ssh-keygen -q -t ed25519 -N "" -C bob@laptop -f bob
+    ssh-agent -a bob.sock >/dev/null; SSH_AUTH_SOCK=bob.sock ssh-add bob'
+follow docs/guide.md person
+locally "bob may send the application's jobs" 'SSH_AUTH_SOCK=bob.sock serf event -wait myapp.mail letter'
+said 'letter from bob'
+follow docs/guide.md leaver
+locally 'bob is removed' 'serf deploy -file=team team v2 -- serf init -only-signers=team'
+locally 'he may not send them any more' '! SSH_AUTH_SOCK=bob.sock serf event -sign=ssh-agent myapp.mail letter'
+said 'not among the signers'
+sends_job web2
+
+say "A new server, and a reboot"
+add_server web5
+add_runtime web5
+join web5
+for name in app access team; do all_have $name $members; done
+sends_job web5
+power_off web2
+switch_on web2
+booted web2
+sends_job web2
