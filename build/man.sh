@@ -50,6 +50,12 @@ The token to show to it.
 .B SERF_RPC_AUTH_FILE
 A file that holds this token.
 .TP
+.B SERF_SIGN
+The key with which commands sign where a signature is needed: a file, or ssh-agent.
+.TP
+.B SERF_JOIN_TOKEN
+The invite with which a new agent joins.
+.TP
 .B SERF_SIGN_PASSPHRASE
 The passphrase of a signing key, so that the terminal is not asked.
 .TP

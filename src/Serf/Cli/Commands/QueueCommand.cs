@@ -9,6 +9,7 @@ using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Commands;
 
@@ -48,7 +49,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
           -id=ID                    Show this job, even if it has ended. Default: none.
           -retry=ID                 Retry this failed job. Default: none.
           -retry-failed             Retry all failed jobs of NAME. Default: false.
-        {{SignFlag.Help}}
+        {{SignFlag.AutomaticHelp}}
           -cancel=ID                Cancel this job on all nodes. A running script
                                     continues, but is not retried. Default: none.
           -create                   Make NAME a queue before it has a worker.
@@ -90,6 +91,9 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
         TimeSpan? timeout = _wait.IsSet ? TimeoutOf(_wait) : null;
         using SigningKey? key = _sign.Open(context, () => SharedClient(context, Failure));
         RpcClient client = SharedClient(context, "Error: ");
+        using SigningKey? atHand = _retry.IsSet || _retryFailed.Value
+            ? _sign.OpenAtHand(context, client, name: null, new EventTarget([], Tags.Empty))
+            : null;
         try
         {
             return Run(new QueueViews(context, client, isJson), new(context, client, isJson), timeout);
