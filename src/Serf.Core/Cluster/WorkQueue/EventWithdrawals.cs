@@ -33,12 +33,13 @@ internal sealed class EventWithdrawals(
     /// <summary>Looks at all waiting events soon, because the handlers of a member may have changed.</summary>
     public void Review(Instant now) => DueAt = Instant.Min(DueAt, now);
 
-    /// <summary>Withdraws the events up to a time from which on a handler for their name has existed.</summary>
-    public void WithdrawHandled(JobQueue queue, ulong last, Instant now)
+    /// <summary>Withdraws the events up to a Lamport time, as far as a handler for their name has existed.</summary>
+    /// <param name="sentAt">When the last of them was sent, if it is not listed yet; otherwise 0.</param>
+    public void WithdrawHandled(JobQueue queue, ulong last, long sentAt, Instant now)
     {
         if (KnowsQueues && queue.IsUnhandled && registry.HandledFrom(queue) is { } first)
         {
-            Withdraw(queue, first, last, now);
+            Withdraw(queue, first, last, now, sentAt);
         }
     }
 
@@ -55,7 +56,7 @@ internal sealed class EventWithdrawals(
         table.RecordHandled(queue, time);
         if (userEvent.Origin.Class is EventClass.Waiting or EventClass.Unknown)
         {
-            isNews |= Withdraw(queue, time, time, now);
+            isNews |= Withdraw(queue, time, time, now, userEvent.Origin.SentAt);
         }
 
         if (isNews)
@@ -83,7 +84,8 @@ internal sealed class EventWithdrawals(
         // An earlier release tells only the last time.
         foreach (QueueEntry entry in hello.Changed)
         {
-            if (entry.HandledUntil > 0 && table.Find(entry.Name) is { IsDeclared: false } queue)
+            if (entry.HandledUntil > 0 && table.Find(entry.Name) is { IsDeclared: false } queue
+                && queue.Withdrawn?.Covers(0, entry.HandledUntil) != true)
             {
                 Withdraw(queue, 0, entry.HandledUntil, now);
             }
@@ -139,7 +141,7 @@ internal sealed class EventWithdrawals(
 
         foreach (JobQueue queue in table.Queues.FindAll(static one => one.HasWaiting))
         {
-            WithdrawHandled(queue, queue.Waiting!.LastTime, now);
+            WithdrawHandled(queue, queue.Waiting!.LastTime, sentAt: 0, now);
         }
 
         foreach (JobQueue queue in _grown.Where(static one => one.HasWaiting))
@@ -167,9 +169,16 @@ internal sealed class EventWithdrawals(
         }
     }
 
-    private bool Withdraw(JobQueue queue, ulong first, ulong last, Instant now)
+    private bool Withdraw(JobQueue queue, ulong first, ulong last, Instant now, long sentAt = 0)
     {
-        if (first > last || !(queue.Withdrawn ??= new()).Add(first, last))
+        if (first > last)
+        {
+            return false;
+        }
+
+        // The clocks of the senders may be ahead.
+        long sentUntil = Math.Max(Node.WallTime, Math.Max(sentAt, queue.Waiting?.LastSentAt ?? 0));
+        if (!(queue.Withdrawn ??= new()).Add(first, last, sentUntil))
         {
             return false;
         }

@@ -50,7 +50,7 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, StoreWri
 
     /// <summary>The event is withdrawn or cancelled, or has been a job.</summary>
     public bool IsOver(JobQueue queue, UserEvent userEvent) =>
-        queue.Withdrawn?.Contains(userEvent.LamportTime) == true
+        queue.Withdrawn?.Contains(userEvent) == true
         || (table.Completions.Count > 0 && table.Completions.Contains(userEvent.Id));
 
     /// <summary>Remembers where a stored event is, unless a range has it already.</summary>
@@ -132,9 +132,8 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, StoreWri
             return;
         }
 
-        ulong count = waiting.Remove(range => withdrawn.Covers(range.FirstTime, range.LastTime));
-        count += (ulong)waiting.RemoveCopies(copy => withdrawn.Contains(copy.Event.LamportTime)).Count;
-        waiting.Relist(waiting.Listed.Where(one => !withdrawn.Contains(one.Event.LamportTime)));
+        ulong count = (ulong)waiting.RemoveCopies(copy => withdrawn.Contains(copy.Event)).Count;
+        waiting.Relist(waiting.Listed.Where(one => !withdrawn.Contains(one.Event)));
         table.OnChanged(queue);
         ReportWithdrawn(queue, count);
         foreach (EventRange range in waiting.Ranges.FindAll(one => withdrawn.Overlaps(one.FirstTime, one.LastTime)))

@@ -92,7 +92,7 @@ internal sealed class WaitingEventHandover(
             queue.Waiting!.Copies.ToList().ForEach(copy => Take(queue, copy, now));
         }
 
-        scanner.ReadWaiting(queues, range => range.FirstTime < offer.Until, Take, (_, at) =>
+        scanner.ReadWaiting(queues, MayBeLacked, Take, (_, at) =>
         {
             offer.Events.Sort(static (left, right) => EventId.Compare(left.Event.Id, right.Event.Id));
             offer.IsComplete = true;
@@ -100,9 +100,12 @@ internal sealed class WaitingEventHandover(
             offer.Respond?.Invoke(at);
         });
 
+        bool MayBeLacked(EventRange range) => range.FirstTime < offer.Until || range.IsOfOneSender;
+
         void Take(JobQueue queue, WaitingEvent waiting, Instant _)
         {
-            if (waiting.Event.LamportTime >= offer.Until)
+            // Without a class, an event may be in the member's store, and not be known to wait.
+            if (waiting.Event.LamportTime >= offer.Until && waiting.Event.Origin.Class == EventClass.Waiting)
             {
                 return;
             }

@@ -57,6 +57,10 @@ internal sealed class WaitingRanges
     public ulong LastTime => Ranges.Select(static range => range.LastTime)
         .Concat(_copies.Keys.Select(static id => id.Time)).DefaultIfEmpty().Max();
 
+    /// <summary>The latest time that a sender has given an event in memory, in milliseconds since 1970.</summary>
+    public long LastSentAt =>
+        _listed.Concat(_copies.Values).Select(static one => one.Event.Origin.SentAt).DefaultIfEmpty().Max();
+
     /// <summary>The ranges with an event that has not expired.</summary>
     public IEnumerable<EventRange> CurrentAt(long wallTime) =>
         Ranges.Where(range => range.Count > 0 && range.EndsAt > wallTime);

@@ -17,10 +17,11 @@ internal sealed class WithdrawnTimes
 
     public static WithdrawnTimes Read(ref VarintReader parts)
     {
-        WithdrawnTimes times = new();
+        WithdrawnTimes times = new() { SentUntil = (long)parts.Number(long.MaxValue) };
         for (ulong count = parts.Number(IntervalCountMax); count > 0; count--)
         {
-            times.Add(parts.Number(Limits.LamportTimeMax - 1), parts.Number(Limits.LamportTimeMax - 1));
+            ulong first = parts.Number(Limits.LamportTimeMax - 1);
+            times.Add(first, parts.Number(Limits.LamportTimeMax - 1), times.SentUntil);
         }
 
         return times;
@@ -28,20 +29,28 @@ internal sealed class WithdrawnTimes
 
     public ulong Last => _intervals.Count == 0 ? 0 : _intervals[^1].Last;
 
-    public bool Contains(ulong time) => Covers(time, time);
+    /// <summary>
+    /// No event that was sent later is withdrawn, in milliseconds since 1970. A node that is cut off goes on using
+    /// Lamport times that the others have passed.
+    /// </summary>
+    public long SentUntil { get; private set; }
+
+    public bool Contains(UserEvent userEvent) =>
+        userEvent.Origin.SentAt <= SentUntil && Covers(userEvent.LamportTime, userEvent.LamportTime);
 
     public bool Covers(ulong first, ulong last) => _intervals.Exists(one => one.First <= first && last <= one.Last);
 
     public bool Overlaps(ulong first, ulong last) => _intervals.Exists(one => one.First <= last && first <= one.Last);
 
     /// <returns>Whether the set has grown.</returns>
-    public bool Add(ulong first, ulong last)
+    public bool Add(ulong first, ulong last, long sentUntil)
     {
-        if (first > last || Covers(first, last))
+        if (first > last || (sentUntil <= SentUntil && Covers(first, last)))
         {
             return false;
         }
 
+        SentUntil = Math.Max(SentUntil, sentUntil);
         int index = 0;
         while (index < _intervals.Count && _intervals[index].Last + 1 < first)
         {
@@ -70,7 +79,7 @@ internal sealed class WithdrawnTimes
         bool hasGrown = false;
         foreach ((ulong first, ulong last) in other._intervals.ToArray())
         {
-            hasGrown |= Add(first, last);
+            hasGrown |= Add(first, last, other.SentUntil);
         }
 
         return hasGrown;
@@ -78,6 +87,7 @@ internal sealed class WithdrawnTimes
 
     public void Write(ByteBuffer output)
     {
+        Varint.Write((ulong)SentUntil, output);
         Varint.Write((ulong)_intervals.Count, output);
         foreach ((ulong first, ulong last) in _intervals)
         {

@@ -45,6 +45,9 @@ internal sealed class WorkerRegistry(
 
     // The names that any member handles; null after a change.
     private (HashSet<uint> Names, bool IsAll)? _coverage;
+
+    // The members in it that are down. No report comes when one of them is no longer expected back.
+    private readonly List<ClusterMember> _coveredAbsent = [];
     private long? _storeRoom;
 
     /// <summary>The traits of this node. Call <see cref="OnChanged"/> after setting them.</summary>
@@ -164,7 +167,7 @@ internal sealed class WorkerRegistry(
     /// </summary>
     public bool IsHandled(ByteString name, JobQueue? queue)
     {
-        (HashSet<uint> names, bool isAll) = _coverage ??= FindCoverage();
+        (HashSet<uint> names, bool isAll) = Coverage();
         if (isAll)
         {
             return true;
@@ -210,7 +213,7 @@ internal sealed class WorkerRegistry(
     /// <summary>Whether this node has a <c>user:NAME</c> handler for this name, or a member announces one.</summary>
     public bool IsHandledByName(ByteString name)
     {
-        (HashSet<uint> names, _) = _coverage ??= FindCoverage();
+        (HashSet<uint> names, _) = Coverage();
         uint hash = EventOrigin.HashOf(name.Span);
         if (name.IsEmpty)
         {
@@ -409,8 +412,22 @@ internal sealed class WorkerRegistry(
     private bool MayFetchEvents(ClusterMember member) =>
         (member.Status != MemberStatus.Left || member.IsExpected) && member.Name != Node.Name;
 
+    private (HashSet<uint>, bool) Coverage()
+    {
+        foreach (ClusterMember member in _coveredAbsent)
+        {
+            if (member.IsErased || !MayFetchEvents(member))
+            {
+                _coverage = null;
+            }
+        }
+
+        return _coverage ??= FindCoverage();
+    }
+
     private (HashSet<uint>, bool) FindCoverage()
     {
+        _coveredAbsent.Clear();
         HashSet<uint> names = [.. _handled];
         bool isAll = (Traits & HelloTraits.HandlesAll) != 0;
         foreach (ClusterMember member in IsActive ? members.All : [])
@@ -420,6 +437,10 @@ internal sealed class WorkerRegistry(
                 JobHello? hello = peers.Existing(member)?.Hello;
                 isAll |= !member.SharesWork || hello?.Has(HelloTraits.HandlesAll) == true;
                 names.UnionWith(hello?.Handled ?? []);
+                if (member.Status != MemberStatus.Alive)
+                {
+                    _coveredAbsent.Add(member);
+                }
             }
         }
 

@@ -60,7 +60,7 @@ public sealed class JobMessageTests
         (new JobTableRequest(7, TableSection.Waiting, _id, [], []) { Until = 9 }, "d6" + From + "07" + "04" + Id + "00" + "09"),
         (
             new JobHello(1, 2, 3, HelloTraits.HasStore, 4, 5, [], []) { Changed = [_queue], Withdrawn = [(_queue.Name, Times(2, 5))] },
-            "d4" + From + "010203" + "02" + "0400000000000000" + "0500000000000000" + "00" + "00" + Queue + "04" + "010205"),
+            "d4" + From + "010203" + "02" + "0400000000000000" + "0500000000000000" + "00" + "00" + Queue + "04" + "09010205"),
         (new JobTableResponse(7, _id, [_queue], [9]), "d7" + From + "07" + "01" + Id + "01" + Queue + "0109"),
     ];
 
@@ -143,7 +143,7 @@ public sealed class JobMessageTests
     private static WithdrawnTimes Times(ulong first, ulong last)
     {
         WithdrawnTimes times = new();
-        times.Add(first, last);
+        times.Add(first, last, sentUntil: 9);
         return times;
     }
 }

@@ -394,6 +394,45 @@ public sealed class UnhandledEventsTests
     }
 
     [Fact]
+    public void The_handler_of_a_member_that_was_removed_no_longer_counts()
+    {
+        (SerfHost other, _) = AddMember();
+        other.Serf.ConfigureJobs(HandlerRule.Parse("user:item=log"), 1, _world.Now);
+        _world.Run(1);
+        _world.Kill(other);
+        _world.Run(20);
+        Send("for the member");
+
+        _host.Serf.BeginForceLeave("n1"u8, prune: true, static (_, _, _) => { }, _world.Now);
+        _world.Run(10);
+        Send("waits");
+
+        Assert.Equal("waits"u8.ToArray(), Assert.Single(Listed()).Event.Payload);
+    }
+
+    [Fact]
+    public void A_deletion_spares_what_a_member_that_was_away_sends_later_under_an_earlier_time()
+    {
+        (SerfHost other, MemoryDirectory folder) = AddMember();
+        _world.Kill(other);
+        Send(5);
+        Assert.Null(_host.Serf.Jobs.Delete(_name, _world.Now));
+        _world.Run(2);
+        other = _world.Add("n1", address: other.Address, store: folder);
+        _world.Kill(_host);
+        other.BeginEvent("item", "new");
+        _world.Run(70);
+        _host = _world.Add("n0", address: _host.Address, store: _folder);
+        _host.Join([other]);
+        _world.Run(10);
+
+        Create(_host);
+        _world.Run(10);
+
+        Assert.Equal("new"u8.ToArray(), Assert.Single(Listed()).Event.Payload);
+    }
+
+    [Fact]
     public void A_cancelled_event_leaves_the_count_of_every_store()
     {
         (SerfHost other, _) = AddMember();
