@@ -16,9 +16,6 @@ internal sealed class EventRange(uint sender)
 
     public uint Sender => sender;
 
-    /// <summary>It is from release 1.20, in which only their sender knew that events wait.</summary>
-    public bool IsOfOneSender => sender is not (AnySender or OnlyDecided);
-
     /// <summary>The position of the first event. Events of other names may lie between the two.</summary>
     public ulong First { get; set; } = ulong.MaxValue;
 

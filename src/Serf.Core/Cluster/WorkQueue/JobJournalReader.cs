@@ -50,6 +50,8 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
             table.UnknownUntil = store.TimeMax;
         }
 
+        Progress.ClassesFrom ??= store.TimeMax + 1;
+
         // After a power failure, new events reuse the positions of those that the store has lost.
         Progress.InheritedEnd = Math.Min(Progress.InheritedEnd, store.End);
         bool isAhead = Progress.Position > store.End;
@@ -186,8 +188,9 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
             case JobRecordKind.WaitingCopy when JobRecord.Read(record.Body, _lastEvent) is { } copy:
                 LoadCopy(copy);
                 break;
-            case JobRecordKind.Unindexed:
+            case JobRecordKind.WaitingProgress:
                 table.UnindexedEnd = Math.Min(parts.Number(), store.End);
+                Progress.ClassesFrom = parts.Number();
                 break;
             case JobRecordKind.Job when JobRecord.Read(record.Body, _lastEvent) is { } job:
                 Load(job);

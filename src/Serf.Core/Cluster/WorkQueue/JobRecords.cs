@@ -20,7 +20,7 @@ internal enum JobRecordKind : byte
     Waiting = 10,
     Withdrawn = 11,
     WaitingCopy = 12,
-    Unindexed = 13,
+    WaitingProgress = 13,
 }
 
 /// <summary>A job as it is written. It never changes, so other threads may use it.</summary>

@@ -20,8 +20,8 @@ internal sealed class WaitingEventHandover(
     // What the member that was asked last needs; null before the first request.
     private Offer? _offer;
 
-    /// <summary>This node's store has no event from before this Lamport time.</summary>
-    public ulong StoredFrom => writer.Since;
+    /// <summary>This node's store has no earlier event, or does not know whether it waits.</summary>
+    public ulong StoredFrom => Math.Max(writer.Since, table.Journal!.Progress.ClassesFrom ?? 0);
 
     private long Room => Math.Min(table.Room / 2, 16 * 1024 * 1024);
 
@@ -92,7 +92,7 @@ internal sealed class WaitingEventHandover(
             queue.Waiting!.Copies.ToList().ForEach(copy => Take(queue, copy, now));
         }
 
-        scanner.ReadWaiting(queues, MayBeLacked, Take, (_, at) =>
+        scanner.ReadWaiting(queues, range => range.FirstTime < offer.Until, Take, (_, at) =>
         {
             offer.Events.Sort(static (left, right) => EventId.Compare(left.Event.Id, right.Event.Id));
             offer.IsComplete = true;
@@ -100,12 +100,9 @@ internal sealed class WaitingEventHandover(
             offer.Respond?.Invoke(at);
         });
 
-        bool MayBeLacked(EventRange range) => range.FirstTime < offer.Until || range.IsOfOneSender;
-
         void Take(JobQueue queue, WaitingEvent waiting, Instant _)
         {
-            // Without a class, an event may be in the member's store, and not be known to wait.
-            if (waiting.Event.LamportTime >= offer.Until && waiting.Event.Origin.Class == EventClass.Waiting)
+            if (waiting.Event.LamportTime >= offer.Until)
             {
                 return;
             }
