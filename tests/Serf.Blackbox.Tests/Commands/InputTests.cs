@@ -13,6 +13,9 @@ public sealed class InputTests : CommandCluster
 {
     private const string Keep = "'cat >$D/$SERF_SELF_NAME.in; ls'";
 
+    // Under another name, a shell stands for any program that builds a pipeline.
+    private const string Pipes = "ln -s /bin/sh program; ./program -c ";
+
     [Theory]
     [InlineData("run -stdin -- KEEP <app.tar")]
     [InlineData("{ sleep 1.5; cat app.tar; } | run -stdin -batch=1 -- KEEP")]
@@ -21,6 +24,7 @@ public sealed class InputTests : CommandCluster
     [InlineData("deploy() { run -timeout=$(echo 1h) -- KEEP; exit; }; { sleep 1.5; cat app.tar; } | deploy")]
     [InlineData("deploy() { run -- KEEP; exit; }; deploy <app.tar")]
     [InlineData("sh put.sh <app.tar")]
+    [InlineData(Pipes + "'{ sleep 1.5; cat app.tar; } | sh -c \"exec $(cat put.sh)\"'")]
     [InlineData("echo text >app.tar; run -- KEEP <<END\ntext\nEND\nexit")]
     public void All_bytes_arrive_on_each_node_and_leave_no_file_in_the_directory(string script)
     {
@@ -38,6 +42,7 @@ public sealed class InputTests : CommandCluster
     [Theory]
     [InlineData("cat names | while read -r name; do run -node=$name -- \"$MARK\" || exit; done")]
     [InlineData("while read -r name; do run -node=$name -- \"$MARK\" || exit; done <names")]
+    [InlineData("export MARK; bash -ec 'while read -r name; do sh one $name; done <names | cat'")]
     [InlineData("export MARK; cat names | while read -r name; do sh one $name || exit; done")]
     [InlineData("{ cat names; until [ -e end ]; do sleep 0.1; done; } | "
         + "{ while read -r name; do run -node=$name -- \"$MARK\" || exit; [ $name != web2 ] || touch end; done; }")]
@@ -75,6 +80,7 @@ public sealed class InputTests : CommandCluster
         WritePut(web);
         Write("text", "header\ntext\n");
         Write("header.sh", "read -r header; sh put.sh\n");
+        Write("skip.sh", "while read -r line; do break; done\n");
         Write("library.sh", $"put() {{ now=$(date); {Program(web)} -- 'cat >{PathOf("web1.in")}'; }}\n"
             + "while read -r line; do :; done <text\n");
         string[] scripts =
@@ -82,7 +88,15 @@ public sealed class InputTests : CommandCluster
             "cat text | sh put.sh",
             "cat text | sh -c 'sh put.sh; exit'",
             "{ until [ -e end ]; do sleep 0.1; done; cat text; } | { sh put.sh; status=$?; touch end; exit $status; }",
+            Pipes + "'{ until [ -e over ]; do sleep 0.1; done; } | sh -c \"sh put.sh; s=\\$?; touch over; exit \\$s\"'",
             "sh header.sh <text",
+            "while read -r line; do sh header.sh <text || exit; done <text",
+            "cat skip.sh put.sh >script; sh script <text",
+            "{ printf 'read -r header; exec '; cat put.sh; } >script; sh script <text",
+            "echo \"cat text | while read -u 3 name; do $(cat put.sh) || exit; done 3<text\" >script; bash script",
+            "echo \"cat text | while read name <&3; do $(cat put.sh) || exit; done 3<text\" >script; dash script",
+            "echo \"while read -u 3 name; do $(cat put.sh) || exit; done 3<text < <(cat text)\" >script; bash script",
+            "{ cat skip.sh; echo 'cat text | for name in $(cat text); do sh put.sh || exit; done'; } >script; bash script </dev/null",
             "{ cat library.sh; echo 'cat text | put'; } >script; sh script",
             "{ cat library.sh; echo 'put < <(cat text)'; } >script; bash script",
         ];
@@ -145,7 +159,7 @@ public sealed class InputTests : CommandCluster
     }
 
     [Fact]
-    public void The_silent_pipe_of_a_runner_does_not_block_and_late_input_is_a_failure()
+    public void The_silent_pipe_of_a_runner_is_only_a_warning_and_late_input_is_a_failure()
     {
         Agent web = Webs(1)[0];
         Write("quiet", $"{Program(web)} -- cat\n");
@@ -153,7 +167,7 @@ public sealed class InputTests : CommandCluster
 
         using Process quiet = StartWithOpenInput("quiet");
         Assert.True(quiet.WaitForExit(Patience));
-        Assert.Matches(@"^1 of 1 nodes succeeded \S+\n$", quiet.StandardError.ReadToEnd());
+        Assert.Matches(@"^Warning: .* nothing has arrived.*\n1 of 1 nodes succeeded \S+\n$", quiet.StandardError.ReadToEnd());
         Assert.Equal(0, quiet.ExitCode);
 
         using Process late = StartWithOpenInput("late");

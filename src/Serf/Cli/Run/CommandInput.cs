@@ -84,10 +84,7 @@ internal sealed class CommandInput(CliContext context) : IDisposable
         {
             // A refusal would stop every command that sshd or a CI runner starts: they leave stdin open.
             _wasIdle = true;
-            if (origin == InputOrigin.Program)
-            {
-                Warn("it is open, but nothing has arrived");
-            }
+            Warn("it is open, but nothing has arrived");
         }
     }
 

@@ -103,6 +103,11 @@ internal sealed class CallingShell
         return false;
     }
 
+    /// <summary>Whether the script has another descriptor that it can only read, as from <c>3&lt;FILE</c>.</summary>
+    public bool HasOtherInput() => OpenDescriptors(first: 3).Exists(one =>
+        (FlagsOf(one) & (AccessMask | CloseOnExec)) == ReadOnly
+        && !IsSameFile(PathOf(one), PathOf(0)) && !IsSameFile(PathOf(one), "/dev/null"));
+
     public ShellScript FindScript()
     {
         // A subshell has closed the script.
@@ -175,10 +180,10 @@ internal sealed class CallingShell
 
     private string PathOf(int descriptor) => $"/proc/{_process}/fd/{descriptor}";
 
-    private List<int> OpenDescriptors()
+    private List<int> OpenDescriptors(int first = SavedFirst)
     {
         List<int> open = [];
-        for (int descriptor = SavedFirst; descriptor < SavedFirst + SavedCount; descriptor++)
+        for (int descriptor = first; descriptor < SavedFirst + SavedCount; descriptor++)
         {
             if (Libc.TryStat(PathOf(descriptor), out _))
             {

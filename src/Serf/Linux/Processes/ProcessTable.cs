@@ -155,6 +155,14 @@ internal static partial class ProcessTable
         return oldest;
     }
 
+    /// <summary>Whether a pipe of this process is the stdout of one that this user may inspect.</summary>
+    public static bool IsOutputOfProcess(int descriptor)
+    {
+        string pipe = TargetOf($"/proc/self/fd/{descriptor}");
+        return pipe.StartsWith("pipe:", StringComparison.Ordinal)
+            && All().Exists(process => TargetOf($"/proc/{process}/fd/1") == pipe);
+    }
+
     /// <summary>The first 15 bytes of the name of a process's program; empty if it has ended.</summary>
     public static string NameOf(int process)
     {

@@ -69,6 +69,10 @@ internal sealed class InputChain
 
     public bool IsSocket { get; }
 
+    /// <summary>The <see cref="Source"/> has connected it to a loop, a function or a group, not to a program.</summary>
+    public bool IsForCompoundCommand =>
+        Shells is [.., { IsSubshell: true }] || (IsRedirected && !(Source!.RedirectsBeforeFork && HasOtherProgram));
+
     /// <summary>How long callers have had the input; zero if none has inherited it.</summary>
     public TimeSpan Age => ProcessTable.StartOf(_oldest) is > 0 and ulong start ? ProcessTable.AgeOf(start) : default;
 

@@ -3,7 +3,7 @@ namespace Serf.Linux.Runtime;
 /// <summary>For whom this process's stdin was made (<c>docs/protocol/commands.md#input-of-a-command</c>).</summary>
 internal enum InputOrigin : byte
 {
-    /// <summary>It is an unread file, or a shell has connected it to this command or to its function.</summary>
+    /// <summary>It is an unread file, or a pipeline or a redirection into this command or its function.</summary>
     Own,
 
     /// <summary>A program such as sshd has made it, as for every command that it starts. It may never end.</summary>

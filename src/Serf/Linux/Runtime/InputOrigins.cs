@@ -32,12 +32,12 @@ internal static class InputOrigins
 
         if (input.IsFile)
         {
-            return Libc.OffsetOf(input.Descriptor) > 0 ? OfBegunFile(chain) : InputOrigin.Own;
+            return Libc.OffsetOf(input.Descriptor) > 0 ? OfBegunFile(input, chain) : InputOrigin.Own;
         }
 
         if (chain.Source is not { } source)
         {
-            return chain.IsDirect ? InputOrigin.Program : InputOrigin.Inherited;
+            return OfProgram(input, chain);
         }
 
         if (!chain.IsSourceVisible)
@@ -46,23 +46,38 @@ internal static class InputOrigins
             return chain.IsSocket ? InputOrigin.Inherited : InputOrigin.Unknown;
         }
 
-        return chain.IsRedirected ? OfRedirection(chain, source) : OfPipeline(chain, source);
+        InputOrigin origin = chain.IsRedirected ? OfRedirection(chain, source) : OfPipeline(chain, source);
+        if (origin == InputOrigin.Caller
+            && (source.HasOtherInput() || chain.Shells.Exists(static shell => shell.HasOtherInput())))
+        {
+            // The loop may have its list from there, as in "read -u 3".
+            return InputOrigin.Unknown;
+        }
+
+        return origin;
     }
 
-    private static InputOrigin OfBegunFile(InputChain chain)
+    private static InputOrigin OfProgram(WaitingInput input, InputChain chain)
     {
-        ShellScript? script = chain.Source?.FindScript();
-        bool isSourceLoop = script is { HasLoop: true } && (chain.IsRedirected || !chain.IsSourceVisible);
-        if (isSourceLoop || chain.Shells.Exists(static shell => shell.FindScript().HasLoop))
+        // The program has built a pipeline, as a shell does. sshd and CI runners hold the other end themselves.
+        if (input.StateAfter(TimeSpan.Zero) == InputState.Idle && ProcessTable.IsOutputOfProcess(input.Descriptor))
+        {
+            return chain.HasOtherProgram ? InputOrigin.Unknown : InputOrigin.Own;
+        }
+
+        return chain.IsDirect ? InputOrigin.Program : InputOrigin.Inherited;
+    }
+
+    // A header may have been read, also by a loop, and the rest be meant for the command.
+    private static InputOrigin OfBegunFile(WaitingInput input, InputChain chain)
+    {
+        if (chain.IsForCompoundCommand && chain.Source?.FindScript().HasLoop == true)
         {
             return InputOrigin.Caller;
         }
 
-        // If no caller can have read the file, this process has: as a shell whose script has reached "exec".
-        // Otherwise a header may have been read, and the rest be meant for the command.
-        return chain.IsDirect && script is { MayRead: false, MayHaveFunctions: false }
-            ? InputOrigin.Caller
-            : InputOrigin.Unknown;
+        // This process has been the shell that read the file as its script.
+        return chain.IsDirect && input.HasPassed("exec "u8) ? InputOrigin.Caller : InputOrigin.Unknown;
     }
 
     // Unlike a file, a pipe does not show whether a loop has read from it.
@@ -76,7 +91,10 @@ internal static class InputOrigins
             return script.HasLoop || chain.HasOtherProgram ? InputOrigin.Unknown : InputOrigin.Own;
         }
 
-        return OfCompoundCommand(chain, script);
+        // Otherwise the loop may be elsewhere in the script, and this pipe a function's.
+        return script is { HasLoop: true, MayHaveFunctions: false }
+            ? InputOrigin.Caller
+            : OfCompoundCommand(chain, script);
     }
 
     private static InputOrigin OfPipeline(InputChain chain, CallingShell source)
@@ -98,14 +116,6 @@ internal static class InputOrigins
     }
 
     // For a pipe into a function, a loop or a group of commands.
-    private static InputOrigin OfCompoundCommand(InputChain chain, ShellScript script)
-    {
-        if (script.HasLoop)
-        {
-            // The loop may be elsewhere in the script, and this pipe a function's.
-            return script.MayHaveFunctions ? InputOrigin.Unknown : InputOrigin.Caller;
-        }
-
-        return script.MayRead || chain.HasOtherProgram ? InputOrigin.Unknown : InputOrigin.Own;
-    }
+    private static InputOrigin OfCompoundCommand(InputChain chain, ShellScript script) =>
+        script.HasLoop || script.MayRead || chain.HasOtherProgram ? InputOrigin.Unknown : InputOrigin.Own;
 }

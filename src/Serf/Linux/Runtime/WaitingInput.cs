@@ -8,6 +8,7 @@ internal sealed class WaitingInput
 {
     private const int KindMask = 0xF000;
     private const int KindPipe = 0x1000;
+    private const int LookBackSizeMax = 4096;
 
     private readonly FileStat _stat;
 
@@ -22,6 +23,15 @@ internal sealed class WaitingInput
     public bool IsFile => _stat.IsRegular;
 
     private bool IsPipe => (_stat.Mode & KindMask) == KindPipe;
+
+    /// <summary>Whether the text is in what has last been read of a file.</summary>
+    public bool HasPassed(ReadOnlySpan<byte> text)
+    {
+        long offset = Libc.OffsetOf(Descriptor);
+        Span<byte> passed = stackalloc byte[(int)Math.Clamp(offset, 0, LookBackSizeMax)];
+        _ = Libc.ReadAt(Descriptor, offset - passed.Length, passed, out int count);
+        return passed[..count].IndexOf(text) >= 0;
+    }
 
     /// <param name="patience">How long to wait for the writer to finish.</param>
     public unsafe InputState StateAfter(TimeSpan patience)
