@@ -31,18 +31,22 @@ internal sealed partial class SerfNode
     public string? RefusalByAll(ByteString wireName, EventTarget? target, bool countsThisNode, Instant now)
     {
         ByteString name = EventTarget.NameIn(Signature.TakeFrom(wireName, out Signature? signature));
-        string? own = OwnSigners.RejectionOfKey(name, signature);
         string? refusal = null;
         if (countsThisNode && IsSelected(target, Name, Tags))
         {
-            if (own is null)
+            if (OwnSigners.Of(name) is null)
             {
                 return null;
             }
 
-            refusal = own;
+            refusal = OwnSigners.RejectionOfKey(name, signature) ?? WrongClock.Of(signature!, [_node.WallTime]);
+            if (refusal is null)
+            {
+                return null;
+            }
         }
 
+        string? wrongClock = null;
         foreach (MemberInfo member in OtherRecipients(now))
         {
             if (!IsCounted(member) || !(member.HasUnknownTags || IsSelected(target, member.Name, member.Tags)))
@@ -50,15 +54,18 @@ internal sealed partial class SerfNode
                 continue;
             }
 
-            if (own is not null && member.Signers == OwnSigners.Summary)
+            Signers? signers = SignersOf(member);
+            bool needsSignature = signers is null ? member.Signers.CoversAll : signers.Of(name) is not null;
+            if (!needsSignature)
             {
-                refusal = own;
+                return null;
             }
-            else if (signature is null && member.Signers.CoversAll)
-            {
-                refusal = FailureText.Unsigned;
-            }
-            else
+
+            refusal = signature is null ? FailureText.Unsigned : signers?.RejectionOfKey(name, signature);
+
+            // Not every member's clock is known, so any other member's may stand for it, but never this node's.
+            refusal ??= wrongClock ??= WrongClock.Of(signature!, Health.OtherClocks(now));
+            if (refusal is null)
             {
                 return null;
             }
@@ -66,6 +73,10 @@ internal sealed partial class SerfNode
 
         return refusal;
     }
+
+    /// <returns>Null if the member's tag does not tell.</returns>
+    private Signers? SignersOf(MemberInfo member) =>
+        member.Signers.Digest == OwnSigners.Summary.Digest ? OwnSigners : KeyHints.Read(member.Signers.Hints);
 
     private static bool IsSelected(EventTarget? target, ByteString name, Tags tags) =>
         target is null || target.IsEverybody || target.Selects(name, tags);

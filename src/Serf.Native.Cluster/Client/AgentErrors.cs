@@ -21,7 +21,8 @@ internal static class AgentErrors
         RpcNames.AuthenticationRequired or RpcNames.InvalidToken or RpcNames.ReadOnlyToken =>
             throw Refused(ClusterError.WrongToken, reply),
         _ when Is(reply, RpcErrorKind.MissingFeature) => throw Refused(ClusterError.Unsupported, reply),
-        _ when Is(reply, RpcErrorKind.RefusedByAll) => throw ClusterErrors.RefusedByAll(reply.Error),
+        _ when Is(reply, RpcErrorKind.RefusedByAll) || Is(reply, RpcErrorKind.WrongClock) =>
+            throw ClusterErrors.RefusedByAll(reply.Error),
         _ => throw Refused(ClusterError.Rejected, reply),
     };
 

@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.Queries;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Front;
 
@@ -28,10 +29,12 @@ internal static class ClusterErrors
         "An embedded node has no work queues. Connect to an agent, with Serf:Agent or SerfCluster.ConnectAsync.");
 
     /// <param name="error">The text of the agent, or one like it.</param>
-    public static ClusterException RefusedByAll(string error) => new(
-        ClusterError.SignatureNeeded,
-        $"Nothing was sent, because {error}. Set SigningKey or SigningKeyFile to a key that the agents list for this "
-        + "name in their \"signers\".");
+    public static ClusterException RefusedByAll(string error) => RpcErrors.KindOf(error) == RpcErrorKind.WrongClock
+        ? new(ClusterError.Rejected, $"Nothing was sent, because {error}.")
+        : new(
+            ClusterError.SignatureNeeded,
+            $"Nothing was sent, because {error}. Set SigningKey or SigningKeyFile to a key that the agents list for "
+            + "this name in their \"signers\".");
 
     /// <summary>One line about the exception of a handler, for other members.</summary>
     public static string Describe(Exception exception)

@@ -7,6 +7,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Operations;
 using Serf.Cluster.Queries;
+using Serf.Cluster.Signing;
 using Serf.Native.Front;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -218,7 +219,7 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
     {
         // The members come first, because listing the interests is too slow for each event.
         string? reason = Runner.Node.RefusalByAll(name, target, countsThisNode: false, now);
-        if (reason is not null && listens(Runner.Interests, name.ToString()))
+        if (reason is not null && listens(Runner.Interests, Signature.TakeFrom(name, out _).ToString()))
         {
             reason = Runner.Node.RefusalByAll(name, target, countsThisNode: true, now);
         }

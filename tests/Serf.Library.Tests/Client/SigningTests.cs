@@ -53,6 +53,29 @@ public sealed class SigningTests : IAsyncDisposable
         Assert.DoesNotContain("reboot", await agent.SucceedAsync("history"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(-25, "behind")]
+    [InlineData(2, "ahead of")]
+    public async Task A_client_with_a_wrong_clock_is_told_so(int hours, string direction)
+    {
+        AgentProcess agent = await StartAsync("a");
+        ISerfCluster client = await _agents.ConnectAsync(
+            new() { Address = agent.RpcAddress, SigningKeyFile = KeyFile, Time = new WrongTime(hours) });
+        Func<Task>[] calls =
+        [
+            () => client.PublishAsync("app.evict", "x").AsTask(),
+            () => client.SendJobAsync("app.mail", "x").AsTask(),
+            () => client.QueryAsync("app.load").ToListAsync().AsTask(),
+        ];
+
+        await Assert.AllAsync(calls, async call =>
+        {
+            ClusterException error = await Assert.ThrowsAsync<ClusterException>(call);
+            Assert.Equal(ClusterError.Rejected, error.Error);
+            Assert.Matches($@"^Nothing was sent.*the signer's clock seems \w+ {direction} those of the nodes", error.Message);
+        });
+    }
+
     [Fact]
     public async Task A_burst_of_equal_jobs_from_instances_that_share_a_key_runs_whole()
     {
@@ -112,6 +135,13 @@ public sealed class SigningTests : IAsyncDisposable
         ISerfCluster signed = await _nodes.StartAsync(options);
         await signed.JoinAsync([agent.GossipAddress]);
         await signed.PublishAsync("app.evict", "all");
+
+        // The other embedded node checks no signatures, and may read anything.
+        await AssertNeedsKeyAsync(
+            () => signed.PublishAsync("reboot", "lost", new() { Nodes = { "a" } }).AsTask(), "the key is not among");
+        await using IEventSubscription reboots = await signed.SubscribeAsync("reboot");
+        await signed.PublishAsync("reboot", "own", new() { Nodes = { "a", "signed" } });
+        Assert.Equal(["reboot own"], await TakeAsync(reboots, 1));
 
         Assert.Equal(["app.evict all"], await TakeAsync(ofAgent, 1));
         Assert.Equal("app\n", (await signed.QueryAsync("app.load", options: new() { Nodes = { "a" } }).SingleAsync()).Text);
@@ -177,5 +207,10 @@ public sealed class SigningTests : IAsyncDisposable
         AgentProcess agent = _agents.NewAgent(name);
         await agent.StartAsync([$"-event-store={agent.Folder}/store", "-config-file=" + config, .. flags]);
         return agent;
+    }
+
+    private sealed class WrongTime(int hours) : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddHours(hours);
     }
 }

@@ -15,8 +15,8 @@ namespace Serf.Cluster.Health;
 
 /// <summary>
 /// Which members have a wrong clock, or cannot write, by their acks
-/// (<c>docs/protocol/detection.md#clocks-and-disks</c>). It is shown to operators, and can only prolong the wait for
-/// a clock (<see cref="SignatureGate.IsClockOutvoted"/>).
+/// (<c>docs/protocol/detection.md#clocks-and-disks</c>). It is shown to operators and signers, and can prolong the wait
+/// for a clock (<see cref="SignatureGate.IsClockOutvoted"/>), but never allows a run.
 /// </summary>
 /// <param name="store">Null without an event store.</param>
 internal sealed class ClusterHealth(NodeContext node, IMemberView members, StoreWriter? store)
@@ -126,6 +126,14 @@ internal sealed class ClusterHealth(NodeContext node, IMemberView members, Store
         return wrong.ConvertAll(clock => new Fault(clock.Name, Describe(clock.Offset - median.Offset, reference)));
     }
 
+    /// <summary>The present times of the other members that have reported one, in no order.</summary>
+    public IEnumerable<long> OtherClocks(Instant now)
+    {
+        DropOffsetsAfterJump(now);
+        long own = node.WallTime;
+        return _offsets.Values.Select(offset => own + offset);
+    }
+
     private static bool IsFar(long offset) => Math.Abs(offset) > SignatureGate.LeadMillisecondsMax;
 
     private static ReadOnlySpan<byte> EndOf(ReadOnlySpan<byte> error) =>
@@ -140,13 +148,8 @@ internal sealed class ClusterHealth(NodeContext node, IMemberView members, Store
         return Math.Abs(lower.Offset) < Math.Abs(upper.Offset) ? lower : upper;
     }
 
-    private static string Describe(long offset, string reference)
-    {
-        // A duration ends at 292 years.
-        TimeSpan time = TimeSpan.FromSeconds(Math.Round(Math.Abs(offset) / 1000.0));
-        string text = time.Days >= 2 ? $"{time.Days} days" : GoDuration.ToText(time);
-        return $"the clock is {text} {(offset > 0 ? "ahead of" : "behind")} that of {reference}";
-    }
+    private static string Describe(long offset, string reference) =>
+        $"the clock is {WrongClock.Describe(offset)} that of {reference}";
 
     private bool MayReport(ClusterMember member) =>
         member.Name == node.Name || member is { Status: MemberStatus.Alive, Release.ReportsHealth: true };

@@ -78,8 +78,16 @@ internal sealed class LocalTags
     // The summary only helps senders, so it never takes the room of the user's tags or of the release.
     private byte[] Encode(Tags tags)
     {
-        byte[] whole = EncodeWithRelease(_signers.AddTo(tags));
-        return _signers == default || ProgramRelease.In(whole).IsKnown ? whole : EncodeWithRelease(tags);
+        foreach (SignerSummary summary in (SignerSummary[])[_signers, _signers with { Hints = null }])
+        {
+            byte[] meta = EncodeWithRelease(summary.AddTo(tags));
+            if (ProgramRelease.In(meta).IsKnown)
+            {
+                return meta;
+            }
+        }
+
+        return EncodeWithRelease(tags);
     }
 
     private byte[] EncodeWithRelease(Tags tags)

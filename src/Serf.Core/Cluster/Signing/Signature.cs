@@ -33,9 +33,10 @@ internal sealed class Signature
     /// <summary>Bytes that a signature adds to a name.</summary>
     public const int SizeInName = Size + 2;
 
+    public const int HintSize = 2;
+
     private const int TimeSize = 7;
     private const int LimitSize = 3;
-    private const int HintSize = 2;
     private const int HeaderSize = TimeSize + LimitSize + HintSize;
 
     private readonly byte[] _bytes;

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Signing;
@@ -13,7 +14,8 @@ namespace Serf.Cluster.Signing;
 /// </summary>
 /// <param name="Digest">Equal for nodes that list the same keys for the same names.</param>
 /// <param name="CoversAll">Every name needs a signature.</param>
-internal readonly record struct SignerSummary(uint Digest, bool CoversAll)
+/// <param name="Hints">The text of <see cref="KeyHints"/>; null if the tag has no room for it.</param>
+internal readonly record struct SignerSummary(uint Digest, bool CoversAll, string? Hints = null)
 {
     private const int DigitCount = 8;
 
@@ -22,7 +24,8 @@ internal readonly record struct SignerSummary(uint Digest, bool CoversAll)
     /// <summary>Removes the tag, unless its value is unknown.</summary>
     public static SignerSummary TakeFrom(ref Tags tags)
     {
-        ReadOnlySpan<byte> value = tags[Key].Span;
+        ReadOnlySpan<byte> whole = tags[Key].Span;
+        ReadOnlySpan<byte> value = whole.IndexOf((byte)';') is >= 0 and int end ? whole[..end] : whole;
         bool coversAll = value.StartsWith("*"u8);
         ReadOnlySpan<byte> digits = coversAll ? value[1..] : value;
         if (digits.Length != DigitCount
@@ -34,7 +37,7 @@ internal readonly record struct SignerSummary(uint Digest, bool CoversAll)
         List<KeyValuePair<ByteString, ByteString>> entries = [.. tags.Entries];
         entries.RemoveAll(static entry => entry.Key.Equals(Key));
         tags = Tags.From(entries);
-        return new(digest, coversAll);
+        return new(digest, coversAll, whole.Length > value.Length ? ByteText.FromBytes(whole[value.Length..]) : null);
     }
 
     public Tags AddTo(Tags tags)
@@ -44,7 +47,7 @@ internal readonly record struct SignerSummary(uint Digest, bool CoversAll)
             return tags;
         }
 
-        string value = (CoversAll ? "*" : "") + Digest.ToString("x8", CultureInfo.InvariantCulture);
+        string value = (CoversAll ? "*" : "") + Digest.ToString("x8", CultureInfo.InvariantCulture) + Hints;
         List<KeyValuePair<ByteString, ByteString>> entries =
             [.. tags.Entries, new(ByteString.Copy(Key), ByteString.FromText(value))];
         return Tags.From(entries);

@@ -92,23 +92,20 @@ internal sealed class Signers
     /// <param name="entries">Names, with texts for <see cref="Signer.Parse(string, out string)"/>.</param>
     public Signers(IEnumerable<KeyValuePair<string, List<string>>> entries)
     {
+        List<KeyValuePair<string, List<Signer>>> parsed = Expand(entries)
+            .ConvertAll(static entry => KeyValuePair.Create(entry.Key, entry.Value.ConvertAll(Signer.Of)));
+        AddAll(parsed);
         using ByteBuffer table = new();
-        foreach ((string name, List<string> texts) in Expand(entries))
+        foreach ((string name, List<Signer> signers) in parsed)
         {
-            List<Signer> signers = texts.ConvertAll(Signer.Of);
             WriteEntry(name, signers, table);
-            if (name.EndsWith('*'))
-            {
-                _prefixes.Add((ByteString.FromText(name[..^1]), signers));
-            }
-            else
-            {
-                _names[ByteString.FromText(name)] = signers;
-            }
         }
 
-        _prefixes.Sort(static (one, other) => other.Prefix.Length.CompareTo(one.Prefix.Length));
-        Summary = IsEmpty ? default : new SignerSummary((uint)XxHash3.HashToUInt64(table.Written), CoversAll);
+        Summary = IsEmpty ? default : new((uint)XxHash3.HashToUInt64(table.Written), CoversAll, KeyHints.Write(parsed));
+    }
+
+    private Signers()
+    {
     }
 
     public static Signers None { get; } = new([]);
@@ -125,6 +122,14 @@ internal sealed class Signers
     public bool CoversAll => _prefixes is [.., { Prefix.IsEmpty: true }];
 
     public SignerSummary Summary { get; }
+
+    /// <summary>What another node has announced in its <see cref="KeyHints"/>.</summary>
+    public static Signers OfMember(List<KeyValuePair<string, List<Signer>>> entries)
+    {
+        Signers signers = new();
+        signers.AddAll(entries);
+        return signers;
+    }
 
     /// <summary>Replaces <see cref="Widest"/> in the lists, and orders the entries by name.</summary>
     public static List<KeyValuePair<string, List<string>>> Expand(
@@ -179,6 +184,23 @@ internal sealed class Signers
         }
 
         return null;
+    }
+
+    private void AddAll(List<KeyValuePair<string, List<Signer>>> entries)
+    {
+        foreach ((string name, List<Signer> signers) in entries)
+        {
+            if (name.EndsWith('*'))
+            {
+                _prefixes.Add((ByteString.FromText(name[..^1]), signers));
+            }
+            else
+            {
+                _names[ByteString.FromText(name)] = signers;
+            }
+        }
+
+        _prefixes.Sort(static (one, other) => other.Prefix.Length.CompareTo(one.Prefix.Length));
     }
 
     // Nodes may have the keys in another order, or for people of other names.

@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.History;
+using Serf.Cluster.Signing;
 
 namespace Serf.Rpc.Protocol;
 
@@ -28,6 +29,9 @@ internal enum RpcErrorKind : byte
 
     /// <summary>Nothing was sent, because it lacks a signature that any node would accept.</summary>
     RefusedByAll,
+
+    /// <summary>Nothing was sent, because the signature is valid by no node's clock.</summary>
+    WrongClock,
 }
 
 /// <summary>
@@ -55,6 +59,7 @@ internal static class RpcErrors
         ("no member is named", RpcErrorKind.BadTarget),
         ("no member matches", RpcErrorKind.BadTarget),
         (RpcNames.NotReady, RpcErrorKind.NotReady),
+        (RpcNames.RefusedByAll + WrongClock.Prefix, RpcErrorKind.WrongClock),
         (RpcNames.RefusedByAll, RpcErrorKind.RefusedByAll),
     ];
 

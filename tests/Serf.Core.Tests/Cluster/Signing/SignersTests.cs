@@ -31,6 +31,7 @@ public sealed class SignersTests
     [Theory]
     [InlineData("*0000002a", 42, true, 1)]
     [InlineData("0000002a", 42, false, 1)]
+    [InlineData("*0000002a;*=01AB", 42, true, 1)]
     [InlineData("*2a", 0, false, 2)]
     [InlineData("mistaken", 0, false, 2)]
     public void Only_a_valid_tag_is_taken(string value, uint digest, bool coversAll, int leftCount)
@@ -40,9 +41,19 @@ public sealed class SignersTests
 
         SignerSummary summary = SignerSummary.TakeFrom(ref tags);
 
-        Assert.Equal((new SignerSummary(digest, coversAll), leftCount), (summary, tags.Count));
+        Assert.Equal((new SignerSummary(digest, coversAll), leftCount), (summary with { Hints = null }, tags.Count));
         Assert.True(summary.AddTo(tags).IsSameAs(given));
     }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData(";", false)]
+    [InlineData(";*=01", false)]
+    [InlineData(";*=01AB7", false)]
+    [InlineData(";*=wxyz", false)]
+    [InlineData(";*=01AB;db", false)]
+    [InlineData(";*=01AB77F0;a=b=", true)]
+    public void Damaged_hints_tell_nothing(string text, bool isValid) => Assert.Equal(isValid, KeyHints.Read(text) is not null);
 
     private static KeyValuePair<ByteString, ByteString> Tag(string key, string value) =>
         new(ByteString.FromText(key), ByteString.FromText(value));
