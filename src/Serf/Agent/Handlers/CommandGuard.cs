@@ -67,11 +67,8 @@ internal sealed unsafe class CommandGuard
         Descriptors.SetNonBlocking(_pipe);
         _ = Libc.WriteAll(_pipe, line, out _);
         byte** environment = Libc.GetEnvironment();
-        fixed (byte* script = ByteText.ToBytes(Script + "\0"))
-        {
-            _ = Spawn.Shell(script, environment, input, output: input, ownGroup: true, out _process, directory: "/");
-        }
-
+        CommandStart start = new() { Environment = environment, Input = input, Output = input, Directory = "/" };
+        _ = start.Start(ByteText.ToBytes(Script + "\0"), out _process, out _);
         Libc.FreeEnvironment(environment);
         Descriptors.Close(ref input);
     }

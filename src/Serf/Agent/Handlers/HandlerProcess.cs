@@ -25,12 +25,15 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
     // Maximum reads per turn. Other handlers still run even if one writes endlessly.
     private const int ReadCountMax = 16;
 
+    private const string CommandUmask = "022";
+
     private readonly OutputTail _output = new();
     private readonly ByteBuffer _input = new();
     private Script? _script;
     private ProcessRules _rules;
     private HandlerInvocation? _invocation;
     private int _process;
+    private bool _hasShell;
     private int _exitDescriptor = -1;
     private int _inputDescriptor = -1;
     private int _outputDescriptor = -1;
@@ -158,6 +161,16 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
             ReportInputError("file already closed");
         }
 
+        // The result of a crash does not depend on whether the command has needed a shell.
+        if (!_hasShell && !IsPastLimit)
+        {
+            _status = _status.ThroughShell(out string message);
+            if (message.Length > 0)
+            {
+                Print(ByteText.ToBytes(message));
+            }
+        }
+
         if (_output.TotalSize > _output.Limit && _rules.IsReported)
         {
             string total = _output.TotalSize.ToString(CultureInfo.InvariantCulture);
@@ -254,13 +267,16 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         }
 
         WriteInput();
-        fixed (byte* command = Script.CommandBytes)
+        CommandStart start = new()
         {
-            error = Spawn.Shell(
-                command, environment.Block, input, output, IsLimited, out _process, Invocation.Directory,
-                environment.Umask);
-        }
-
+            Environment = environment.Block,
+            Input = input,
+            Output = output,
+            LeadsGroup = IsLimited,
+            Directory = Invocation.Directory,
+            Umask = Invocation.Directory is null ? environment.Umask : CommandUmask,
+        };
+        error = start.Start(Script.CommandBytes, out _process, out _hasShell);
         Descriptors.Close(ref input);
         Descriptors.Close(ref output);
         return error == 0 ? null : "fork/exec /bin/sh: " + Errno.Text(error);

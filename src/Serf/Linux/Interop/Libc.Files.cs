@@ -15,6 +15,7 @@ internal static unsafe partial class Libc
 
     public const int ErrorNotPermitted = 1;
     public const int ErrorNotFound = 2;
+    public const int ErrorNoProgram = 8;
     public const int ErrorAccess = 13;
     public const int ErrorBusy = 16;
     public const int ErrorExists = 17;
@@ -74,11 +75,17 @@ internal static unsafe partial class Libc
             return path;
         }
 
+        return RealPathOf(path) ?? path;
+    }
+
+    /// <returns>The absolute path without links; null if there is no such file.</returns>
+    public static string? RealPathOf(string path)
+    {
         byte* target = stackalloc byte[PathSizeMax];
         fixed (byte* name = PathBytes(path))
         {
             return RealPath(name, target) == null
-                ? path
+                ? null
                 : ByteText.FromBytes(MemoryMarshal.CreateReadOnlySpanFromNullTerminated(target));
         }
     }

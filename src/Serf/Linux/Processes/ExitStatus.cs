@@ -28,10 +28,32 @@ internal readonly partial record struct ExitStatus(int Raw)
 
     private int Code => (Raw >> 8) & 0xff;
 
+    private string CoreText => (Raw & CoreFlag) != 0 ? " (core dumped)" : "";
+
     /// <summary><c>exit status 3</c> or <c>signal: killed</c>, as the original prints it.</summary>
     public override string ToString() => Signal == 0
         ? FailureText.Exit(Code)
-        : "signal: " + SignalName(Signal) + ((Raw & CoreFlag) != 0 ? " (core dumped)" : "");
+        : "signal: " + SignalName(Signal) + CoreText;
+
+    /// <summary>How a shell would have ended that had waited for this process.</summary>
+    /// <param name="message">What it would have printed.</param>
+    public unsafe ExitStatus ThroughShell(out string message)
+    {
+        message = "";
+
+        // A signal to all processes would have ended the shell too.
+        if (Signal == 0 || IsStopped)
+        {
+            return this;
+        }
+
+        if (Signal != Libc.SignalBrokenPipe)
+        {
+            message = Marshal.PtrToStringUTF8((nint)SignalText(Signal)) + CoreText + "\n";
+        }
+
+        return new((128 + Signal) << 8);
+    }
 
     // The original has the texts of the C library, starting in lowercase unless they start with an
     // abbreviation.

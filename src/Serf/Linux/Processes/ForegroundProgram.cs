@@ -13,8 +13,6 @@ namespace Serf.Linux.Processes;
 /// </summary>
 internal static class ForegroundProgram
 {
-    private const int ErrorNoProgram = 8;
-
     // The kernel reads no more of a script.
     private const int FirstLineSizeMax = 256;
 
@@ -76,7 +74,7 @@ internal static class ForegroundProgram
             error = Spawn.Child(words, output: 1, out process, keepsIgnored: true);
 
             // Shells and cron run a text file without "#!" as a script.
-            if (error == ErrorNoProgram && !FirstLineOf(file).Contains((byte)0))
+            if (error == Libc.ErrorNoProgram && !FirstLineOf(file).Contains((byte)0))
             {
                 error = Spawn.Child(["/bin/sh", file, .. words[1..]], output: 1, out process, keepsIgnored: true);
             }

@@ -53,6 +53,19 @@ public sealed class HandlerRunnerTests
             [Output + "some\n", $"Err agent: Error invoking script 'echo some;{command}': {reason}"], lines);
     }
 
+    [Theory]
+    [InlineData("KILL", "Killed\n", "exit status 137")]
+    [InlineData("PIPE", "", "exit status 141")]
+    [InlineData("TERM", "", "signal: terminated")]
+    public void A_program_that_needs_no_shell_dies_as_under_one(string signal, string output, string reason)
+    {
+        using HandlerFixture bed = new();
+
+        IReadOnlyList<string> lines = bed.RunOne("/bin/sh", HandlerFixture.User("e", $"kill -{signal} $$"));
+
+        Assert.Equal([Output + output, $"Err agent: Error invoking script '/bin/sh': {reason}"], lines);
+    }
+
     [Fact]
     public void A_command_that_does_not_exist_is_the_shells_failure()
     {
