@@ -53,9 +53,15 @@ static void read_functions(const char *path) {
     qsort(functions, function_count, sizeof *functions, compare);
 }
 
-static void set_breakpoints(time_t begin) {
+static double now(void) {
+    struct timespec moment;
+    clock_gettime(CLOCK_MONOTONIC, &moment);
+    return moment.tv_sec + moment.tv_nsec / 1e9;
+}
+
+static void set_breakpoints(double begin) {
     static int are_set;
-    if (are_set || time(NULL) < begin) {
+    if (are_set || now() < begin) {
         return;
     }
 
@@ -112,10 +118,10 @@ int main(int count, char **arguments) {
     char path[64];
     snprintf(path, sizeof path, "/proc/%d/mem", program);
     memory = open(path, O_RDWR);
-    time_t begin = time(NULL) + atoi(arguments[2]), end = begin + atoi(arguments[3]);
+    double begin = now() + atof(arguments[2]), end = begin + atof(arguments[3]);
     set_breakpoints(begin);
     ptrace(PTRACE_CONT, program, 0, 0);
-    while (time(NULL) < end) {
+    while (now() < end) {
         set_breakpoints(begin);
         pid_t thread = waitpid(-1, &status, __WALL | WNOHANG);
         if (thread == 0) {

@@ -12,13 +12,13 @@ gcc -O2 -Wall -o "$directory/calls" build/calls.c
 objdump -t -j __managedcode "$serf" | awk '$NF != "__managedcode" && /^[0-9a-f]+ / { print $1, $NF }' | sort -u >"$directory/names"
 cut -d' ' -f1 "$directory/names" | sort -u >"$directory/addresses"
 
-# calls NUMBER WAIT SECONDS ARGUMENTS...: lists the functions called during SECONDS, after a delay of WAIT
+# calls LIST WAIT SECONDS ARGUMENTS...: lists the functions called during SECONDS, after a delay of WAIT
 calls() {
-    number=$1
+    list=$1
     wait=$2
     seconds=$3
     shift 3
-    "$directory/calls" "$directory/addresses" "$wait" "$seconds" "$serf" "$@" >"$directory/calls.$number"
+    "$directory/calls" "$directory/addresses" "$wait" "$seconds" "$serf" "$@" >"$directory/calls.$list"
 }
 
 # agent NUMBER FLAGS...: the arguments of an agent
@@ -37,6 +37,12 @@ sleep 1
 echo "[\"$("$serf" keygen)\"]" >"$directory/keyring"
 rm -f "$directory/snapshot"
 
+# An agent unmaps its program a second after the start. Each function that it calls from then on brings back 64 kB. The
+# loops of its threads have been entered by then, so no call shows them.
+awk '$2 ~ /_(NodeLoop__Run|AgentLifecycle__Take)$/ { print $1 }' "$directory/names" >"$directory/calls.loops"
+calls alone 0.5 15 $(agent 6) &
+alone=$!
+
 # Ten idle seconds, then an event from another agent and an event from this agent.
 calls 0 10 16 $(agent 5 -join=127.0.0.1:17946) &
 rest=$!
@@ -44,7 +50,7 @@ sleep 20
 "$serf" event -rpc-addr=127.0.0.1:17373 deploy now >"$directory/log"
 sleep 2
 "$serf" event -rpc-addr=127.0.0.5:17373 deploy again >"$directory/log"
-wait $rest
+wait $alone $rest
 
 # Long enough for a state exchange, and for memory to be released after many events.
 calls 1 0 80 $(agent 3 -join=127.0.0.1:17946 -event-handler=/bin/true) &
@@ -67,10 +73,10 @@ done >"$directory/log"
 calls 3 0 5 members -rpc-addr=127.0.0.3:17373
 calls 4 0 5 event -rpc-addr=127.0.0.3:17373 deploy again
 wait $plain $secret
-for number in 0 1 2 3 4; do
-    [ -s "$directory/calls.$number" ] || { echo "order.sh: no calls were seen, and build/order.txt stays as it is" >&2; exit 1; }
+for list in loops alone 0 1 2 3 4; do
+    [ -s "$directory/calls.$list" ] || { echo "order.sh: no calls were seen, and build/order.txt stays as it is" >&2; exit 1; }
 done
 
 awk 'NR == FNR { names[$1] = names[$1] $2 "\n"; next } !seen[$1]++ { printf "%s", names[$1] }' \
-    "$directory/names" "$directory/calls.0" "$directory/calls.1" "$directory/calls.2" "$directory/calls.3" "$directory/calls.4" >build/order.txt
+    "$directory/names" "$directory/calls.loops" "$directory/calls.alone" "$directory"/calls.[0-4] >build/order.txt
 wc -l build/order.txt
