@@ -34,7 +34,7 @@ NATIVE := $(or $(SERF_BINARY),out/serf)
 CLIENT := artifacts/bin/Serf.Portable/debug
 
 # Includes directories, whose modification time changes when a file is added or removed.
-SOURCES := $(shell find src dist/serf.service rd.xml build/static-link.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
+SOURCES := $(shell find src dist/serf.service rd.xml build/static-link.targets build/order.txt build/order.ld Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
 .PHONY: all help run demo build test test-long lint aot order blackbox image deb model check clean install uninstall \
   client-smoke dist dist-client dist-test packages install-test tool-package texts \
