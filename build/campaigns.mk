@@ -199,7 +199,7 @@ compare: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/ser
 	@case '$(FILTER)' in '*' | *broker*) sh build/prerequisites.sh brokers || : ;; esac
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
-	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -release='$(or $(RELEASE),artifacts/releases/1.19.0)' \
+	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -release='$(or $(RELEASE),artifacts/releases/1.20.0)' \
 	  -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
 
 crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cluster of real agents: NODES=1000, compared with PEERS=100 of PEER=/usr/bin/serf

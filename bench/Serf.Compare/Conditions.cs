@@ -31,10 +31,10 @@ internal static class Conditions
             $"{first.Label}: {first.Version}.{(second is null ? "" : $" {second.Label}: {second.Version}.")}",
             $"Rounds: {rounds}, the programs in turn. Median over the rounds, in brackets the least and the most."
                 + (second is null ? "" : $" Ratio: {first.Label} to {second.Label}."),
-            "In `broker-*` and `production-*`, agents run as `serf init` sets them up; elsewhere with default options "
+            "In `broker-*`, `production-*` and `library-handler`, agents run as `serf init` sets them up; elsewhere with default options "
                 + "(profile lan) and `-log-level=err`. They are on loopback "
                 + (IsIsolated ? "of a network namespace of their own." : "of the machine.")
-                + " For rates of events, `gossip_rate` and `gossip_peer_rate` are lifted."
+                + " For rates of events outside `broker-speed`, `gossip_rate` and `gossip_peer_rate` are lifted."
                 + (MemoryCopies.ArePossible ? " The programs are copied into memory first." : ""),
         ];
         return string.Create(CultureInfo.InvariantCulture, $"{string.Join('\n', lines)}\n");

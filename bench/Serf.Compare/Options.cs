@@ -8,7 +8,7 @@ namespace Serf.Compare;
 /// <summary>The command line, in the form `-NAME=VALUE`.</summary>
 internal sealed class Options
 {
-    public const string DefaultRelease = "artifacts/releases/1.19.0";
+    public const string DefaultRelease = "artifacts/releases/1.20.0";
 
     public Options(string[] words)
     {
@@ -58,7 +58,7 @@ internal sealed class Options
     /// <summary>The program that sets the goals.</summary>
     public string Peer { get; } = "/usr/bin/serf";
 
-    /// <summary>Release 1.19, with whose rate of jobs the first program is compared.</summary>
+    /// <summary>Release 1.20, with whose jobs the first program is compared.</summary>
     public string Release { get; } = DefaultRelease;
 
     public int Rounds { get; } = 3;

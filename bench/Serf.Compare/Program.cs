@@ -25,10 +25,10 @@ internal static class Program
         new FalseAlarms(), new Leave(), new DatagramCost(), new Flood(), new ManyMembers(),
         new MixedCluster(), new FileSize(), new StoredEvents(), new WorkQueue(), new QueueScaling(),
         new EventLatency(30, isProduction: true), new EventRate(isProduction: true), new ProductionAgents(),
-        new LibraryRate(),
+        new RunCost(), new LibraryRate(), new HostedHandler(),
         new FileSpread(7, megabits: 40), new FileSpread(30, megabits: 40), new SmallFile(), new LargeFile(),
-        new EventSpeed(), new SteadyDelay(), new JobSpeed(options.Release), new UnhandledEvents(),
-        new AwaitedEvent(), new ThirtyNodes(), new DistantWorkers(), new ShellEvents(),
+        new EventSpeed(), new SteadyDelay(), new JobSpeed(5, options.Release), new JobSpeed(30, options.Release),
+        new UnhandledEvents(), new AwaitedEvent(), new ThirtyNodes(), new DistantWorkers(), new ShellEvents(),
         new RolloutWithFullStore(), new RolloutThroughSsh(),
     ];
 

@@ -14,20 +14,19 @@ namespace Serf.Compare.Agents;
 internal sealed class HandlerWatch(ChildProcess process)
 {
     private const int ChildFaultsField = 8;
+    private const int ChildUserField = 13;
+    private const int ChildSystemField = 14;
+    private const int TickMilliseconds = 10;
 
     /// <summary>No handler takes this long, even on a busy machine.</summary>
     private static readonly TimeSpan _quiet = TimeSpan.FromSeconds(1);
 
     /// <summary>The page faults of all children that have ended.</summary>
-    public long FaultCount
-    {
-        get
-        {
-            string status = File.ReadAllText($"/proc/{process.Id}/stat");
-            string[] fields = status[(status.LastIndexOf(')') + 2)..].Split(' ');
-            return long.Parse(fields[ChildFaultsField], CultureInfo.InvariantCulture);
-        }
-    }
+    public long FaultCount => FieldOf(ChildFaultsField);
+
+    /// <summary>The CPU time of all children that have ended, and of their children.</summary>
+    public TimeSpan ProcessorTime =>
+        TimeSpan.FromMilliseconds((FieldOf(ChildUserField) + FieldOf(ChildSystemField)) * TickMilliseconds);
 
     /// <summary>Waits until no handler has ended for a while.</summary>
     /// <returns>The time at which the last one ended.</returns>
@@ -53,5 +52,11 @@ internal sealed class HandlerWatch(ChildProcess process)
         }
 
         return last;
+    }
+
+    private long FieldOf(int index)
+    {
+        string status = File.ReadAllText($"/proc/{process.Id}/stat");
+        return long.Parse(status[(status.LastIndexOf(')') + 2)..].Split(' ')[index], CultureInfo.InvariantCulture);
     }
 }

@@ -41,7 +41,8 @@ internal sealed class Node : IDisposable
         string[] settings = home is null
             ? [$"-node={Name}", $"-bind={Gossip}", $"-rpc-addr={Rpc}", "-log-level=err"]
             : [$"-config-dir={home.Directory}"];
-        string[] words = [binary.Path, "agent", .. settings, .. flags];
+        string[] launcher = home is { Variables: [_, ..] } ? ["env", .. home.Variables] : [];
+        string[] words = [.. launcher, binary.Path, "agent", .. settings, .. flags];
         StartedAt = Stopwatch.GetTimestamp();
         Process = ChildProcess.Start(words, OutputPath);
     }

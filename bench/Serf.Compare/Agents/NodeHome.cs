@@ -26,6 +26,9 @@ internal sealed class NodeHome
     /// <summary>The address at which the other agents reach this one.</summary>
     public IPAddress Address { get; }
 
+    /// <summary>What a service would add to the environment of the agent, as <c>NAME=value</c>.</summary>
+    public string[] Variables { get; init; } = [];
+
     public string SocketPath => Path.Combine(Directory, "serf.sock");
 
     private string KeyringPath => Path.Combine(Directory, "keyring");

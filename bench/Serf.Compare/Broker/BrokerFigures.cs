@@ -6,8 +6,8 @@ namespace Serf.Compare.Broker;
 internal static class BrokerFigures
 {
     public static readonly Figure EventRate = AtLeast(1, "events a second, 5 nodes / JetStream's", 1.5);
-    public static readonly Figure Delay = AtMost(2, "median delay of steady events, 30 nodes / JetStream's", 1.7);
-    public static readonly Figure PrefetchRate = AtLeast(3, "jobs a second with `prefetch`, 5 nodes / release 1.19's", 1.4);
+    public static readonly Figure JobCost = AtMost(2, "CPU time of a job, 5 nodes / release 1.20's", 0.65);
+    public static readonly Figure JobRate = AtLeast(3, "jobs a second, 30 nodes / release 1.20's", 1);
     public static readonly Figure Growth = AtMost(4, "more memory after 100,000 events without a handler", 2, "MiB");
     public static readonly Figure Allocated = AtMost(5, "allocated for a received event that no handler takes", 650, "bytes");
     public static readonly Figure Wait = AtMost(6, "`event -wait` / the time with `-coalesce=false`", 2);
@@ -26,6 +26,8 @@ internal static class BrokerFigures
     public static Figure Detail(string name, string unit) => new(name, unit) { Rank = 15 };
 
     public static Figure OfJetStream(Figure ours) => Detail($"JetStream: {ours.Name}", ours.Unit) with { IsContext = true };
+
+    public static Figure OfRedis(Figure ours) => Detail($"Valkey/Redis: {ours.Name}", ours.Unit) with { IsContext = true };
 
     private static Figure AtMost(int rank, string name, double limit, string unit = "") =>
         new(name, unit, new Goal(GoalKind.AtMost, limit)) { Rank = rank };

@@ -52,8 +52,7 @@ internal sealed class EventSpeed : Measure
         using ProductionSetup setup = new();
 
         // A member gets the full rate only when it has answered a ping.
-        using AgentCluster cluster = setup.Init(binary, ReceiverCount + 1, _ => GossipRates.Lifted(binary))
-            .Settled(ReceiverCount);
+        using AgentCluster cluster = setup.Init(binary, ReceiverCount + 1).Settled(ReceiverCount);
         using EventLoad events = EventLoad.ToOthers(cluster.Nodes);
         return Loads.Sustained(events, TrialCount, cluster.Processes);
     }

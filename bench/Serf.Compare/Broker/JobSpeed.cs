@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using Serf.Compare.Agents;
 using Serf.Compare.Measures;
 using Serf.Compare.Queue;
@@ -9,56 +10,50 @@ using Serf.Compare.Report;
 namespace Serf.Compare.Broker;
 
 /// <summary>
-/// A burst of jobs from one sender to four workers, with and without <c>prefetch</c>, beside release 1.19 and JetStream.
+/// A burst of jobs from one sender to a worker on each other node, beside release 1.20 and JetStream.
 /// </summary>
-/// <param name="releasePath">The program of release 1.19, which may be missing.</param>
-internal sealed class JobSpeed(string releasePath) : Measure
+/// <param name="nodeCount">5 or 30.</param>
+/// <param name="releasePath">The program of release 1.20, which may be missing.</param>
+internal sealed class JobSpeed(int nodeCount, string releasePath) : Measure
 {
-    private const int WorkerCount = 4;
     private const int TrialCount = 3000;
-    private const string Subject = "jobs, 5 nodes";
 
     // As many as a worker of JetStream pulls at once.
     private const string Prefetch = ",prefetch:32";
 
-    private static readonly Figure _toJetStream = BrokerFigures.Ratio("jobs a second with `prefetch`, 5 nodes / JetStream's");
-    private static readonly BurstFigures _plain = BurstFigures.OfAgents(Subject);
     private static readonly BurstFigures _prefetched = BurstFigures.OfAgents("jobs with `prefetch`, 5 nodes");
-    private static readonly BurstFigures _released = BurstFigures.OfRelease(Subject);
-    private static readonly BurstFigures _jetStream = BurstFigures.OfJetStream(Subject);
+
+    private readonly BurstFigures _plain = BurstFigures.OfAgents($"jobs, {nodeCount} nodes");
+    private readonly BurstFigures _released = BurstFigures.OfRelease($"jobs, {nodeCount} nodes");
+    private readonly BurstFigures _jetStream = BurstFigures.OfJetStream($"jobs, {nodeCount} nodes");
 
     private Binary? _release;
 
-    public override string Name => "broker-speed-jobs";
+    public override string Name => $"broker-speed-jobs-{nodeCount}";
 
     public override bool NeedsNative => true;
 
-    public override IReadOnlyList<Figure> Figures
-    {
-        get
-        {
-            Figure[] ofRelease = File.Exists(releasePath) ? [BrokerFigures.PrefetchRate, .. _released.All] : [];
-            return [_toJetStream, .. _plain.All, .. _prefetched.All, .. ofRelease, .. _jetStream.All];
-        }
-    }
+    public override IReadOnlyList<Figure> Figures =>
+        [ToRelease, .. _plain.All, .. IsSmall ? _prefetched.All : [], .. _released.All, .. _jetStream.All];
+
+    private bool IsSmall => nodeCount == 5;
+
+    private Figure ToRelease => IsSmall ? BrokerFigures.JobCost : BrokerFigures.JobRate;
 
     public override void Run(Binary binary, Round round)
     {
-        _ = _plain.Add(round, MeasureAgents(binary, options: ""));
-        double? rate = MeasurePrefetch(binary, round);
-        AddRatio(round, BrokerFigures.PrefetchRate, rate / MeasureRelease(round));
-        AddRatio(round, _toJetStream, rate / MeasureJetStream(round));
-    }
-
-    private static void AddRatio(Round round, Figure figure, double? ratio)
-    {
-        if (ratio is { } value)
+        Burst ours = MeasureAgents(binary, options: "");
+        _ = _plain.Add(round, ours);
+        MeasureRelease(ours, round);
+        if (IsSmall)
         {
-            round.Add(figure, value);
+            MeasurePrefetch(binary, round);
         }
+
+        MeasureJetStream(round);
     }
 
-    private static double? MeasurePrefetch(Binary binary, Round round)
+    private void MeasurePrefetch(Binary binary, Round round)
     {
         CommandResult check = Command.Run(
             TimeSpan.FromSeconds(10), binary.Path, "agent", "-check", "-bind=127.0.0.1",
@@ -66,45 +61,47 @@ internal sealed class JobSpeed(string releasePath) : Measure
         if (check.ExitCode != 0)
         {
             round.Remark($"this program refuses `prefetch`: {check.Output.Trim().ReplaceLineEndings(" ")}");
-            return null;
+            return;
         }
 
-        return _prefetched.Add(round, MeasureAgents(binary, Prefetch));
+        _ = _prefetched.Add(round, MeasureAgents(binary, Prefetch));
     }
 
-    private double? MeasureRelease(Round round)
+    private void MeasureRelease(Burst ours, Round round)
     {
         if (!File.Exists(releasePath))
         {
-            round.Remark($"release 1.19 is left out: {releasePath} is missing; `make {Options.DefaultRelease}` builds it");
-            return null;
+            round.Remark($"release 1.20 is left out: {releasePath} is missing; `make {Options.DefaultRelease}` builds it");
+            return;
         }
 
         _release ??= new Binary("release", releasePath);
-        return _released.Add(round, MeasureAgents(_release, options: ""));
+        Burst released = MeasureAgents(_release, options: "");
+        _ = _released.Add(round, released);
+        round.Add(ToRelease, IsSmall ? ours.Costs.Sum() / released.Costs.Sum() : ours.PerSecond / released.PerSecond);
     }
 
-    private static double? MeasureJetStream(Round round)
+    private void MeasureJetStream(Round round)
     {
         if (!JetStreamCluster.IsInstalled)
         {
             round.Remark(JetStreamCluster.Missing);
-            return null;
+            return;
         }
 
         using JetStreamCluster cluster = new();
-        using JetStreamJobs jobs = new(cluster, WorkerCount);
-        return _jetStream.Add(round, Loads.Sustained(jobs, TrialCount, cluster.ServersOf("job")));
+        using JetStreamJobs jobs = new(cluster, nodeCount - 1);
+        _ = _jetStream.Add(round, Loads.Sustained(jobs, TrialCount, cluster.ServersOf("job")));
     }
 
-    private static Burst MeasureAgents(Binary binary, string options)
+    private Burst MeasureAgents(Binary binary, string options)
     {
         using ProductionSetup setup = new();
         string pipe = setup.PathOf("starts");
 
         // A member gets the full rate only when it has answered a ping.
-        using AgentCluster cluster = setup.Init(binary, WorkerCount + 1, AgentItems.Install(pipe, options: options))
-            .Settled(WorkerCount);
+        using AgentCluster cluster = setup.Init(binary, nodeCount, AgentItems.Install(pipe, options: options))
+            .Settled(seconds: IsSmall ? 4 : 10);
         using AgentItems jobs = new(cluster.Nodes[0], pipe, scrambles: true);
         return Loads.Sustained(jobs, TrialCount, cluster.Processes);
     }

@@ -12,15 +12,15 @@ using Serf.Compare.Rpc;
 namespace Serf.Compare.Broker;
 
 /// <summary>
-/// A Valkey or Redis primary and two replicas, each with an append-only file. The primary syncs before it answers, as
-/// the sender of an event does.
+/// A Valkey or Redis primary and four replicas, each with an append-only file: as many copies as five agents keep. The
+/// primary syncs before it answers, as the sender of an event does.
 /// </summary>
 internal sealed class RedisCluster : IDisposable
 {
     /// <summary>The remark on a measurement without the servers.</summary>
     public const string Missing = "Valkey is left out: neither valkey-server nor redis-server is installed";
 
-    private const int ServerCount = 3;
+    private const int ServerCount = 5;
 
     private static readonly string? _program = Find("valkey-server") ?? Find("redis-server");
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(30);

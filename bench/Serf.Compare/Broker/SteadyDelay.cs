@@ -6,46 +6,59 @@ using Serf.Compare.Rpc;
 
 namespace Serf.Compare.Broker;
 
-/// <summary>The delay of steady events from one sender to 29 subscribers, beside JetStream.</summary>
+/// <summary>The delay of steady events from one sender to four subscribers, beside JetStream and Valkey or Redis.</summary>
 internal sealed class SteadyDelay : Measure
 {
-    private const int ReceiverCount = 29;
+    // Many more agents on one machine would measure how long they wait for its cores.
+    private const int ReceiverCount = 4;
 
-    private static readonly Figure _delay = BrokerFigures.Detail("median delay of steady events, 30 nodes", "ms");
-    private static readonly Figure _peerDelay = BrokerFigures.OfJetStream(_delay);
+    private static readonly Figure _delay = BrokerFigures.Detail("median delay of steady events, 5 nodes", "ms");
+    private static readonly Figure _jetStream = BrokerFigures.OfJetStream(_delay);
+    private static readonly Figure _redis = BrokerFigures.OfRedis(_delay);
 
     public override string Name => "broker-speed-delay";
 
     public override bool NeedsNative => true;
 
-    public override IReadOnlyList<Figure> Figures => [BrokerFigures.Delay, _delay, _peerDelay];
+    public override IReadOnlyList<Figure> Figures => [_delay, _jetStream, _redis];
 
     public override void Run(Binary binary, Round round)
     {
-        double delay = MeasureAgents(binary);
-        round.Add(_delay, delay);
-        if (!JetStreamCluster.IsInstalled)
+        round.Add(_delay, MeasureAgents(binary));
+        if (JetStreamCluster.IsInstalled)
+        {
+            using JetStreamCluster cluster = new();
+            using JetStreamEvents events = new(cluster, ReceiverCount);
+            round.Add(_jetStream, DelayOf(events));
+        }
+        else
         {
             round.Remark(JetStreamCluster.Missing);
-            return;
         }
 
-        using JetStreamCluster cluster = new();
-        using JetStreamEvents events = new(cluster, ReceiverCount);
-        Loads.WarmUp(events);
-        Loads.Steady(events);
-        double peerDelay = Loads.MedianDelayOf(events.Tally);
-        round.Add(_peerDelay, peerDelay);
-        round.Add(BrokerFigures.Delay, delay / peerDelay);
+        if (RedisCluster.IsInstalled)
+        {
+            using RedisCluster cluster = new();
+            using RedisEvents events = new(cluster, ReceiverCount);
+            round.Add(_redis, DelayOf(events));
+        }
+        else
+        {
+            round.Remark(RedisCluster.Missing);
+        }
     }
 
     private static double MeasureAgents(Binary binary)
     {
         using ProductionSetup setup = new();
-        using AgentCluster cluster = setup.Init(binary, ReceiverCount + 1);
+        using AgentCluster cluster = setup.Init(binary, ReceiverCount + 1).Settled(ReceiverCount);
         using EventLoad events = EventLoad.ToOthers(cluster.Nodes);
+        return DelayOf(events);
+    }
+
+    private static double DelayOf(CountedLoad events)
+    {
         Loads.WarmUp(events);
-        _ = cluster.Settled(6);
         Loads.Steady(events);
         return Loads.MedianDelayOf(events.Tally);
     }

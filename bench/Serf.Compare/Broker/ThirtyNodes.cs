@@ -8,17 +8,12 @@ using Serf.Compare.Rpc;
 namespace Serf.Compare.Broker;
 
 /// <summary>
-/// One sender, and 29 nodes with a subscriber or a worker: the traffic for events and jobs, and beside JetStream the
-/// rate of jobs.
+/// One sender, and 29 nodes with a subscriber or a worker: the traffic for events and jobs.
 /// </summary>
 internal sealed class ThirtyNodes : Measure
 {
     private const int ReceiverCount = 29;
     private const int SingleCount = 5;
-    private const int TrialCount = 1000;
-
-    private static readonly BurstFigures _jobs = BurstFigures.OfAgents("jobs, 30 nodes");
-    private static readonly BurstFigures _peerJobs = BurstFigures.OfJetStream("jobs, 30 nodes");
 
     public override string Name => "broker-30";
 
@@ -27,12 +22,10 @@ internal sealed class ThirtyNodes : Measure
     public override IReadOnlyList<Figure> Figures =>
     [
         BrokerFigures.EventPackets, BrokerFigures.EventBytes, BrokerFigures.JobPackets, BrokerFigures.JobBytes,
-        .. _jobs.All, .. _peerJobs.All,
     ];
 
     public override void Run(Binary binary, Round round)
     {
-        MeasureJetStream(round);
         using TrafficMeter meter = new();
         using ProductionSetup setup = new();
         string pipe = setup.PathOf("starts");
@@ -49,7 +42,6 @@ internal sealed class ThirtyNodes : Measure
         Loads.WarmUp(jobs);
         Loads.Finish(jobs);
         MeasureTraffic(jobs, meter, BrokerFigures.JobPackets, BrokerFigures.JobBytes, round);
-        _ = _jobs.Add(round, Loads.Sustained(jobs, TrialCount, cluster.Processes));
     }
 
     /// <summary>Divides by the arrivals: an event has one at each receiver, a job one in the whole cluster.</summary>
@@ -63,18 +55,5 @@ internal sealed class ThirtyNodes : Measure
 
         round.Add(packets, singles.Median);
         round.Add(bytes, meter.During(() => Loads.Steady(load)).Bytes / load.Tally.ArrivedCount);
-    }
-
-    private static void MeasureJetStream(Round round)
-    {
-        if (!JetStreamCluster.IsInstalled)
-        {
-            round.Remark(JetStreamCluster.Missing);
-            return;
-        }
-
-        using JetStreamCluster cluster = new();
-        using JetStreamJobs jobs = new(cluster, ReceiverCount);
-        _ = _peerJobs.Add(round, Loads.Sustained(jobs, TrialCount, cluster.ServersOf("job")));
     }
 }

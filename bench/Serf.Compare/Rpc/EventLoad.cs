@@ -46,6 +46,9 @@ internal sealed unsafe class EventLoad : CountedLoad
     public static EventLoad ToOthers(IReadOnlyList<Node> nodes) =>
         new(nodes[0], [.. nodes.Skip(1)], "user:cmp", scrambles: true);
 
+    /// <summary>Only sends, for a measurement that counts the runs of a handler.</summary>
+    public static EventLoad WithoutStreams(Node node) => new(node, [], "user", scrambles: false);
+
     public override void Begin(int eventCount)
     {
         base.Begin(eventCount);
