@@ -23,6 +23,7 @@ public sealed class PrefetchTests : QueueTest
             if ($item eq 'a20' && $ARGV[0] eq 'dies') { exit 3 }
             select(undef, undef, undef, 0.05) while $item eq 'a20' && $ARGV[0] eq 'holds' && !-e 'go' && -e 'worker.pl';
             note('end', $item, $ENV{SERF_SELF_NAME});
+            syswrite STDOUT, "a notice\n\nok\n$id begins\n" if $ARGV[0] eq 'prints';
             next if $item eq 'a20' && $ARGV[0] eq 'skips';
             syswrite STDOUT, $item eq 'a20' && $ARGV[0] eq 'fails' ? "$id error no\n" : "$id ok\n";
         }
@@ -31,6 +32,7 @@ public sealed class PrefetchTests : QueueTest
     [Theory]
     [InlineData("succeeds", 0)]
     [InlineData("fails", 1)]
+    [InlineData("prints", 0)]
     public void Each_answer_belongs_to_its_job(string behaviour, int failedCount)
     {
         Agent sender = Backlog();
@@ -51,6 +53,7 @@ public sealed class PrefetchTests : QueueTest
 
         AwaitFailed(sender, 1);
         Assert.Contains("a20", sender.Run("queue", "-list", "-state=failed", "queue"), StringComparison.Ordinal);
+        Assert.Equal(60, Ledger("begin").Count);
     }
 
     [Fact]

@@ -169,19 +169,37 @@ public sealed class StoredHandlerTests : StoredHandlerFixture
             "the hint");
     }
 
-    [Fact]
-    public void A_worker_that_writes_too_much_is_started_anew_and_gets_each_event_once()
+    [Theory]
+    [InlineData("printf 'ok\\ndebug\\n'", "skipping it: \"debug\"")]
+    [InlineData("printf 'ok\\nerror twice\\n'", "wrote a line while idle")]
+    [InlineData("printf 'ok\\nunfinished'", "wrote a line while idle")]
+    [InlineData("echo; echo ok", "skipping it: \"\"")]
+    [InlineData("head -c 100000 /dev/zero; echo; echo ok", "8192 bytes or more")]
+    [InlineData("seq 5000; echo ok", "\"10\"; not logging the next ones")]
+    public void A_worker_that_writes_too_much_gets_each_event_once(string answer, string logged)
     {
-        string worker = Write("worker.sh", $"while read -r line; do {Record("worker", "echo")}; echo ok; echo debug; done");
+        string worker = Write("worker.sh", $"while read -r line; do {Record("worker", "echo")}; {answer}; done");
         Configure([], "user=sh " + worker);
         Send(3);
         Await(3);
-        Until(() => Runner.Ask() is [{ Waiting: 0, IsRunning: false }], "the worker is idle");
+        Until(() => Runner.Ask() is [{ Waiting: 0, IsRunning: false, LastStatus: "ok" }], "the worker is idle");
         Assert.Equal(3, Lines().Length);
-        Assert.Contains(
-            Observer.Lines,
-            line => line.Contains("wrote a line while idle", StringComparison.Ordinal)
-                || line.Contains("did not answer ok or error", StringComparison.Ordinal));
+        Assert.Contains(Observer.Lines, line => line.Contains(logged, StringComparison.Ordinal));
+    }
+
+    // The second program answers only when its input has ended.
+    [Theory]
+    [InlineData("echo done", "done")]
+    [InlineData("echo working; cat; echo ok", "ok")]
+    public void A_skipped_line_fails_its_event_only_if_no_answer_follows(string answer, string status)
+    {
+        string worker = Write("worker.sh", $"while read -r line; do {Record("worker", "echo")}; {answer}; done");
+        Configure([], "user=sh " + worker);
+        Send(2);
+        Await(2);
+        Until(() => Runner.Ask() is [{ Waiting: 0, IsRunning: false }], "the worker is idle");
+        Assert.Equal(["worker 0 1", "worker 1 1"], Lines());
+        Assert.Equal(status, Runner.Ask()[0].LastStatus);
     }
 
     [Fact]

@@ -15,6 +15,10 @@ public sealed class WorkerTests
     public void A_program_that_does_not_read_a_large_event_runs_into_the_limit() =>
         Assert.Equal("signal: killed", Run("sleep 20", TimeSpan.FromMilliseconds(200)));
 
+    [Fact]
+    public void A_program_that_writes_without_end_runs_into_the_limit() =>
+        Assert.Equal("signal: killed", Run("yes", TimeSpan.FromMilliseconds(200)));
+
     [Theory]
     [InlineData(0)]
     [InlineData(60_000)]
