@@ -40,6 +40,7 @@ public sealed class ClusterJob(string id, string queue, ReadOnlyMemory<byte> pay
 
     /// <summary>
     /// When the handler has returned, the job waits for any worker again, and this run does not count as an attempt.
+    /// The wait doubles from one second to a minute. Other jobs run meanwhile.
     /// </summary>
     public void GiveBack() => IsGivenBack = true;
 }

@@ -23,6 +23,29 @@ public sealed class MemoryJobTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _test.DisposeAsync();
 
     [Fact(Timeout = Limit)]
+    public async Task A_job_that_is_given_back_lets_the_next_one_pass()
+    {
+        ISerfCluster a = await _test.AddAsync("a");
+        bool isFree = false;
+        await a.HandleJobsAsync("q", (job, _) =>
+        {
+            isFree |= job.Text == "frees";
+            if (!isFree)
+            {
+                job.GiveBack();
+            }
+
+            job.Output = $"attempt {job.Attempt}";
+            return default;
+        });
+
+        string id = await a.SendJobAsync("q", "waits");
+        await a.SendJobAsync("q", "frees");
+
+        Assert.Equal("attempt 1", (await a.WaitForJobAsync(id)).Output);
+    }
+
+    [Fact(Timeout = Limit)]
     public async Task Each_job_runs_once_although_packets_are_lost_and_may_have_9_kB()
     {
         ISerfCluster a = await _test.AddAsync("a"), b = await _test.AddAsync("b");

@@ -208,6 +208,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         do
         {
             hasMore = _scheduler.StartReady();
+            StartWorkers();
             next = _scheduler.ActivateDue();
         }
         while (hasMore);
@@ -222,6 +223,23 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         {
             _wakeAt = wakeAt;
             World.ScheduleAt(wakeAt, () => _agent.Host.Enter(Turn));
+        }
+    }
+
+    private void StartWorkers()
+    {
+        foreach (HandlerQueue queue in _scheduler.Table.Queues.FindAll(static queue => queue.IsWorker))
+        {
+            while (!queue.IsActive && queue.IsReady(Now, !_scheduler.LeavesStored))
+            {
+                queue.IsActive = true;
+                _scheduler.Begin(queue);
+            }
+
+            if (!queue.IsActive && queue.Filters.Count == 0)
+            {
+                _scheduler.Table.Remove(queue);
+            }
         }
     }
 

@@ -33,8 +33,8 @@ internal sealed class AgentProcesses(SimAgent agent, HandlerScheduler scheduler)
         Cluster.Tell(observer => observer.OnRunStarted(run));
         Running.Add(run);
         Machine.Runs.Add(run);
-        agent.Host.Require(
-            Running.Count(static one => !one.IsCommand) > Machine.ProcessCountMax ? "too many processes run" : null);
+        int processCount = Running.Count(static one => one.Script is HandlerQueue { IsWorker: false });
+        agent.Host.Require(processCount > Machine.ProcessCountMax ? "too many processes run" : null);
         run.Process = Machine.Processes.Start(agent.Now + run.Duration);
         if (script is HandlerQueue queue && queue.RecorderOf(invocation) is { } source)
         {
@@ -105,7 +105,7 @@ internal sealed class AgentProcesses(SimAgent agent, HandlerScheduler scheduler)
             Machine.Processes.End(run.Process!);
             run.HasExited = true;
             run.OnExit?.Invoke();
-            agent.Handlers.Post(() => Complete(run, new RunOutcome(run.Failure)));
+            agent.Handlers.Post(() => Complete(run, run.GivesBack ? RunOutcome.GivenBack : new RunOutcome(run.Failure)));
         }
     }
 

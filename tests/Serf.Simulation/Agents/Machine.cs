@@ -64,6 +64,9 @@ internal sealed class Machine
 
     public HandlerRetryPolicy Retries { get; set; } = new(2, KeepsOrder: true, TimeSpan.Zero);
 
+    /// <summary>Its <see cref="Handlers"/> are in <c>event_workers</c>. Only for <c>one:</c> handlers.</summary>
+    public bool HasPersistentHandlers { get; set; }
+
     public int ProcessCountMax { get; set; } = 4;
 
     /// <summary>The setting <c>user_event_size_limit</c>; null for its default.</summary>

@@ -331,7 +331,7 @@ internal sealed class SimAgent : IHandlerLinkHost
 
     private void Configure()
     {
-        List<HandlerRule> rules = [.. Machine.Handlers.SelectMany(static text => HandlerRule.Parse(text))];
+        List<HandlerRule> rules = [.. Machine.Handlers.SelectMany(text => HandlerRule.Parse(text, Machine.HasPersistentHandlers))];
         Note($"has the handlers {string.Join(", ", Machine.Handlers)}");
         Gate.Signers = SimSigner.SignersOf(Machine);
         Host.Serf.ConfigureJobs(rules, Machine.ProcessCountMax, Now);

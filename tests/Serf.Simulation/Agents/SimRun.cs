@@ -36,6 +36,9 @@ internal sealed class SimRun(SimAgent agent, Script script, HandlerInvocation in
     /// <summary>Null for success.</summary>
     public string? Failure { get; set; }
 
+    /// <summary>It ends without a verdict on its job.</summary>
+    public bool GivesBack { get; set; }
+
     /// <summary>Runs at the process's exit.</summary>
     public Action? OnExit { get; set; }
 

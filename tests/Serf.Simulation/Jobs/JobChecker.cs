@@ -90,6 +90,14 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
             : null;
     }
 
+    /// <summary>A run has ended, and is no attempt.</summary>
+    public void GiveBack(JobTurn turn)
+    {
+        (turn.IsRunning, turn.IsGivenBack) = (false, true);
+        world.Report.See(JobCoveragePoint.JobGivenBack);
+        world.Report.Excuses.Count(JobExcuses.GivenBackRuns);
+    }
+
     /// <summary>An agent has waited for its jobs, and now leaves or stops.</summary>
     /// <param name="since">When it began to wait.</param>
     public string? End(SimHost host, Instant since)
@@ -204,7 +212,7 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
     {
         if (earlier.ReturnedAt <= later.GivenAt && earlier is { IsDone: false, IsRunning: false })
         {
-            return JobExcuses.AgainAfterFailedRun;
+            return earlier.ExcuseAfterReturn;
         }
 
         if (isGentle)
@@ -213,10 +221,10 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
         }
 
         // The job has run again after its last failure, which needed an excuse. That node's retries follow from it.
-        if (earlier.HasFailed && later.Job.Turns[^1] is { HasFailed: true, IsDone: false } last && last != earlier
-            && last.ReturnedAt <= later.GivenAt)
+        if (earlier.HasFailed && later.Job.Turns[^1] is { IsDone: false } last && last != earlier
+            && (last.HasFailed || last.IsGivenBack) && last.ReturnedAt <= later.GivenAt)
         {
-            return JobExcuses.AgainAfterFailedRun;
+            return last.ExcuseAfterReturn;
         }
 
         bool hasEnded = earlier.Agent.EndedAt <= later.GivenAt;

@@ -19,6 +19,7 @@ internal enum JobCoveragePoint
     JobTakenOnSmallerSide,
     JobRun,
     JobRetry,
+    JobGivenBack,
     NodeKilled,
     NodePowerLost,
     NodeLeft,

@@ -9,6 +9,7 @@ internal static class JobExcuses
 {
     public const string Jobs = "jobs";
     public const string FailedRuns = "failed runs of jobs";
+    public const string GivenBackRuns = "runs that gave their job back";
     public const string Kills = "killed agents";
     public const string Ends = "ended agents";
     public const string Freezes = "frozen agents";
@@ -25,6 +26,9 @@ internal static class JobExcuses
     /// <summary>Its run had failed, and its node gave it back before the next try.</summary>
     public static readonly Excuse AgainAfterFailedRun =
         new(nameof(AgainAfterFailedRun), Manual, "A failed job runs again up to `retries` times", FailedRuns, 1);
+
+    public static readonly Excuse AgainAfterGivingBack =
+        new(nameof(AgainAfterGivingBack), Protocol, "a client gives the job back | the job waits", GivenBackRuns, 1);
 
     /// <summary>The agent that ran it was killed.</summary>
     public static readonly Excuse AgainAfterDeath = new(nameof(AgainAfterDeath), Manual, Crash, Kills, 1);

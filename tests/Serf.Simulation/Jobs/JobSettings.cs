@@ -33,6 +33,7 @@ internal sealed class JobSettings
         {
             _versions = new int[Draw(machine, options)];
             _concurrency = machine.Cluster.Random.Below(4) == 0 ? 2 : 1;
+            machine.HasPersistentHandlers = machine.Slot % 3 == 1;
         }
 
         AwaitsHandlers = options.HasLateWorkers;

@@ -136,6 +136,8 @@ internal sealed class JobWorkload : Workload
             ?? Random.Between(TimeSpan.Zero, isChaotic && Random.Happens(LongRuns) ? _longRun : RunTime);
         bool fails = turn.Job.Fails || (isChaotic && run.Machine.Slot == BrokenSlot) || Random.Happens(FailingRuns);
         run.Failure = fails ? SimRun.ExitFailure : null;
+        run.GivesBack = turn.Job.GivenBackBy.Contains(run.Machine.Slot)
+            || (isChaotic && fails && run.Machine.HasPersistentHandlers && Random.Below(2) == 0);
         if (turn.Job.IsPoison)
         {
             Cluster.World.Schedule(run.Duration / 2, () => Poison!(run.Agent));
@@ -149,6 +151,10 @@ internal sealed class JobWorkload : Workload
         if (outcome.IsAttempt && TurnOf(invocation.Lease) is { } turn)
         {
             agent.Host.Require(Checker.EndRun(turn, outcome.IsSuccess, isOver, agent.Machine.Retries.Count));
+        }
+        else if (outcome.IsGivenBack && TurnOf(invocation.Lease) is { } givenBack)
+        {
+            Checker.GiveBack(givenBack);
         }
     }
 

@@ -40,6 +40,9 @@ internal sealed class SimJob(int number, int payload, JobLife sender, Instant se
     /// <summary>Its runs fail.</summary>
     public bool Fails { get; set; }
 
+    /// <summary>The slots whose handlers give it back.</summary>
+    public int[] GivenBackBy { get; set; } = [];
+
     /// <summary>Those under which nodes have received it.</summary>
     public HashSet<EventId> Ids { get; } = [];
 
@@ -88,6 +91,11 @@ internal sealed record JobTurn(SimJob Job, JobLife Agent, Instant GivenAt)
     public bool IsDone { get; set; }
 
     public bool HasFailed { get; set; }
+
+    public bool IsGivenBack { get; set; }
+
+    /// <summary>Why the job may run again when this turn has returned it unfinished.</summary>
+    public Excuse ExcuseAfterReturn => IsGivenBack ? JobExcuses.AgainAfterGivingBack : JobExcuses.AgainAfterFailedRun;
 
     public Instant ReturnedAt { get; set; } = Instant.Never;
 }

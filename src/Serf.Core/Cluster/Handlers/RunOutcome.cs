@@ -29,6 +29,9 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
     /// <summary>The client that ran a job is gone. That counts like the crash of an agent, not as a failure.</summary>
     public static RunOutcome Disconnected => new("the client disconnected during the run") { IsDisconnected = true };
 
+    /// <summary>The handler cannot do this job now, but may be able to do others.</summary>
+    public static RunOutcome GivenBack => new("the client gave the job back", IsAttempt: false) { IsGivenBack = true };
+
     /// <summary>The node has decided not to start the program.</summary>
     public static RunOutcome Refused(string reason) => new(FailureText.Refusal(reason));
 
@@ -57,6 +60,9 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
 
     /// <inheritdoc cref="Disconnected"/>
     public bool IsDisconnected { get; private init; }
+
+    /// <inheritdoc cref="GivenBack"/>
+    public bool IsGivenBack { get; private init; }
 
     public TimeSpan Duration { get; init; }
 

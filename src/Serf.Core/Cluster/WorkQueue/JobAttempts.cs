@@ -36,7 +36,7 @@ internal sealed class JobAttempts(
     /// <summary>A job is given up when this many nodes have died while they held it.</summary>
     public const int CrashCountMax = 3;
 
-    // The delay of a job that has failed. Its state has one byte for the seconds.
+    // The delay of a job that has failed or was given back. Its state has one byte for the seconds.
     private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(60));
 
     // The updates that fit into one packet.
@@ -150,9 +150,12 @@ internal sealed class JobAttempts(
         {
             RecordCrash(job, now, outcome.Failure);
         }
+        else if (isOwn && outcome.IsGivenBack)
+        {
+            Postpone(job, now);
+        }
         else if (isOwn)
         {
-            uint[] failedOn = [Self, .. Array.FindAll(last.FailedOn, other => other != Self)];
             updater.Publish(
                 job,
                 last with
@@ -162,7 +165,7 @@ internal sealed class JobAttempts(
                     RunCount = Increment(last.RunCount),
                     FailureCount = Increment(last.FailureCount),
                     DelaySeconds = (byte)_backoff.DelayAfter(last.FailureCount).TotalSeconds,
-                    FailedOn = failedOn[..Math.Min(failedOn.Length, JobState.FailedOnCountMax)],
+                    FailedOn = WithSelf(last.FailedOn),
                     Reason = ReasonOf(outcome),
                 },
                 now);
@@ -252,6 +255,24 @@ internal sealed class JobAttempts(
         return JobState.Shorten(line.IsEmpty ? failure : [.. failure, .. ": "u8, .. line]);
     }
 
+    private uint[] WithSelf(uint[] failedOn)
+    {
+        uint[] all = [Self, .. Array.FindAll(failedOn, other => other != Self)];
+        return all[..Math.Min(all.Length, JobState.FailedOnCountMax)];
+    }
+
+    // Other workers come first, or one that gives back every job would keep all jobs from them.
+    private void Postpone(Job job, Instant now) => updater.Publish(
+        job,
+        job.State with
+        {
+            Phase = JobPhase.Waiting,
+            At = Node.WallTime,
+            DelaySeconds = (byte)_backoff.DelayAfter((int)(job.State.Turn - 1)).TotalSeconds,
+            FailedOn = WithSelf(job.State.FailedOn),
+        },
+        now);
+
     private HandlerInvocation BeginAttempt(Job job, JobConsumer consumer, Instant now)
     {
         JobState last = job.State;
@@ -316,7 +337,8 @@ internal sealed class JobAttempts(
         {
             backoff.RecordSuccess(now);
         }
-        else if (!outcome.IsFinal && !outcome.IsDisconnected && job.State.FailedOn.Length == 0)
+        else if (outcome is { IsAttempt: true, IsFinal: false, IsDisconnected: false }
+            && job.State.FailedOn.Length == 0)
         {
             backoff.RecordFailure(outcome.Duration, now);
         }

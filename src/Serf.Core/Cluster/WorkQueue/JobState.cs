@@ -56,7 +56,7 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
     /// <summary>How long the job waits before its next run.</summary>
     public byte DelaySeconds { get; init; }
 
-    /// <summary>The last nodes on which the job has failed, the latest first.</summary>
+    /// <summary>The last nodes on which the job has failed or was given back, the latest first.</summary>
     public uint[] FailedOn { get; init; } = [];
 
     /// <summary>Why the last run has failed; empty if none has.</summary>

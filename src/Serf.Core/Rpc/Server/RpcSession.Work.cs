@@ -92,7 +92,7 @@ internal sealed partial class RpcSession
         }
 
         RunOutcome outcome = request.Releases
-            ? new("the client gave the job back", IsAttempt: false)
+            ? RunOutcome.GivenBack
             : new(request.Failure is { Length: > 0 } failure ? RunResults.NameOf(failure) : null);
         _agent.JobClients!.Finish(
             request.Run, outcome with { Output = output[Math.Max(output.Length - Limits.RunOutputSizeMax, 0)..] });
