@@ -32,7 +32,11 @@ internal sealed class CompletionIndex(long countMax)
 
     private readonly Dictionary<ulong, List<ulong>> _blocks = [];
     private readonly Queue<ulong> _blockOrder = new();
-    private readonly Dictionary<EventId, JobCompletion[]> _completions = [];
+
+    // The first completion of each job, and all those of the few jobs that have several. An array for each job would
+    // keep the garbage collector busy.
+    private readonly Dictionary<EventId, Ending> _completions = new(JobIdComparer.Instance);
+    private readonly Dictionary<EventId, JobCompletion[]> _several = [];
     private readonly Queue<EventId> _completionOrder = new();
 
     public long Count { get; private set; }
@@ -96,7 +100,9 @@ internal sealed class CompletionIndex(long countMax)
     }
 
     /// <returns>The completions of a recent job, in the order of their arrival.</returns>
-    public JobCompletion[] CompletionsOf(EventId id) => _completions.GetValueOrDefault(id, []);
+    public JobCompletion[] CompletionsOf(EventId id) => _completions.TryGetValue(id, out Ending first)
+        ? _several.GetValueOrDefault(id) ?? [new(id, first.Outcome, first.Node, first.At)]
+        : [];
 
     /// <returns>Null without a tombstone. The completion of an old job has no node, time or outcome.</returns>
     public JobCompletion? Find(EventId id)
@@ -126,17 +132,21 @@ internal sealed class CompletionIndex(long countMax)
             return false;
         }
 
-        if (known.Length == 0)
+        if (known.Length > 0)
         {
-            if (_completionOrder.Count >= RecentJobCountMax)
-            {
-                _completions.Remove(_completionOrder.Dequeue());
-            }
-
-            _completionOrder.Enqueue(completion.Id);
+            _several[completion.Id] = [.. known.AsSpan(known.Length >= CompletionsPerJobMax ? 1 : 0), completion];
+            return true;
         }
 
-        _completions[completion.Id] = [.. known.AsSpan(known.Length >= CompletionsPerJobMax ? 1 : 0), completion];
+        if (_completionOrder.Count >= RecentJobCountMax)
+        {
+            EventId oldest = _completionOrder.Dequeue();
+            _completions.Remove(oldest);
+            _several.Remove(oldest);
+        }
+
+        _completionOrder.Enqueue(completion.Id);
+        _completions.Add(completion.Id, new Ending(completion.Outcome, completion.Node, completion.At));
         return true;
     }
 
@@ -189,4 +199,6 @@ internal sealed class CompletionIndex(long countMax)
             Floor = Math.Max(Floor, block + 1);
         }
     }
+
+    private readonly record struct Ending(JobOutcome Outcome, uint Node, long At);
 }

@@ -49,7 +49,10 @@ internal sealed class JobCollisionResolver(
         _collisions.Find(collision => collision.First == id)?.EndAt = now + LeaseGrantor.LeaseTime;
 
     /// <summary>The job is held back: not even this node may take it.</summary>
-    public bool Holds(EventId id) => _collisions.Count > 0 && _collisions.Exists(collision => collision.Again == id);
+    public bool Holds(EventId id) => _collisions.Count > 0 && IsSentAgainAs(id);
+
+    // A method of its own, so that other jobs allocate no closure.
+    private bool IsSentAgainAs(EventId id) => _collisions.Exists(collision => collision.Again == id);
 
     public override void Advance(Instant now)
     {

@@ -23,7 +23,7 @@ internal sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMes
 
     internal static JobUpdates Read(ref VarintReader parts)
     {
-        JobUpdates message = new(parts.Number(), []);
+        JobUpdates message = new(parts.Number(), new(CountIn(parts, UpdateSizeMin)));
         while (!parts.Rest.IsEmpty && message.Updates.Count < LeaseRequest.JobsPerMessageMax)
         {
             EventId id = JobCompletion.ReadId(ref parts);

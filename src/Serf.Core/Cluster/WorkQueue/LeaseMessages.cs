@@ -13,6 +13,8 @@ namespace Serf.Cluster.WorkQueue;
 /// </summary>
 internal abstract record JobMessage : IMemberMessage
 {
+    private protected const int UpdateSizeMin = 20;
+
     internal abstract SerfMessageType Type { get; }
 
     /// <returns>Null if the message is damaged.</returns>
@@ -43,6 +45,10 @@ internal abstract record JobMessage : IMemberMessage
         output.WriteByte((byte)Type);
         WriteBody(output);
     }
+
+    /// <summary>The capacity with which a list of the remaining items need not grow.</summary>
+    private protected static int CountIn(VarintReader parts, int itemSizeMin) =>
+        Math.Min(parts.Rest.Length / itemSizeMin, LeaseRequest.JobsPerMessageMax);
 
     private protected static JobMessage? ReadBody(SerfMessageType type, ref VarintReader parts) =>
         type switch
@@ -187,6 +193,7 @@ internal sealed record LeaseResponse(
             response.Chosen.Add(JobCompletion.ReadId(ref parts));
         }
 
+        response.Jobs.Capacity = CountIn(parts, itemSizeMin: 1);
         while (!parts.Rest.IsEmpty && response.Jobs.Count < LeaseRequest.JobsPerMessageMax)
         {
             bool hasState = parts.Rest[0] == HasState;
@@ -255,7 +262,7 @@ internal sealed record JobCompletions(ulong Token, List<JobCompletion> Completio
 
     internal static JobCompletions Read(ref VarintReader parts)
     {
-        JobCompletions completions = new(parts.Number(), []);
+        JobCompletions completions = new(parts.Number(), new(CountIn(parts, UpdateSizeMin)));
         while (!parts.Rest.IsEmpty && completions.Completions.Count < LeaseRequest.JobsPerMessageMax)
         {
             completions.Completions.Add(JobCompletion.Read(ref parts));

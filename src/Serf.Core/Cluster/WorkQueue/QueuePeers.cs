@@ -169,10 +169,11 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
     private List<QueuePeer>? _all;
     private List<QueuePeer>? _alive;
     private List<QueuePeer>? _others;
+    private QueuePeer? _self;
     private Instant _changedAt;
     private int _streamCount;
 
-    public QueuePeer Self => Of(members.Find(node.Name.Span)!);
+    public QueuePeer Self => _self ??= Of(members.Find(node.Name.Span)!);
 
     /// <summary>When this node first heard of another live node.</summary>
     public Instant MetAt { get; private set; } = Instant.Never;
@@ -207,6 +208,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
         _all = null;
         _alive = null;
         _others = null;
+        _self = null;
         _changedAt = now;
         if (name != node.Name)
         {
