@@ -1,7 +1,7 @@
 # An application with the agent as its sidecar, which joins the agents of cluster.yaml. It needs Kubernetes 1.29.
-# After the first command, every pod serves "v2" on port 8080. The second has one pod work for three seconds:
+# After the first command, every pod serves "v2" on port 8080, also a later one. The second has one pod work for 3 s:
 #
-#     kubectl exec serf-0 -- serf event -wait deploy v2
+#     kubectl exec serf-0 -- serf event -keep -tag role=web deploy v2
 #     kubectl exec serf-0 -- serf event -wait work 3
 apiVersion: apps/v1
 kind: Deployment
@@ -42,6 +42,20 @@ spec:
           image: registry.example.com/serf:1
           # This makes it a sidecar: it starts before the application, and is stopped when that has ended.
           restartPolicy: Always
+          # The agent has its handler for jobs only while the application answers. A hook would miss a crash.
+          command: [sh, -c]
+          args:
+            - |
+              up='{"event_handlers": ["one:work,timeout:1m,retries:2=eval \"$CALL_APP\""]}'
+              loaded='{}'
+              echo "$loaded" >/tmp/jobs.json
+              while sleep 1; do
+                if eval "$APP_IS_UP"; then wanted=$up; else wanted='{}'; fi
+                if [ "$wanted" != "$loaded" ]; then
+                  printf %s "$wanted" >/tmp/jobs.json && serf reload && loaded=$wanted
+                fi
+              done &
+              exec serf agent -config-file=/tmp/jobs.json
           env:
             - name: SERF_ENCRYPT_KEY
               valueFrom:
@@ -54,15 +68,16 @@ spec:
             - {name: SERF_AGENT_RECONNECT_TIMEOUT, value: 30s}
             - {name: SERF_AGENT_TOMBSTONE_TIMEOUT, value: 10m}
             - {name: SERF_AGENT_TAGS, value: role=web}
-            # Waits until the application listens, posts the payload, and fails if the application refuses it.
+            - name: APP_IS_UP
+              value: timeout 3 wget -q -O /dev/null http://127.0.0.1:8081/ready 2>/dev/null
+            # Posts the payload, and fails if the application refuses it.
             - name: CALL_APP
               value: |
-                until wget -q -O /dev/null http://127.0.0.1:8081/ready 2>/dev/null; do sleep 1; done
                 wget -q -O - --post-data="`cat`" "http://127.0.0.1:8081/cgi-bin/$SERF_USER_EVENT?$SERF_EVENT_ID"
+            # A new pod gets the kept version before its application listens.
             - name: SERF_AGENT_EVENT_HANDLERS
               value: |
-                user:deploy,timeout:1m=eval "$CALL_APP"
-                one:work,timeout:1m,retries:2=eval "$CALL_APP"
+                user:deploy,timeout:1m=until eval "$APP_IS_UP"; do sleep 1; done; eval "$CALL_APP"
           ports:
             - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}

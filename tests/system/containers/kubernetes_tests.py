@@ -83,6 +83,14 @@ def pods() -> None:
     second.stop()
     deploy("serf-0-serf", "v3", "1 of 1 nodes succeeded")
 
+    # The manual's deploy outlives all pods that have run it.
+    command = re.search(r"kubectl exec serf-0 -- (.* deploy v2)", (ROOT / "docs/install.md").read_text())[1]
+    podman("exec", "serf-0-serf", *command.split())
+    check(page("web-a") == "v2", "the manual's deploy has not arrived")
+    first.stop()
+    web("web-c").start().await_ready()
+    wait_for("a new pod serves the current version", lambda: page("web-c") == "v2")
+
 
 def pod_readiness() -> None:
     """The first pod is found, and so gets ready. A sidecar is ready only with the right key, and then stays so."""
@@ -114,13 +122,24 @@ def pod_jobs() -> None:
     def send(seconds: int) -> None:
         podman("exec", sender, "serf", "event", "work", seconds)
 
+    def check_job_waits() -> None:
+        count = len(jobs(first, "end"))
+        send(0)
+        time.sleep(4)
+        check("web-a" not in podman("exec", sender, "serf", "queue", "-list", "work"),
+              "a pod whose application is down has taken a job")
+        first.start_mains()
+        wait_for("the job has waited for the application", lambda: len(jobs(first, "end")) > count)
+
     first.initialize()
     check_undivided([sender, first.agent])
-    send(0)
-    wait_for("the agent has the job", lambda: podman("exec", sender, "serf", "queue", "-state=running", "work")
-             .count("web-a"))
-    first.start_mains()
-    wait_for("the job has waited for the application", lambda: jobs(first, "end"))
+    podman("exec", sender, "serf", "queue", "-create", "work")
+    check_job_waits()
+
+    # A crash runs no hook.
+    podman("stop", "--time=0", first.id_of(first.mains[0]))
+    wait_for("the sidecar notices the crash", lambda: "one:work" not in podman("exec", first.agent, "serf", "handlers"))
+    check_job_waits()
 
     # What a kubelet does after a failed liveness probe.
     application = first.mains[0]
@@ -129,21 +148,21 @@ def pod_jobs() -> None:
     first.launch(application)
 
     send(8)
-    wait_for("the restarted application works", lambda: len(jobs(first, "begin")) == 2)
+    wait_for("the restarted application works", lambda: len(jobs(first, "begin")) == 3)
     for _ in range(2):
         send(8)
     first.stop()
     check(jobs(first, "begin") == jobs(first, "end"), "the stop has interrupted a job")
-    check(len(jobs(first, "begin")) < 4, "the stopping pod has taken further jobs")
+    check(len(jobs(first, "begin")) < 5, "the stopping pod has taken further jobs")
     second.start()
-    wait_for("all jobs have ended", lambda: len(jobs(first, "end") + jobs(second, "end")) == 4)
+    wait_for("all jobs have ended", lambda: len(jobs(first, "end") + jobs(second, "end")) == 5)
     begun = jobs(first, "begin") + jobs(second, "begin")
-    check(len(begun) == len(set(begun)) == 4, f"these jobs have begun: {begun}")
+    check(len(begun) == len(set(begun)) == 5, f"these jobs have begun: {begun}")
     for pod in (first, second):
         check("Error invoking script" not in podman("logs", pod.agent), f"a job has failed on {pod.name}")
 
     Pod(job_of("job")).start().complete()
-    check(len(jobs(first, "end") + jobs(second, "end")) == 5, "the Job's event has not run")
+    check(len(jobs(first, "end") + jobs(second, "end")) == 6, "the Job's event has not run")
     wait_for("the pods have left", lambda: members(sender, "left") == {"web-a", "job"})
 
 
