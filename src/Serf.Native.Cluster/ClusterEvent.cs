@@ -7,7 +7,7 @@ namespace Serf.Native;
 /// <summary>An event, or a gap in place of events that were lost.</summary>
 /// <param name="Name">The name of the event. A gap has the name of its subscription, or an empty one.</param>
 /// <param name="Payload">The reader may keep it.</param>
-/// <param name="Sender">The name of the node that sent it; null if it is not known, as for all clients.</param>
+/// <param name="Sender">The name of the node that sent it; null if unknown, as in a client's subscription.</param>
 /// <param name="IsGap">Events may be missing here. Reload whatever they would have changed.</param>
 public sealed record ClusterEvent(string Name, ReadOnlyMemory<byte> Payload, string? Sender, bool IsGap)
 {

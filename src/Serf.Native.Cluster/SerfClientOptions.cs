@@ -53,6 +53,9 @@ public sealed class SerfClientOptions
     /// <summary>An agent in memory, in place of <see cref="Address"/>.</summary>
     internal AgentAddress? Agent { get; init; }
 
+    /// <summary>Has the event handlers, if the client's own feed does not.</summary>
+    internal ClusterFeed? HandlerFeed { get; init; }
+
     /// <summary>The clock of the agent, for the pauses between questions to it.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

@@ -103,11 +103,15 @@ internal sealed class ClusterService(
         }
 
         front?.Feed.Application = services.GetService<IHostEnvironment>()?.ApplicationName ?? "";
-        foreach ((string? name, Type handler) in handlers.Distinct())
+        foreach (HandlerRegistration added in handlers.Distinct())
         {
-            _running.Add(await (front ?? throw NoHandlers())
-                .HandleAsync(name, handler.Name, (one, cancel) => RunAsync(handler, one, cancel))
-                .ConfigureAwait(false));
+            _running.Add((front ?? throw NoHandlers()).AddHandler(
+                added.Name, added.Label, (one, cancel) => RunAsync(added.Handler, one, cancel), added.Options));
+        }
+
+        if (_running.Count > 0)
+        {
+            await front!.AnnounceHandlersAsync().ConfigureAwait(false);
         }
 
         if (front is { Backend: null })

@@ -9,8 +9,8 @@ public interface IClusterEventHandler
     /// <summary>Handles one event. An exception is logged, and counts as a failure.</summary>
     /// <param name="received">The event, or a <see cref="ClusterEvent.IsGap">gap</see> in place of lost events.</param>
     /// <param name="cancel">
-    /// Canceled when the shutdown timeout of the host or the agent's <c>handler_timeout</c> has passed, or the node has
-    /// failed.
+    /// Canceled when the shutdown timeout of the host or <see cref="EventHandlerOptions.Timeout"/> has passed, or the
+    /// node has failed.
     /// </param>
     /// <returns>A task that ends when the event has been handled.</returns>
     ValueTask HandleAsync(ClusterEvent received, CancellationToken cancel);

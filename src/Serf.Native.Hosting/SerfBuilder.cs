@@ -2,6 +2,7 @@ using System;
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Serf.Cluster.Handlers;
 using Serf.Native.Front;
 
 namespace Serf.Native;
@@ -18,15 +19,23 @@ public sealed class SerfBuilder
     /// Adds a scoped service that handles the events since the node's start, once the application has started. An
     /// embedded node, or an agent with an event store, reports its results to <c>serf event -wait</c>. Such an agent
     /// also keeps the events while the application restarts. It knows the handler by the names of the application and
-    /// of <typeparamref name="THandler"/>.
+    /// of <typeparamref name="THandler"/>. A failed event is not retried, and a run has no time limit.
     /// </summary>
     /// <param name="name">The name of the events; null for all.</param>
     public SerfBuilder AddEventHandler<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(string? name)
+        where THandler : class, IClusterEventHandler => AddEventHandler<THandler>(name, new());
+
+    /// <summary>As <see cref="AddEventHandler{THandler}(string)"/>, with a name, retries or a timeout.</summary>
+    /// <param name="name">The name of the events; null for all.</param>
+    /// <param name="options">Later changes to them have no effect.</param>
+    public SerfBuilder AddEventHandler<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+        string? name, EventHandlerOptions options)
         where THandler : class, IClusterEventHandler
     {
+        Services.AddSingleton(EventHandlerOptions.Register(name, typeof(THandler), options));
         Services.TryAddScoped<THandler>();
-        Services.AddSingleton(new HandlerRegistration(name, typeof(THandler)));
         return this;
     }
 
@@ -77,7 +86,7 @@ public sealed class SerfBuilder
 }
 
 /// <param name="Name">Null for all events.</param>
-internal sealed record HandlerRegistration(string? Name, Type Handler);
+internal sealed record HandlerRegistration(string? Name, Type Handler, string Label, HandlerOptions Options);
 
 /// <summary>One of the comma-separated parts of a tag's value.</summary>
 internal sealed record Advertisement(string Key, string Part);

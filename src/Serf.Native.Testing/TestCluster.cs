@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Native.Front;
@@ -13,7 +14,8 @@ namespace Serf.Native;
 /// <remarks>
 /// Time moves only during <see cref="AdvanceAsync"/>, and while a call such as a query, a join, a claim or a wait
 /// for a job is open. Before it moves, running handlers and timers get 2 seconds of real time to finish. Packets take
-/// no time. For jobs, each node is the client of an agent with an event store, which is killed and cut off with it.
+/// no time. For jobs and hosted handlers, each node is the client of an agent with an event store, which is killed and
+/// cut off with it.
 /// </remarks>
 /// <param name="seed">Determines the random choices of the nodes and the network.</param>
 public sealed class TestCluster(int seed = 0) : IAsyncDisposable
@@ -84,6 +86,30 @@ public sealed class TestCluster(int seed = 0) : IAsyncDisposable
         await front.StartAsync(node, cancel).ConfigureAwait(false);
         await _world.RunAsync(MemoryWorld.JoinTimeout, () => _world.IsKnown(node), cancel).ConfigureAwait(false);
         return front;
+    }
+
+    /// <summary>
+    /// Keeps an event for all nodes, as a successful <c>serf event -keep</c> does, and runs the cluster for a virtual
+    /// second. Hosted handlers of its name get it now, and at each start.
+    /// </summary>
+    /// <param name="name">The name of the event.</param>
+    /// <param name="payload">It is encoded as UTF-8.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    /// <exception cref="InvalidOperationException">No node is running.</exception>
+    public async Task KeepAsync(string name, string payload, CancellationToken cancel = default)
+    {
+        ArgumentNullException.ThrowIfNull(payload);
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        OutgoingEvent outgoing = CallArguments.Event(name, Encoding.UTF8.GetBytes(payload), options: null);
+        await _world.Agents.StartAsync().WaitAsync(cancel).ConfigureAwait(false);
+        TaskCompletionSource<Exception?> sent = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _world.Post(() => _world.Agents.Keep(outgoing, sent.SetResult));
+        if (await sent.Task.WaitAsync(cancel).ConfigureAwait(false) is { } failure)
+        {
+            throw failure;
+        }
+
+        await AdvanceAsync(TimeSpan.FromSeconds(1), cancel).ConfigureAwait(false);
     }
 
     /// <summary>Ends a node without a leave, as a crash does. Its calls and its completion fail.</summary>

@@ -50,7 +50,7 @@ internal static class Examples
     public static void Host(WebApplicationBuilder builder)
     {
         builder.Services.AddSerf(builder.Configuration.GetSection("Serf"))
-            .AddEventHandler<DeployHandler>("deploy")
+            .AddEventHandler<DeployHandler>("deploy", new() { Name = "deploy", Retries = 2 })
             .Advertise("orders", "http", 8080);
         builder.Services.AddHealthChecks().AddSerf(aliveMin: 2);
     }

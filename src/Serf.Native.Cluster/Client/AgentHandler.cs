@@ -1,7 +1,9 @@
 using System;
+using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Native.Front;
+using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
 
@@ -13,11 +15,15 @@ namespace Serf.Native.Client;
 /// </summary>
 internal sealed class AgentHandler(EventQueue queue, AgentLink link, ClusterFeed feed) : IEventSource
 {
+    // Release 1.20 cannot be told that there is no limit.
+    private static readonly TimeSpan _endless = TimeSpan.FromDays(365);
+
     private readonly Lock _lock = new();
+    private readonly HandledEvents _handled = new();
     private readonly ulong _instance = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
     private AgentSession? _session;
     private EventConnection? _connection;
-    private EventConnection.Run? _lastEvent;
+    private Task _idle = Task.CompletedTask;
     private bool _isStopping;
 
     public EventQueue Queue => queue;
@@ -82,7 +88,7 @@ internal sealed class AgentHandler(EventQueue queue, AgentLink link, ClusterFeed
         {
             await connection.CloseAsync().ConfigureAwait(false);
             await connection.Closed.ConfigureAwait(false);
-            _lastEvent = connection.LastEvent;
+            _idle = connection.Idle;
         }
     }
 
@@ -91,7 +97,7 @@ internal sealed class AgentHandler(EventQueue queue, AgentLink link, ClusterFeed
     {
         AgentConnection connection = await link.ConnectAsync(session.Ended).ConfigureAwait(false);
         connection.WatchAgent(link.Timeout);
-        EventConnection events = new(connection, queue, _lastEvent);
+        EventConnection events = new(connection, queue, _handled, _idle);
         try
         {
             if (await events.StartAsync(NewRequest(session), session.Ended).ConfigureAwait(false) is { } refusal)
@@ -122,14 +128,34 @@ internal sealed class AgentHandler(EventQueue queue, AgentLink link, ClusterFeed
     // Without a queue's name, release 1.19 refuses the request instead of creating a queue.
     private WorkRequest NewRequest(AgentSession session)
     {
-        string name = feed.Application.Length > 0 ? $"{feed.Application}/{queue.ResultName}" : queue.ResultName;
-        return new()
+        WorkRequest request = new()
         {
             Events = queue.Name is null ? "user" : "user:" + queue.Name,
-            Handler = name[Math.Max(name.Length - WorkRequest.HandlerLengthMax, 0)..],
+            Handler = NameOf(queue),
             Instance = _instance,
             Resumes = session.IsLate,
+            Version = WorkRequest.Version2,
+            AttemptCount = queue.Options.Retries + 1 ?? 0,
+            Timeout = queue.Options.Timeout ?? TimeSpan.Zero,
+            Siblings =
+            [
+                .. feed.Queues.ToArray().Where(other => other.Label is not null && other.Name == queue.Name)
+                    .Select(other => ByteString.FromText(NameOf(other))),
+            ],
         };
+        if (!session.Release.KnowsApplicationsOf121)
+        {
+            request.AttemptCount = Math.Max(request.AttemptCount, 1);
+            request.Timeout = queue.Options.Timeout ?? _endless;
+        }
+
+        return request;
+    }
+
+    private string NameOf(EventQueue handler)
+    {
+        string name = feed.Application.Length > 0 ? $"{feed.Application}/{handler.ResultName}" : handler.ResultName;
+        return name[Math.Max(name.Length - WorkRequest.HandlerLengthMax, 0)..];
     }
 
     // The next session registers the handler again.

@@ -22,6 +22,7 @@ internal sealed class AgentLink
     private readonly bool _connectsLater;
     private readonly TaskCompletionSource _connected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TimeSpan _joinTimeout;
+    private readonly ClusterFeed? _handlerFeed;
     private AgentListeners? _listeners;
     private volatile bool _awaitsJoin;
     private long _firstConnectedAt;
@@ -34,7 +35,7 @@ internal sealed class AgentLink
         ArgumentNullException.ThrowIfNull(options);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Timeout, _timeoutMax);
-        _connectsLater = options.ConnectsLater;
+        (_connectsLater, _handlerFeed) = (options.ConnectsLater, options.HandlerFeed);
         (_awaitsJoin, _joinTimeout) = (options.JoinTimeout is not null, options.JoinTimeout ?? default);
         _address = options.Agent is { } agent ? new([agent]) : AgentSearch.Of(options.Target);
         (_token, _timeout, Time) = (options.Token ?? "", options.Timeout, options.Time);
@@ -61,7 +62,7 @@ internal sealed class AgentLink
     /// <summary>Makes the first connection. Only a client that connects later tries again.</summary>
     public async Task StartAsync(ClusterFeed feed, CancellationToken cancel)
     {
-        _listeners = new AgentListeners(this, feed);
+        _listeners = new AgentListeners(this, _handlerFeed ?? feed);
         try
         {
             AgentSession session = await OpenSessionAsync(feed, isLate: false, cancel).ConfigureAwait(false);

@@ -8,24 +8,22 @@ namespace Serf.Native.Client;
 
 /// <summary>
 /// Passes the events and gaps that arrive on one connection to a handler, and their results back to the agent, which
-/// sends one at a time (<c>docs/protocol/rpc.md#event-handlers-of-applications</c>).
+/// sends one batch at a time (<c>docs/protocol/rpc.md#event-handlers-of-applications</c>).
 /// </summary>
-/// <param name="earlier">The handler's last run on an earlier connection; null for none.</param>
-internal sealed class EventConnection(AgentConnection connection, EventQueue queue, EventConnection.Run? earlier)
+/// <param name="earlier">The <see cref="Idle"/> of the handler's last connection.</param>
+internal sealed class EventConnection(AgentConnection connection, EventQueue queue, HandledEvents handled, Task earlier)
 {
     // How long a stopping application waits for a canceled handler, and for an agent that may hang.
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(1);
 
-    private readonly Lock _lock = new();
-    private readonly Run? _earlier = earlier;
-    private volatile Run? _lastEvent = earlier;
-    private volatile Run? _open;
+    private volatile EventBatch? _batch;
     private ulong _sequence;
 
     public Task Closed => connection.Closed;
 
-    /// <summary>The last run for an event, here or on an earlier connection.</summary>
-    public Run? LastEvent => _lastEvent;
+    /// <summary>Completes when the handler has returned from its last batch, here or on an earlier connection.
+    /// </summary>
+    public Task Idle => _batch?.Ended ?? earlier;
 
     /// <returns>Null, or why the agent has refused the handler.</returns>
     public async Task<string?> StartAsync(WorkRequest work, CancellationToken cancel)
@@ -36,14 +34,15 @@ internal sealed class EventConnection(AgentConnection connection, EventQueue que
         return reply.Error.Length > 0 ? reply.Error : null;
     }
 
-    /// <summary>Completes when the handler has finished the events that wait for it now.</summary>
+    /// <summary>Completes when the agent has no more events for a stopping handler.</summary>
     public async Task StopAsync()
     {
         Task asked = connection.Call(RpcCommands.Stop, new(_sequence));
+        _batch?.Cut();
         while (!asked.IsCompleted)
         {
             await asked.WaitAsync(_patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!asked.IsCompleted && _open is null)
+            if (!asked.IsCompleted && Idle.IsCompleted)
             {
                 connection.Close();
             }
@@ -57,10 +56,10 @@ internal sealed class EventConnection(AgentConnection connection, EventQueue que
     {
         if (queue.IsCanceled)
         {
-            if (_open is { } run)
+            if (_batch is { } batch)
             {
-                await ((Task)run.Ended).WaitAsync(_patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                Finish(run, EventQueue.Stopped);
+                await batch.Ended.WaitAsync(_patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                batch.Answer(EventQueue.Stopped);
             }
 
             await ((Task)connection.Ping()).WaitAsync(_patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -75,17 +74,13 @@ internal sealed class EventConnection(AgentConnection connection, EventQueue que
         WorkRecord record = AgentConnection.Read<WorkRecord>(body);
         switch (record.Kind)
         {
-            case WorkRecord.Job:
-                _lastEvent = Begin(record, new(record.Name.ToString(), record.Payload, Sender: null, IsGap: false)
-                {
-                    FilePath = string.IsNullOrEmpty(record.File) ? null : record.File,
-                });
+            case WorkRecord.Job or WorkRecord.Gap:
+                Task? before = _batch is null ? earlier : null;
+                _batch = new(connection, queue, record, handled);
+                _ = _batch.BeginAsync(before);
                 break;
-            case WorkRecord.Gap:
-                Begin(record, new(queue.Name ?? "", default, Sender: null, IsGap: true));
-                break;
-            case WorkRecord.Cancel when _open is { } run && run.Number == record.Run:
-                _ = run.Source.CancelAsync();
+            case WorkRecord.Cancel when _batch is { } batch && batch.Number == record.Run:
+                batch.Cancel();
                 break;
             case WorkRecord.End:
                 connection.Close();
@@ -94,44 +89,4 @@ internal sealed class EventConnection(AgentConnection connection, EventQueue que
 
         return true;
     }
-
-    private Run Begin(WorkRecord record, ClusterEvent received)
-    {
-        // Without a timer, the source needs no disposal, which could overtake its cancellation.
-        CancellationTokenSource source = new();
-        bool isAgain = _lastEvent == _earlier && _earlier?.Id == record.Id && record.Attempt > 1;
-        Run run = new(record.Run, record.Id, source, HandleAsync(received, isAgain, source.Token));
-        lock (_lock)
-        {
-            _open = run;
-        }
-
-        _ = FinishAsync(run);
-        return run;
-    }
-
-    // An agent that was lost during a run repeats the event, although the handler may have finished it.
-    private async Task<string?> HandleAsync(ClusterEvent received, bool isAgain, CancellationToken cancel) =>
-        isAgain && await _earlier!.Ended.ConfigureAwait(false) is null
-            ? null
-            : await queue.RunAsync(received, cancel).ConfigureAwait(false);
-
-    private async Task FinishAsync(Run run) => Finish(run, await run.Ended.ConfigureAwait(false));
-
-    private void Finish(Run run, string? failure)
-    {
-        lock (_lock)
-        {
-            if (_open == run)
-            {
-                _open = null;
-                _ = connection.Call(
-                    RpcCommands.FinishJob,
-                    new() { Run = run.Number, Failure = failure ?? "", Releases = failure == EventQueue.Stopped });
-            }
-        }
-    }
-
-    /// <param name="Ended">Has null, or why the handler has failed.</param>
-    internal sealed record Run(int Number, string Id, CancellationTokenSource Source, Task<string?> Ended);
 }

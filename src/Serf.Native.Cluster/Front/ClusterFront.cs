@@ -4,6 +4,7 @@ using System.Linq;
 using System.Runtime.CompilerServices;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.Once;
 using Serf.Cluster.Queries;
 using Serf.Primitives;
@@ -133,27 +134,32 @@ internal sealed partial class ClusterFront(ClusterHooks hooks) : ISerfCluster
     public async ValueTask<IEventSubscription> SubscribeAsync(string? name = null, CancellationToken cancel = default)
     {
         EventQueue queue = AddQueue(name, label: null);
-        await ListenAsync(queue, starts: true, cancel).ConfigureAwait(false);
+        await ListenAsync(queue, cancel).ConfigureAwait(false);
         return queue;
     }
 
     /// <summary>
     /// Runs a handler for one event or gap at a time, on the thread pool. Its exceptions are logged. An embedded node,
-    /// or an agent with an event store, reports its results to <c>serf event -wait</c>. Before the start, this
-    /// completes at once.
+    /// or an agent with an event store, reports its results to <c>serf event -wait</c>. Call
+    /// <see cref="AnnounceHandlersAsync"/> after the last one.
     /// </summary>
     /// <param name="name">The name of the events; null for all.</param>
     /// <param name="label">The name of the handler in results and in the log.</param>
     /// <returns>Its disposal cancels a running handler, and waits for its end.</returns>
-    public async ValueTask<IAsyncDisposable> HandleAsync(
+    public IAsyncDisposable AddHandler(
         string? name, string label, Func<ClusterEvent, CancellationToken, ValueTask> handler,
-        CancellationToken cancel = default)
+        HandlerOptions options = default)
     {
-        EventQueue queue = AddQueue(name, label);
+        EventQueue queue = AddQueue(name, label, options);
         queue.Handle(handler);
-        await ListenAsync(queue, starts: false, cancel).ConfigureAwait(false);
         return queue;
     }
+
+    /// <summary>
+    /// Tells the backend of all handlers together, because an agent takes a missing one for renamed. Before the start,
+    /// this completes at once.
+    /// </summary>
+    public ValueTask AnnounceHandlersAsync() => ListenAsync(starts: false, default);
 
     public IAsyncEnumerable<QueryReply> QueryAsync(
         string name, ReadOnlyMemory<byte> payload = default, QueryOptions? options = null,
@@ -176,7 +182,7 @@ internal sealed partial class ClusterFront(ClusterHooks hooks) : ISerfCluster
             return ListenLessAsync();
         });
         Feed.Add(answerer);
-        await ListenAsync(answerer, starts: true, cancel).ConfigureAwait(false);
+        await ListenAsync(answerer, cancel).ConfigureAwait(false);
         return answerer;
     }
 
@@ -275,7 +281,7 @@ internal sealed partial class ClusterFront(ClusterHooks hooks) : ISerfCluster
         return await _started.Task.WaitAsync(cancel).ConfigureAwait(false);
     }
 
-    private EventQueue AddQueue(string? name, string? label)
+    private EventQueue AddQueue(string? name, string? label, HandlerOptions options = default)
     {
         _ = name is null ? default : CallArguments.Name(name);
         ThrowIfStopped();
@@ -283,7 +289,10 @@ internal sealed partial class ClusterFront(ClusterHooks hooks) : ISerfCluster
         {
             Feed.Remove(removed);
             return ListenLessAsync();
-        });
+        })
+        {
+            Options = options,
+        };
         Feed.Add(queue);
         return queue;
     }
@@ -294,12 +303,12 @@ internal sealed partial class ClusterFront(ClusterHooks hooks) : ISerfCluster
             ? default
             : CallAsync(0, static (backend, _, stop) => backend.ListenAsync(stop), cancel);
 
-    private async ValueTask ListenAsync(IAsyncDisposable added, bool starts, CancellationToken cancel)
+    private async ValueTask ListenAsync(IAsyncDisposable added, CancellationToken cancel)
     {
         try
         {
             cancel.ThrowIfCancellationRequested();
-            await ListenAsync(starts, cancel).ConfigureAwait(false);
+            await ListenAsync(starts: true, cancel).ConfigureAwait(false);
         }
         catch (Exception)
         {

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Threading;
 using System.Threading.Channels;
 using System.Threading.Tasks;
+using Serf.Cluster.Handlers;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Native.Front;
@@ -44,6 +45,9 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     /// <summary>The label, with a number if another handler of the same events has it too.</summary>
     public string ResultName { get; set; } = label ?? "";
 
+    /// <summary>The retries and the timeout of a handler; null for none.</summary>
+    public HandlerOptions Options { get; init; }
+
     /// <summary>Null while the feed has the events for it.</summary>
     public IEventSource? Source
     {
@@ -67,7 +71,7 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
     public bool Takes(string eventName) => name is null || name == eventName;
 
     /// <param name="ended">For a handler: called once on any thread, perhaps before this returns.</param>
-    /// <param name="cancel">Cancels the run for this event only.</param>
+    /// <param name="cancel">Only from an agent, which applies the <see cref="Options"/> itself.</param>
     public void Add(ClusterEvent clusterEvent, Action<HandlerRun>? ended, CancellationToken cancel = default)
     {
         string failure = Stopped;
@@ -89,15 +93,6 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
         }
 
         ended?.Invoke(new HandlerRun(this, failure, default));
-    }
-
-    /// <summary>Runs the handler in its turn, for the <see cref="Source"/>.</summary>
-    /// <returns>Null, or why the handler has failed. A handler that was canceled may have done half its work.</returns>
-    public Task<string?> RunAsync(ClusterEvent clusterEvent, CancellationToken cancel)
-    {
-        TaskCompletionSource<string?> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        Add(clusterEvent, run => ended.SetResult(IsCanceled ? Stopped : run.Failure), cancel);
-        return ended.Task;
     }
 
     public void AddGap()
@@ -218,7 +213,9 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
                 while (TryTake(out Item item))
                 {
                     long start = feed.Time.GetTimestamp();
-                    string? failure = await RunAsync(handler, item, stop.Token).ConfigureAwait(false);
+                    string? failure = item.Cancel.CanBeCanceled || Options == default
+                        ? await RunAsync(handler, item, stop.Token).ConfigureAwait(false)
+                        : await RunWithOptionsAsync(handler, item, stop.Token).ConfigureAwait(false);
                     Interlocked.Add(ref _unhandledCount, item.Event.IsGap || failure == Stopped ? 0 : -1);
                     item.Ended?.Invoke(new HandlerRun(this, failure, feed.Time.GetElapsedTime(start)));
                     Interlocked.Decrement(ref _unfinishedCount);
@@ -228,6 +225,29 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
         catch (ClusterException)
         {
             // The node has failed, which its completion reports.
+        }
+    }
+
+    private async ValueTask<string?> RunWithOptionsAsync(
+        Func<ClusterEvent, CancellationToken, ValueTask> handler, Item item, CancellationToken stop)
+    {
+        TimeSpan timeout = Options.Timeout ?? Timeout.InfiniteTimeSpan;
+        for (int retryCount = 0; ; retryCount++)
+        {
+            using CancellationTokenSource limit = new(timeout, feed.Time);
+            string? failure = await RunAsync(handler, item with { Cancel = limit.Token }, stop).ConfigureAwait(false);
+            if (failure != Stopped && limit.IsCancellationRequested)
+            {
+                failure = RunOutcome.LimitText((long)Math.Ceiling(timeout.TotalMilliseconds));
+            }
+
+            if (failure is null or Stopped || retryCount >= (Options.Retries ?? 0))
+            {
+                return failure;
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(HandlerSource.DelayAfter(retryCount)), feed.Time, stop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

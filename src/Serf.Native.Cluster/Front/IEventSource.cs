@@ -5,6 +5,6 @@ namespace Serf.Native.Front;
 /// <summary>Gives one handler its events and gaps, in place of the <see cref="ClusterFeed"/>.</summary>
 internal interface IEventSource
 {
-    /// <summary>Completes when the handler has got the events that wait for it now. It gets no later ones.</summary>
+    /// <summary>Completes when the handler has finished its last event. The source keeps the others.</summary>
     Task StopAsync();
 }

@@ -70,8 +70,11 @@ internal sealed class HostedHandlers : ILocalHandlers
         }
     }
 
-    void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found) =>
-        found(new EventHandling(HandlersOf(userEvent).Count, JobCount: 0, IsPending: false));
+    void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found)
+    {
+        List<string> names = HandlersOf(userEvent).ConvertAll(static handler => handler.ResultName);
+        found(new EventHandling(names.Count, JobCount: 0, IsPending: false) { Applications = names });
+    }
 
     void ILocalHandlers.HasHandler(EventId probe, Action<bool> found) => found(
         Filters().Exists(filter => HandlerProbe.Matches(filter, probe))

@@ -39,7 +39,7 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
     public abstract void Post(Action<Instant> work);
 
     // The node receives everything, and the feed selects.
-    public ValueTask ListenAsync(CancellationToken cancel)
+    public virtual ValueTask ListenAsync(CancellationToken cancel)
     {
         Post(now => Runner.AnnounceHandlers(now));
         return default;
@@ -106,6 +106,10 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
     protected virtual void OnCall(Task ended, CancellationToken cancel)
     {
     }
+
+    /// <summary>The node has accepted an event. Node thread.</summary>
+    /// <param name="end">Ends the call, with null or its failure.</param>
+    protected virtual void OnPublished(OutgoingEvent outgoing, Action<Exception?> end) => end(null);
 
     private static bool Reads(ClusterInterests all, string name) => all.AllEvents || all.EventNames.Contains(name);
 
@@ -191,7 +195,15 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
             return false;
         }
 
-        call.End(rejection is null ? null : ClusterErrors.Invalid(outgoing, rejection.Text));
+        if (rejection is null)
+        {
+            OnPublished(outgoing, failure => call.End(failure));
+        }
+        else
+        {
+            call.End(ClusterErrors.Invalid(outgoing, rejection.Text));
+        }
+
         return true;
     }
 

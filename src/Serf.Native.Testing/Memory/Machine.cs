@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Native.Front;
 using Serf.Native.Node;
 using Serf.Primitives;
+using Serf.Wire.Messages;
 
 namespace Serf.Native.Memory;
 
@@ -22,6 +23,11 @@ internal sealed class Machine(int number, string nodeName) : INodeDirectory
 
     /// <summary>The event store of its agent.</summary>
     public MemoryDirectory Store { get; } = new();
+
+    public MemoryCheckpoints Checkpoints { get; } = new();
+
+    /// <summary>Those of its last node. The agent has them too, because they select events.</summary>
+    public Tags Tags { get; set; } = Tags.Empty;
 
     /// <summary>Machines reach those of the same side.</summary>
     public int Side { get => _side; set => _side = value; }

@@ -3,8 +3,10 @@ using System.Buffers.Binary;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Hosts;
 using Serf.Native.Front;
 using Serf.Native.Node;
 using Serf.Primitives;
@@ -19,7 +21,7 @@ namespace Serf.Native.Memory;
 /// One run of an agent with an event store, whose only handlers are its clients. It connects the core's node, store,
 /// scheduler and RPC sessions as the program does. World thread only.
 /// </summary>
-internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects
+internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects, IKeptHost
 {
     private readonly MemoryWorld _world;
     private readonly MemoryStore _store;
@@ -29,6 +31,7 @@ internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects
     private readonly TokenGuard _guard = new();
     private readonly List<(MemorySocket Socket, RpcSession Session)> _clients = [];
     private readonly SerfNode _node;
+    private readonly EventLossWatch _losses;
 
     public MemoryAgent(MemoryWorld world, Machine machine, NodeSettings settings)
     {
@@ -38,7 +41,7 @@ internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects
         Span<byte> seed = stackalloc byte[8];
         world.Fill(seed);
         _node = new SerfNode(
-            settings.Cluster with { Tags = Tags.Empty },
+            settings.Cluster with { Tags = machine.Tags },
             settings.Swim with { Name = settings.Name, AdvertiseAddress = Host.Address },
             this,
             Host,
@@ -47,21 +50,25 @@ internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects
         _joins = new NodeJoins(_node, Host, settings, Log);
         _handlers = new MemoryHandlers(Host, _node, _store);
         _api = new MemoryApi(Host, _node, _handlers);
+        _losses = new EventLossWatch(_node, _ => _handlers.Applications.RecordLoss());
+        Outbox = new MemoryOutbox(Host, _node);
     }
 
     public MemoryHost Host { get; }
+
+    public MemoryOutbox Outbox { get; }
 
     public SwimNode Swim => _node.Swim;
 
     // A test cluster has no log.
     public ILog Log { get; } = new HookQueue(new ClusterHooks());
 
-    public Instant NextDeadline =>
-        Instant.Min(Instant.Min(_node.NextDeadline, _joins.NextDeadline), _handlers.NextDeadline);
+    public Instant NextDeadline => Instant.Min(
+        Instant.Min(_node.NextDeadline, _joins.NextDeadline), Instant.Min(_handlers.NextDeadline, Outbox.NextDeadline));
 
     /// <inheritdoc cref="MemoryAgents.AreAwaited"/>
-    public bool IsAwaited =>
-        _api.IsAwaited || _handlers.IsAwaited || _clients.Exists(static client => !client.Session.WantsInput);
+    public bool IsAwaited => _api.IsAwaited || _handlers.IsAwaited || !Outbox.IsEmpty
+        || _clients.Exists(static client => !client.Session.WantsInput);
 
     IEntropy ISerfEffects.Entropy => _world;
 
@@ -72,10 +79,13 @@ internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects
     public void Start(Instant now)
     {
         _node.KeepMembers(Host.Machine.Store, "members", _store.Write, now);
+        _node.Kept.Open(Host.Machine.Store, _store.Write, this, now);
         _handlers.SetClientRules([]);
         _node.Start(now);
         _joins.Start(now);
     }
+
+    public void UpdateTags(Instant now) => _node.BeginSetTags(Host.Machine.Tags, static (_, _, _) => { }, now);
 
     public void Accept(MemorySocket socket)
     {
@@ -92,7 +102,9 @@ internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects
     public void Advance(Instant now)
     {
         _joins.Advance(now);
+        Outbox.Advance(now);
         _node.Advance(now);
+        _losses.Advance(now);
         foreach ((MemorySocket socket, RpcSession session) in _clients.ToArray())
         {
             Serve(socket, session, now);
@@ -109,10 +121,22 @@ internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects
             Host.Machine.Front!.Feed.Fail(failure);
         }
 
+        Outbox.Close();
         _clients.ForEach(static client => client.Socket.Close());
     }
 
-    void ISerfEffects.Deliver(SerfEvent serfEvent) => _handlers.Link.Deliver(serfEvent);
+    void ISerfEffects.Deliver(SerfEvent serfEvent)
+    {
+        _losses.Advance(Host.Now);
+        _handlers.Link.Deliver(serfEvent);
+    }
+
+    void ISerfEffects.Merging(UserEvent userEvent) => _handlers.Link.Merging(userEvent);
+
+    // Applications see only the tags of their nodes.
+    void IKeptHost.SetTags(Tags tags, Instant now)
+    {
+    }
 
     void ISerfEffects.JobEnded(HistoryEntry done) => _handlers.Link.Results.OnJobEnded(done.Id);
 

@@ -1,15 +1,20 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Cluster;
+using Serf.Cluster.Signing;
+using Serf.Native.Front;
 using Serf.Native.Node;
+using Serf.Wire.Messages;
 
 namespace Serf.Native.Memory;
 
 /// <summary>
-/// The agents that keep the jobs, one on each machine. They form a cluster of their own, because the nodes must behave
-/// like embedded ones, which have no event store. They start at the first call for jobs. World thread only, except
-/// <see cref="StartAsync"/> and <see cref="Connect"/>.
+/// The agents that keep the jobs and the events of hosted handlers, one on each machine. They form a cluster of their
+/// own, because the nodes must behave like embedded ones, which have no event store. They start when they are first
+/// needed. World thread only, except <see cref="StartAsync"/> and <see cref="Connect"/>.
 /// </summary>
 internal sealed class MemoryAgents(MemoryWorld world)
 {
@@ -18,6 +23,10 @@ internal sealed class MemoryAgents(MemoryWorld world)
     private readonly Lock _lock = new();
     private Task? _start;
     private bool _haveStarted;
+    private ulong _lastSerial;
+
+    /// <summary>The events that have had a hosted handler; an empty name for all.</summary>
+    public HashSet<string> HandledNames { get; } = [];
 
     /// <summary>A client waits for an answer that may take time.</summary>
     public bool AreAwaited => _running.Exists(static agent => agent.IsAwaited);
@@ -64,6 +73,45 @@ internal sealed class MemoryAgents(MemoryWorld world)
         if (_haveStarted && On(machine) is null)
         {
             Start(machine);
+        }
+    }
+
+    /// <summary>Repeats an event of a node among the agents, if a hosted handler may need it.</summary>
+    /// <inheritdoc cref="MemoryOutbox.Add" path="/param"/>
+    public void Publish(Machine machine, OutgoingEvent outgoing, Action<Exception?> end)
+    {
+        string name = Signature.TakeFrom(outgoing.Name, out _).ToString();
+        if (On(machine) is { } agent && (HandledNames.Contains("") || HandledNames.Contains(name)))
+        {
+            agent.Outbox.Add(outgoing, end);
+        }
+        else
+        {
+            end(null);
+        }
+    }
+
+    /// <summary>Sends the record of a kept event, with which each agent catches up by itself.</summary>
+    /// <inheritdoc cref="MemoryOutbox.Add" path="/param"/>
+    public void Keep(OutgoingEvent outgoing, Action<Exception?> end)
+    {
+        if (_running is not [{ } agent, ..])
+        {
+            end(new InvalidOperationException("A kept event needs a running node."));
+            return;
+        }
+
+        _lastSerial = Math.Max(_lastSerial + 1, (ulong)agent.Host.WallTime);
+        EventTarget target = new EventTarget([], Tags.Empty).With(new KeepMark(KeepStep.Record, _lastSerial));
+        agent.Outbox.Add(outgoing with { Target = target }, end);
+    }
+
+    public void SetTags(Machine machine, Tags tags)
+    {
+        machine.Tags = tags;
+        if (On(machine) is { } agent)
+        {
+            agent.Host.Guard(agent.UpdateTags);
         }
     }
 

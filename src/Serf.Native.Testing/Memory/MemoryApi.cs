@@ -16,7 +16,8 @@ using Serf.Wire.Messages;
 namespace Serf.Native.Memory;
 
 /// <summary>
-/// What the sessions of a <see cref="MemoryAgent"/> need for jobs. Its clients make all other calls on their own nodes.
+/// What the sessions of a <see cref="MemoryAgent"/> need for jobs and hosted handlers. Its clients make all other calls
+/// on their own nodes.
 /// </summary>
 internal sealed class MemoryApi(MemoryHost host, SerfNode node, MemoryHandlers handlers) : IClientAgent
 {
@@ -37,6 +38,8 @@ internal sealed class MemoryApi(MemoryHost host, SerfNode node, MemoryHandlers h
     public IJobQueues Jobs => node.Jobs;
 
     public IJobClients? JobClients => field ??= new JobClients(this, node, handlers, handlers, handlers.Runs);
+
+    public IApplications? Applications => handlers.Applications;
 
     public IReadOnlyList<MemberInfo> Members() => node.Members();
 

@@ -8,6 +8,8 @@ using Serf.Cluster.History;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Server;
@@ -16,30 +18,38 @@ namespace Serf.Native.Memory;
 
 /// <summary>The handler thread of a <see cref="MemoryAgent"/>, which is its node thread too.</summary>
 internal sealed class MemoryHandlers
-    : IClientRunHost, IClientRules, IHandlerThread, IHandlerLinkHost, IHandlerObserver, IHandlerCheckpoints
+    : IClientRunHost, IClientRules, IHandlerThread, IHandlerLinkHost, IHandlerObserver
 {
     private const long NanosecondsPerMillisecond = 1_000_000;
 
     private readonly MemoryHost _host;
     private readonly SerfNode _node;
+    private readonly MemoryStore _store;
+    private readonly ApplicationRuns _applicationRuns;
 
     // When each open run was first seen, or first seen canceled, as a timestamp of Stopwatch.
     private Dictionary<(int Run, bool IsCanceled), long> _seenAt = [];
 
     public MemoryHandlers(MemoryHost host, SerfNode node, MemoryStore store)
     {
-        (_host, _node) = (host, node);
+        (_host, _node, _store) = (host, node, store);
         Scheduler = new HandlerScheduler(this, this, Limits.HandlerQueueDepthMax) { StoredEnd = store.Events.End };
-        Scheduler.Table.Checkpoints = this;
+        Scheduler.Table.Checkpoints = host.Machine.Checkpoints;
         Runs = new ClientRuns(this, this);
         SignatureGate gate = new(
             static (_, _, _) => false, new UsedSignatures(FileContent.Missing, file: null, host.WallTime), file: null);
         Link = new HandlerLink(node, this, this, store, gate, store.Events.End);
+        _applicationRuns = new ApplicationRuns(Scheduler, Runs, this);
+        Applications = new ApplicationRegistry(
+            this, _applicationRuns, host.Machine.Checkpoints, _ => SetClientRules(ClientRules), () => host.Now,
+            host.Log);
     }
 
     public HandlerScheduler Scheduler { get; }
 
     public ClientRuns Runs { get; }
+
+    public ApplicationRegistry Applications { get; }
 
     public HandlerLink Link { get; }
 
@@ -50,7 +60,8 @@ internal sealed class MemoryHandlers
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
     /// <summary>A client that stops waits for its runs.</summary>
-    public bool IsAwaited => Runs.Open.Exists(static run => run.Client.IsStopped);
+    public bool IsAwaited => Runs.Open.Exists(
+        static run => run.Client.IsStopped || run.Queue.Application is { StopAt: not null });
 
     public long Now => _host.Now.Nanoseconds / NanosecondsPerMillisecond;
 
@@ -84,22 +95,24 @@ internal sealed class MemoryHandlers
 
     public void SetClientRules(List<HandlerRule> rules)
     {
-        (ClientRules, Matcher) = (rules, new HandlerMatcher(rules, hasStore: true));
-        _node.ConfigureJobs(rules, Limits.HandlerCountMax, _host.Now);
-        Post(() => Scheduler.Configure(rules, Scheduler.StoredEnd));
+        List<HandlerRule> all = [.. rules, .. Applications.Rules];
+        (ClientRules, Matcher) = (rules, new HandlerMatcher(all, hasStore: true));
+        _node.ConfigureJobs(all, Limits.HandlerCountMax, _host.Now);
+        Post(() => Scheduler.Configure(all, Scheduler.StoredEnd));
     }
 
     public void Advance()
     {
+        Applications.Advance(_host.Now);
         foreach (HandlerQueue queue in Scheduler.Table.Queues.FindAll(static queue => !queue.IsActive))
         {
-            while (!queue.IsActive && queue.IsReady(Now, true))
+            while (!queue.IsActive && MayBegin(queue) && queue.IsReady(Now, true))
             {
                 queue.IsActive = true;
                 Scheduler.Begin(queue);
             }
 
-            if (!queue.IsActive && queue.Filters.Count == 0)
+            if (queue is { IsActive: false, Filters.Count: 0, Application: null })
             {
                 Scheduler.Table.Remove(queue);
             }
@@ -107,6 +120,7 @@ internal sealed class MemoryHandlers
 
         long next = Math.Min(Runs.Watch(Now), Scheduler.ActivateDue());
         NextDeadline = next == long.MaxValue ? Instant.Never : new(Math.Max(next, Now + 1) * NanosecondsPerMillisecond);
+        NextDeadline = Instant.Min(NextDeadline, Applications.NextDeadline);
     }
 
     public void Post(Action work) => _host.Post(_ => work());
@@ -120,8 +134,21 @@ internal sealed class MemoryHandlers
         return true;
     }
 
-    void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation) => Runs.Begin(
-        queue.Client!, queue, invocation, (long)Math.Ceiling(invocation.Options.Timeout?.TotalMilliseconds ?? 0));
+    void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation)
+    {
+        long timeout = (long)Math.Ceiling(invocation.Options.Timeout?.TotalMilliseconds ?? 0);
+        if (queue.Application is { } application)
+        {
+            _applicationRuns.Begin(application, queue, invocation, timeout);
+        }
+        else
+        {
+            Runs.Begin(queue.Client!, queue, invocation, timeout);
+        }
+    }
+
+    void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) => ((IStoreRunner)_store).ReadFrom(
+        position, (events, next, lostCount) => Link.Fill(queue, events, next, lostCount));
 
     string IHandlerHost.TimeText(long moment) =>
         DateTimeOffset.FromUnixTimeMilliseconds(WallTime + moment - Now).ToString("u", CultureInfo.InvariantCulture);
@@ -136,18 +163,13 @@ internal sealed class MemoryHandlers
 
     void IHandlerObserver.Report(LogLevel level, string text) => _host.Log.Write(level, text);
 
+    private bool MayBegin(HandlerQueue queue) =>
+        queue.Application is not { } application || _applicationRuns.Advance(queue, application, Now);
+
     // The rest concerns scripts, the history and live output, none of which an agent in memory has.
-    HandlerCheckpoint IHandlerCheckpoints.Create(HandlerKey key) => new UnsavedCheckpoint(key);
-
-    byte[] IHandlerCheckpoints.Open(HandlerCheckpoint checkpoint, IReadOnlyCollection<HandlerKey> configured) => [];
-
     IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) => null;
 
     OutputHolder? IHandlerThread.HolderOf(EventId id) => null;
-
-    void IHandlerCheckpoints.SetAside(IReadOnlyCollection<HandlerKey> configured)
-    {
-    }
 
     void IHandlerObserver.Respond(QueryEvent query, byte[] output)
     {

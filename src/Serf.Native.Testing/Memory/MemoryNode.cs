@@ -1,11 +1,14 @@
 using System;
+using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Cluster.Members;
 using Serf.Native.Front;
 using Serf.Native.Node;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim;
+using Serf.Wire.Messages;
 
 namespace Serf.Native.Memory;
 
@@ -15,6 +18,7 @@ internal sealed partial class MemoryNode : NodeBackend, IMemoryProcess
     private readonly MemoryWorld _world;
     private readonly NodeSettings _settings;
     private ClusterFeed? _feed;
+    private Tags? _sharedTags;
 
     public MemoryNode(MemoryWorld world, Machine machine, NodeSettings settings, CallSigner signer)
         : base(signer)
@@ -43,6 +47,7 @@ internal sealed partial class MemoryNode : NodeBackend, IMemoryProcess
             Runner = new NodeRunner(_settings, swim, null, new NodeFiles(Host.Machine, Host, Log), feed, Host, Host);
             _world.Add(Host);
             Runner.Start(now);
+            ShareTags();
             _world.Agents.Add(Host.Machine);
             started.SetResult();
         });
@@ -76,6 +81,7 @@ internal sealed partial class MemoryNode : NodeBackend, IMemoryProcess
     public void Advance(Instant now)
     {
         Runner.Advance(now);
+        ShareTags();
         if (Runner.HasStopped)
         {
             Host.End(Runner.Failure);
@@ -96,4 +102,14 @@ internal sealed partial class MemoryNode : NodeBackend, IMemoryProcess
 
     protected override void OnCall(Task ended, CancellationToken cancel) =>
         _world.RunUntil(() => ended.IsCompleted || cancel.IsCancellationRequested || Host.Ended.IsCompleted);
+
+    private void ShareTags()
+    {
+        if (_sharedTags?.IsSameAs(Runner.Node.Tags) != true)
+        {
+            _sharedTags = Runner.Node.Tags;
+            Tags own = Tags.From(_sharedTags.Entries.ToArray().Where(static tag => !tag.Key.Equals(EmbeddedTag.Key)));
+            _world.Agents.SetTags(Host.Machine, own);
+        }
+    }
 }

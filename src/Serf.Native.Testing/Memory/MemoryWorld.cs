@@ -98,7 +98,9 @@ internal sealed class MemoryWorld : IEntropy
                 continue;
             }
 
-            if (IsUserCodeRunning() || Agents.HaveBusyClient)
+            // The clients come first, because they pass work on to the handlers.
+            bool hasBusyClient = Agents.HaveBusyClient;
+            if (IsUserCodeRunning() || hasBusyClient)
             {
                 _changed.Wait(1);
             }

@@ -57,7 +57,7 @@ public sealed class RpcWorkTests
     }
 
     private void Begin(int run) =>
-        _clients.Client!.Begin(run, new(new UserEvent(1, ByteString.FromText("q"), null, false), default, default!));
+        _clients.Client!.Begin(run, new(new UserEvent(1, ByteString.FromText("q"), null, false), default, default!), []);
 
     private void Confirm(int run) => Send("confirm-job", body => body.Record(new ConfirmJobRequest(run)));
 
@@ -83,7 +83,8 @@ public sealed class RpcWorkTests
 
         public void Confirm(int run) => Calls.Add($"confirm {run}");
 
-        public void Finish(int run, RunOutcome outcome) => Calls.Add($"finish {run}, attempt {outcome.IsAttempt}");
+        public void Finish(int run, RunOutcome? outcome, TimeSpan[] passed) =>
+            Calls.Add($"finish {run}, attempt {outcome?.IsAttempt}");
 
         public void SetSilent(JobClient client, bool isSilent) => Calls.Add($"silent {isSilent}");
 

@@ -1,5 +1,4 @@
 using System;
-using System.Collections.Concurrent;
 using System.IO;
 using System.Linq;
 using System.Threading;
@@ -21,6 +20,7 @@ public sealed class AgentHandlerTests : IAsyncDisposable
     private readonly AgentFixture _fixture = new(AgentProcess.Ours);
     private readonly AgentProcess _agent;
     private readonly Handler _handler = new();
+    private readonly EventHandlerOptions _options = new();
 
     public AgentHandlerTests() => _agent = _fixture.NewAgent("a");
 
@@ -52,12 +52,13 @@ public sealed class AgentHandlerTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("throw", "0", "bad configuration")]
-    [InlineData("hold", "200ms", "not finished within")]
+    [InlineData("throw", 600_000, "bad configuration")]
+    [InlineData("hold", 200, "not finished within")]
     public async Task An_exception_or_the_timeout_fails_the_wait_and_the_next_event_runs(
-        string text, string timeout, string failure)
+        string text, int timeout, string failure)
     {
-        await StartAgentAsync("-handler-timeout=" + timeout);
+        await StartAgentAsync();
+        _options.Timeout = TimeSpan.FromMilliseconds(timeout);
         await using TestHost host = await StartHostAsync(_handler);
 
         (int code, string output) = await _agent.RunAsync("event", "-wait", "config", text);
@@ -88,7 +89,7 @@ public sealed class AgentHandlerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_stop_finishes_the_backlog_and_at_its_timeout_gives_the_rest_to_the_next_start()
+    public async Task At_its_timeout_a_stop_gives_the_running_event_to_the_next_start()
     {
         await StartAgentAsync();
         await using (TestHost first = await StartHostAsync(_handler))
@@ -99,12 +100,83 @@ public sealed class AgentHandlerTests : IAsyncDisposable
         }
 
         await using TestHost second = await StartHostAsync(_handler);
-        await TestHost.UntilAsync(() => _handler.Texts.Count == 2, "the second run");
-        Task stopping = second.Host.StopAsync();
         _handler.Release.SetResult();
-        await _fixture.RunAsync(stopping);
+        await TestHost.UntilAsync(() => _handler.Texts.Contains("2"), "the backlog");
 
         Assert.Equal(["hold", "hold", "2"], _handler.Texts);
+    }
+
+    [Fact]
+    public async Task The_retries_and_the_timeout_of_the_agent_do_not_apply()
+    {
+        await File.WriteAllTextAsync(_agent.Folder + "/serf.json", """{"handler_retries": 10000}""");
+        await StartAgentAsync($"-config-file={_agent.Folder}/serf.json", "-handler-timeout=1ms");
+        await using TestHost host = await StartHostAsync(_handler);
+
+        await SendAsync("throw", "hold");
+        await TestHost.UntilAsync(() => _handler.Texts.Contains("hold"), "the second event");
+        (_, string output) = await _agent.RunAsync("event", "-wait=5s", "-coalesce=false", "config", "next");
+
+        Assert.Contains($"a: not finished ({Command})", output, StringComparison.Ordinal);
+        Assert.Equal(["throw", "hold"], _handler.Texts);
+    }
+
+    [Fact]
+    public async Task A_slow_event_does_not_hold_back_the_result_of_an_earlier_one()
+    {
+        await StartAgentAsync();
+        await (await StartHostAsync(_handler)).DisposeAsync();
+        await SendAsync("1", "2");
+        Task waiting = _agent.SucceedAsync("event", "-wait", "-coalesce=false", "config", "3");
+        await TestHost.UntilAsync(
+            async () => (await _agent.SucceedAsync("handlers", "-format=json"))
+                .Contains("\"waiting\": 3", StringComparison.Ordinal),
+            "the backlog");
+        await SendAsync("hold");
+
+        await using TestHost host = await StartHostAsync(_handler);
+
+        await waiting;
+        _handler.Release.SetResult();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_renamed_handler_gets_a_gap_and_its_former_name_is_not_waited_for(bool overlaps)
+    {
+        await StartAgentAsync();
+        TestHost first = await StartHostAsync(new Handler());
+        await (overlaps ? default : first.DisposeAsync());
+        _options.Name = "Renamed";
+
+        await using TestHost second = await StartHostAsync(_handler);
+        await (overlaps ? first.DisposeAsync() : default);
+
+        string output = await _agent.SucceedAsync("event", "-wait", "-format=json", "config", "1");
+        Assert.Contains("app test/Renamed", output, StringComparison.Ordinal);
+        Assert.Equal(["gap", "1"], _handler.Texts);
+    }
+
+    [Fact]
+    public async Task A_new_process_gets_the_kept_event_but_a_script_and_a_reconnected_process_do_not()
+    {
+        string script = $"-event-handler=user:config=cat >>{_agent.Folder}/runs";
+        await StartAgentAsync(script);
+        await using (TestHost first = await StartHostAsync(new Handler()))
+        {
+            await _agent.SucceedAsync("event", "-keep", "config", "v1");
+        }
+
+        await using TestHost second = await StartHostAsync(_handler);
+        await TestHost.UntilAsync(() => !_handler.Texts.IsEmpty, "the kept event");
+        await _agent.SucceedAsync("event", "-keep", "config", "v1");
+        _agent.Kill();
+        await StartAgentAsync(script);
+        await _agent.SucceedAsync("event", "-keep", "config", "v1");
+
+        Assert.Equal(["v1"], _handler.Texts);
+        Assert.Equal(["v1"], await File.ReadAllLinesAsync(_agent.Folder + "/runs"));
     }
 
     [Fact]
@@ -219,29 +291,7 @@ public sealed class AgentHandlerTests : IAsyncDisposable
         serf =>
         {
             serf.Services.AddSingleton(handler);
-            serf.AddEventHandler<Handler>("config");
+            serf.AddEventHandler<Handler>("config", _options);
         },
         "Agent=" + (address ?? _agent.RpcAddress));
-
-    private sealed class Handler : IClusterEventHandler
-    {
-        public ConcurrentQueue<string> Texts { get; } = [];
-
-        public TaskCompletionSource Release { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public async ValueTask HandleAsync(ClusterEvent received, CancellationToken cancel)
-        {
-            string text = received.FilePath is { } path ? await File.ReadAllTextAsync(path, cancel) : received.Text;
-            Texts.Enqueue(received.IsGap ? "gap" : text);
-            if (text == "throw")
-            {
-                throw new InvalidOperationException("bad configuration");
-            }
-
-            if (text == "hold")
-            {
-                await Release.Task.WaitAsync(cancel);
-            }
-        }
-    }
 }

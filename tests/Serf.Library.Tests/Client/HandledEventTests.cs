@@ -55,7 +55,8 @@ public sealed class HandledEventTests : IAsyncDisposable
         IEventSubscription events = await client.SubscribeAsync();
 
         // The agent refuses a handler with this name, so it uses the stream, as those of release 1.19 do.
-        await ((ClusterFront)client).HandleAsync("mail", "Mail #1", _mail.HandleAsync);
+        ((ClusterFront)client).AddHandler("mail", "Mail #1", _mail.HandleAsync);
+        await ((ClusterFront)client).AnnounceHandlersAsync();
         await agent.SucceedAsync("reload");
         await client.PublishAsync("mail", "handled");
         await TestHost.UntilAsync(() => _mail.Texts.Contains("handled"), "the event");

@@ -134,7 +134,8 @@ public sealed class MissedEventTests : IAsyncDisposable
         (ISerfCluster client, IEventSubscription events) = await StartAsync();
 
         // The agent refuses a handler with this name, so it uses the stream, as those of release 1.19 do.
-        await ((ClusterFront)client).HandleAsync("mail", "Mail #1", static (_, _) => default);
+        ((ClusterFront)client).AddHandler("mail", "Mail #1", static (_, _) => default);
+        await ((ClusterFront)client).AnnounceHandlersAsync();
         ISerfCluster sender = await RestartAloneAsync(client);
         await sender.PublishAsync("mail", "missed");
         Assert.Contains("mail", await _agent.SucceedAsync("queue"), StringComparison.Ordinal);

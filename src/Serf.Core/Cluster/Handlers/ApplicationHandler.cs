@@ -13,6 +13,14 @@ internal sealed class ApplicationHandler
     /// <summary>The client that gets the next event; null while the events wait for one.</summary>
     public JobClient? Client { get; set; }
 
+    /// <summary>Stands for the options that its last client has not set. What is null here is the agent's.</summary>
+    public HandlerOptions Defaults { get; set; }
+
+    public BatchSize BatchSize { get; } = new();
+
+    /// <summary>The results of a batch are being recorded. One write of the progress follows them all.</summary>
+    public bool DefersSave { get; set; }
+
     /// <summary>The client has asked to stop, and still gets the events before this position.</summary>
     public ulong? StopAt { get; set; }
 

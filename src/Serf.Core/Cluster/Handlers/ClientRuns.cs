@@ -47,14 +47,30 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
         }
     }
 
-    /// <summary>A client has reported the end of a run. A canceled run may have stopped halfway.</summary>
-    public void Finish(int number, RunOutcome outcome)
+    /// <summary>A client has reported on a run. A canceled run may have stopped halfway.</summary>
+    /// <param name="outcome">Null if the run continues.</param>
+    /// <param name="passed">The durations of the events of a batch that have succeeded before the present one.</param>
+    public void Finish(int number, RunOutcome? outcome, TimeSpan[] passed)
     {
-        if (_runs.Find(one => one.Number == number) is { } run)
+        if (_runs.Find(one => one.Number == number) is not { } run)
         {
-            End(run, run.CanceledAs ?? outcome);
-            EndIfIdle(run.Client);
+            return;
         }
+
+        if (passed.Length > 0 && run.CanceledAs is null)
+        {
+            Pass(run, passed);
+        }
+
+        if (outcome is not { } last)
+        {
+            loop.Scheduler.Table.Save(run.Queue.Source!.Checkpoint);
+            return;
+        }
+
+        run.Queue.Application?.BatchSize.Record(run.Next.Count, run.PassedCount);
+        End(run, run.CanceledAs ?? last);
+        EndIfIdle(run.Client);
     }
 
     /// <summary>A client is no longer among the handlers.</summary>
@@ -73,7 +89,10 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
     }
 
     /// <param name="timeout">In milliseconds; 0 for none.</param>
-    public void Begin(JobClient client, HandlerQueue queue, HandlerInvocation invocation, long timeout)
+    /// <param name="next">From <see cref="HandlerScheduler.Peek"/>; null for none.</param>
+    public void Begin(
+        JobClient client, HandlerQueue queue, HandlerInvocation invocation, long timeout,
+        IReadOnlyList<HandlerInvocation>? next = null)
     {
         // The run has waited for its files, or for the disk.
         if (client.IsStopped || client.IsSilent)
@@ -83,7 +102,7 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
         }
 
         int number = _lastNumber = (_lastNumber % int.MaxValue) + 1;
-        ClientRun run = new(client, queue, invocation, number, timeout) { BegunAt = loop.Clock };
+        ClientRun run = new(client, queue, invocation, number, timeout) { BegunAt = loop.Clock, Next = next ?? [] };
         if (client.Confirms)
         {
             run.CheckAt = loop.Now + loop.SilentMilliseconds;
@@ -94,7 +113,7 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
         }
 
         _runs.Add(run);
-        observer.RunOnWorkQueue((_, _) => client.Begin(number, invocation));
+        observer.RunOnWorkQueue((_, _) => client.Begin(number, invocation, run.Next));
     }
 
     /// <summary>
@@ -115,7 +134,7 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
             if (run.Deadline <= now && run.CanceledAs is { } outcome)
             {
                 // The client still works on it, so the slot gets no other job.
-                Complete(run, outcome);
+                Complete(run, outcome, loop.Clock);
                 (run.IsCompleted, run.Deadline, run.Queue.IsActive, next) = (true, long.MaxValue, true, now);
             }
             else if (run.Deadline <= now)
@@ -155,6 +174,31 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
         observer.RunOnWorkQueue((_, _) => run.Client.Check(run.Number));
     }
 
+    // Moves the run on through its batch.
+    private void Pass(ClientRun run, TimeSpan[] durations)
+    {
+        (HandlerQueue queue, Instant now) = (run.Queue, loop.Clock);
+        queue.Application!.DefersSave = true;
+        for (int index = 0; index < durations.Length && !run.IsCompleted; index++)
+        {
+            Instant end = durations[index] < now - run.BegunAt ? run.BegunAt + durations[index] : now;
+            Complete(run, RunOutcome.Success, end);
+            queue.IsActive = true;
+            if (loop.Scheduler.BeginPeeked(queue, run.Next[run.PassedCount++], run.Invocation.Options) is { } next)
+            {
+                (run.Invocation, run.BegunAt) = (next, end);
+                run.StartTimeout(loop.Now);
+            }
+            else
+            {
+                (run.IsCompleted, run.Deadline) = (true, long.MaxValue);
+                loop.Scheduler.Table.Save(queue.Source!.Checkpoint);
+            }
+        }
+
+        queue.Application.DefersSave = false;
+    }
+
     private void End(ClientRun run, RunOutcome outcome)
     {
         _runs.Remove(run);
@@ -164,11 +208,11 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
         }
         else
         {
-            Complete(run, outcome);
+            Complete(run, outcome, loop.Clock);
         }
     }
 
-    private void Complete(ClientRun run, RunOutcome outcome)
+    private void Complete(ClientRun run, RunOutcome outcome, Instant end)
     {
         EventId id = ((UserEvent)run.Invocation.Event).Id;
         if (outcome.Output is { Length: > 0 } output)
@@ -184,7 +228,7 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
                 + GoText.Quote(failure));
         }
 
-        outcome = outcome with { Duration = loop.Clock - run.BegunAt };
+        outcome = outcome with { Duration = end - run.BegunAt };
         observer.Ran(run.Queue.CommandBytes, outcome.Duration);
         loop.Scheduler.Complete(run.Queue, run.Invocation, outcome);
     }
@@ -205,11 +249,17 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
 
         public HandlerQueue Queue => queue;
 
-        public HandlerInvocation Invocation => invocation;
+        public HandlerInvocation Invocation { get; set; } = invocation;
+
+        /// <summary>The events of its batch, without the first.</summary>
+        public required IReadOnlyList<HandlerInvocation> Next { get; init; }
+
+        /// <summary>How many of them the client has begun.</summary>
+        public int PassedCount { get; set; }
 
         public int Number => number;
 
-        public Instant BegunAt { get; init; }
+        public Instant BegunAt { get; set; }
 
         public long Deadline { get; set; } = long.MaxValue;
 

@@ -15,6 +15,9 @@ internal sealed class HandlerGaps
     /// <summary>A gap waits, or is being handled.</summary>
     public bool IsOpen => _first is not null || _isRunning;
 
+    /// <summary>Whether a gap must come before the event at this position.</summary>
+    public bool Precede(ulong position) => _first <= position;
+
     /// <param name="position">That of the first event after the loss.</param>
     public void Add(ulong position)
     {
@@ -35,7 +38,7 @@ internal sealed class HandlerGaps
     /// <returns>Whether it is the turn of a gap. <see cref="End"/> follows then.</returns>
     public bool TryBegin(ulong position)
     {
-        if (_first is not { } first || first > position)
+        if (!Precede(position))
         {
             return false;
         }

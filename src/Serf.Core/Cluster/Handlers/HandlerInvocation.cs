@@ -32,7 +32,7 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>Null unless the work queue has given out the event as a job.</summary>
     public JobLease? Lease { get; init; }
 
-    /// <summary>The job has passed all checks, and the program has it already.</summary>
+    /// <summary>The job or event has passed all checks, and the program has it already.</summary>
     public bool IsPrefetched { get; init; }
 
     /// <summary>The first file of the event; null for none.</summary>

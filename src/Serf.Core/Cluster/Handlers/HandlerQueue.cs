@@ -108,7 +108,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
                 : found;
         }
 
-        return found;
+        return Application is null ? found : found.Or(Application.Defaults);
     }
 
     /// <summary>An event can be taken out.</summary>

@@ -128,7 +128,7 @@ internal sealed class HandlerScheduler(
     public void Fill(
         StoredEventQueue stored, IReadOnlyList<HandlerInvocation> invocations, ulong next, ulong lostCount)
     {
-        stored.Fill(invocations, next, StoredEnd, Retries.KeepsOrder);
+        stored.Fill(invocations, next, StoredEnd, Retries.KeepsOrder || stored.Checkpoint.Key.IsOfApplication);
         foreach (HandlerQueue queue in Table.Queues)
         {
             if (queue.Stored != stored)
@@ -249,6 +249,31 @@ internal sealed class HandlerScheduler(
         invocation is { Options.Prefetch: int count, IsPrefetched: false, Source: JobSlot slot } && queue.Slot == slot
             ? slot.Prefetch(count - 1, MayStartAtOnce)
             : null;
+
+    /// <summary>The events that an application gets with the one that starts now. They go on waiting.</summary>
+    public List<HandlerInvocation> Peek(HandlerQueue queue, HandlerInvocation first, int countMax)
+    {
+        return first.Source is StoredEventQueue stored && IsPlain(first) ? stored.Peek(countMax, IsPlain) : [];
+
+        // The steps of a rollout, and the versions of a kept name, are on the disk before each run.
+        bool IsPlain(HandlerInvocation one) => ((UserEvent)one.Event).Rollout == default && MayStartAtOnce(one)
+            && !Kept.Concerns(queue, one) && Kept.Check(queue, one) is null;
+    }
+
+    /// <summary>An application has begun the next result of <see cref="Peek"/>.</summary>
+    /// <returns>Its run; null if the event has been skipped meanwhile.</returns>
+    public HandlerInvocation? BeginPeeked(HandlerQueue queue, HandlerInvocation peeked, HandlerOptions options)
+    {
+        if (!queue.Stored!.IsNext(peeked))
+        {
+            return null;
+        }
+
+        HandlerInvocation invocation = queue.Stored.Begin() with { Options = options, IsPrefetched = true };
+        queue.BegunAt = Host.Now;
+        BeginRun(queue, invocation);
+        return invocation;
+    }
 
     /// <summary>Notes the process of a run for a stored event. A restarted agent waits for its end.</summary>
     /// <param name="start">When it started, in the kernel's unit.</param>
@@ -604,13 +629,18 @@ internal sealed class HandlerScheduler(
         }
 
         HandlerRetryPolicy retries = Retries with { Count = invocation.Options.Retries ?? Retries.Count };
+        if (queue.Application is { Defaults.Retries: not null })
+        {
+            retries = retries with { KeepsOrder = true };
+        }
+
         bool isOver = source.End(invocation, outcome, retries);
         ReadStored(queue);
 
         // The next run of a busy worker begins in this turn. One write then notes both.
         bool isBusy = queue is { IsWorker: true, Application: null }
             && outcome.IsSuccess && !LeavesStored && !isEnding && source.IsReady(Host.Now);
-        if (!isBusy && !queue.TakesJobs)
+        if (!isBusy && !queue.TakesJobs && queue.Application is not { DefersSave: true })
         {
             Table.Save(source.Checkpoint);
         }

@@ -72,5 +72,5 @@ internal abstract class HandlerSource(IHandlerHost host, HandlerCheckpoint check
     }
 
     /// <summary>Exponential backoff in milliseconds: one second, then twice as long each time.</summary>
-    protected static long DelayAfter(int count) => _backoff.MillisecondsAfter(count);
+    public static long DelayAfter(int count) => _backoff.MillisecondsAfter(count);
 }

@@ -136,6 +136,9 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                     ? [.. handling.JobCommands ?? [], queue.Command]
                     : handling.JobCommands,
                 Commands = queue.TakesJobs ? handling.Commands : [.. handling.Commands ?? [], queue.Command],
+                Applications = isPending && queue.Application is not null
+                    ? [.. handling.Applications ?? [], queue.Command]
+                    : handling.Applications,
             };
         }
 
@@ -363,4 +366,7 @@ internal readonly record struct EventHandling(int Count, int JobCount, bool IsPe
 
     /// <summary>The commands of the other matching handlers; null for none.</summary>
     public List<string>? Commands { get; init; }
+
+    /// <summary>The handlers of applications that may not have finished the event; null for none.</summary>
+    public List<string>? Applications { get; init; }
 }

@@ -1,3 +1,5 @@
+using System.Collections.Generic;
+
 namespace Serf.Cluster.Handlers;
 
 /// <summary>
@@ -15,9 +17,16 @@ internal abstract class JobClient
     /// <summary>It asks before it begins a run, and answers pings. Only such a client can be found silent.</summary>
     public bool Confirms { get; init; }
 
+    /// <summary>
+    /// It handles events by version 2 of the protocol: in batches, with its own options, beginning with the kept
+    /// event, and without the backlog at a stop.
+    /// </summary>
+    public bool HasVersion2 { get; init; }
+
     /// <summary>Passes a job to the client.</summary>
     /// <param name="run">Differs from the numbers of all open runs.</param>
-    public abstract void Begin(int run, HandlerInvocation invocation);
+    /// <param name="next">The events with which the client may continue the run.</param>
+    public abstract void Begin(int run, HandlerInvocation invocation, IReadOnlyList<HandlerInvocation> next);
 
     /// <summary>Asks the client to end a run.</summary>
     /// <param name="reason">One of the words of <see cref="CancelReason"/>.</param>

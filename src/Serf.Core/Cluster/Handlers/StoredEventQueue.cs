@@ -304,6 +304,29 @@ internal sealed class StoredEventQueue : HandlerSource
             : invocation with { Source = this, Attempt = Progress.Begin(position), IsInterrupted = false };
     }
 
+    /// <summary>The first waiting events, as long as each could begin at once, for the first time.</summary>
+    public List<HandlerInvocation> Peek(int countMax, Predicate<HandlerInvocation> mayStart)
+    {
+        List<HandlerInvocation> found = [];
+        foreach (HandlerInvocation invocation in _waiting)
+        {
+            ulong position = PositionOf(invocation);
+            if (found.Count == countMax || _retries.Count > 0 || Progress.Gaps.Precede(position)
+                || Progress.Open.GetValueOrDefault(position).RunCount > 0
+                || Holds?.Invoke((UserEvent)invocation.Event) == true || !mayStart(invocation))
+            {
+                break;
+            }
+
+            found.Add(invocation);
+        }
+
+        return found;
+    }
+
+    /// <summary>Whether <see cref="Begin"/> would take this result of <see cref="Peek"/>.</summary>
+    public bool IsNext(HandlerInvocation invocation) => ReferenceEquals(_waiting.First?.Value, invocation);
+
     /// <summary>Puts back the event of the run that has begun, if it must wait for the clock.</summary>
     public bool TryHold(HandlerInvocation invocation, ClockHold hold)
     {
@@ -533,6 +556,7 @@ internal sealed class StoredEventQueue : HandlerSource
     /// <param name="waits">The other events wait for this one.</param>
     private void ScheduleRetry(HandlerInvocation invocation, long at, bool waits)
     {
+        invocation = invocation with { IsPrefetched = false };
         if (waits)
         {
             _retryAt = at;

@@ -68,6 +68,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It can read a hello which says that a worker's client does not answer.</summary>
     public bool KnowsSilentClients => IsAtLeast(20);
 
+    /// <summary>It keeps its settings from the handlers of applications, and reads their names in reports.</summary>
+    public bool KnowsApplicationsOf121 => IsAtLeast(21);
+
     /// <summary>It finds the queue of a client's job whose name has a signature.</summary>
     public bool TakesSignedJobs => IsAtLeast(21);
 

@@ -114,6 +114,9 @@ internal sealed record EventReport(
     /// </summary>
     public string Nearest { get; init; } = "";
 
+    /// <summary>The handlers of applications that a waiting node waits for, as a text. Usually empty.</summary>
+    public string Unfinished { get; init; } = "";
+
     /// <summary>The thousandths of the event's files that the node has; null unless a run waits for them.</summary>
     public int? Fetched { get; init; }
 

@@ -8,6 +8,9 @@ namespace Serf.Cluster.Results;
 // Decides this node's report on an event. The sender's exit code follows from the reports of all nodes.
 internal sealed partial class HandlerResultStore
 {
+    // The report should still fit into a packet.
+    private const int UnfinishedCountMax = 3;
+
     private readonly JobReports _jobs = new(node, clock);
 
     /// <summary>Earlier events were stored before the agent's start.</summary>
@@ -42,6 +45,14 @@ internal sealed partial class HandlerResultStore
             string lost = commands.Find(command => !lastResults.Exists(last => last.Command == command))!;
             results.Add(new HandlerResult(lost, 1, FailureText.ResultLost, default, 0, [], IsOver: true));
         }
+    }
+
+    private static string UnfinishedOf(List<HandlerResult> results, EventHandling handling)
+    {
+        List<string> names =
+            handling.Applications?.FindAll(name => !results.Exists(one => one.IsOver && one.Command == name)) ?? [];
+        string shown = string.Join(", ", names.Take(UnfinishedCountMax));
+        return names.Count > UnfinishedCountMax ? $"{shown} and {names.Count - UnfinishedCountMax} more" : shown;
     }
 
     // An event gives way to a newer one while it is coalesced, or later, while its handlers wait for its files.
@@ -183,6 +194,7 @@ internal sealed partial class HandlerResultStore
         EventReport report = new(state, [.. others, .. jobRuns ?? []])
         {
             HasRunJob = jobRuns is not null,
+            Unfinished = state == RunState.Waiting ? UnfinishedOf(others, handling) : "",
             OutOfOrderWith = disorder,
             AllowsAnyOrder = disorder is not null && !entry.Event.Coalesce,
         };

@@ -261,7 +261,8 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     private static bool AreSame(EventReport last, EventReport now)
     {
         if (last.State != now.State || last.ReplacedBy != now.ReplacedBy || last.Fetched != now.Fetched
-            || last.Holder != now.Holder || last.Results.Count != now.Results.Count)
+            || last.Holder != now.Holder || last.Unfinished != now.Unfinished
+            || last.Results.Count != now.Results.Count)
         {
             return false;
         }

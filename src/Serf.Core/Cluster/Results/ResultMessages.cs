@@ -109,13 +109,14 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
         }
 
         // Earlier releases take an empty name for none.
-        bool hasNearest = report.Nearest.Length > 0 || report.NeverReceives;
+        string name = report.State == RunState.Waiting ? report.Unfinished : report.Nearest;
+        bool hasNearest = name.Length > 0 || report.NeverReceives;
         int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsJob ? IsJob : 0)
             | (hasNearest ? HasNearest : 0) | (report.Signer.Length > 0 ? HasSigner : 0);
         output.WriteByte((byte)((byte)report.State | flags));
         if (hasNearest)
         {
-            Varint.WriteText(ByteText.ToBytes(report.Nearest), output);
+            Varint.WriteText(ByteText.ToBytes(name), output);
         }
 
         if (report.Signer.Length > 0)
@@ -155,6 +156,7 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
         bool hasRunJob = TrySkip(HasRunJob, ref parts);
         byte state = (byte)parts.Fixed(sizeof(byte));
         string nearest = (state & HasNearest) != 0 ? ByteText.FromBytes(parts.Text()) : "";
+        bool isWaiting = (RunState)(state & StateBits) == RunState.Waiting;
         string signer = (state & HasSigner) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         List<HandlerResult> results = [];
         while (!parts.Rest.IsEmpty && results.Count < Limits.RunResultCountMax)
@@ -171,7 +173,8 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
                 Fetched = fetched,
                 ReplacedBy = newer,
                 HasRunJob = hasRunJob,
-                Nearest = nearest,
+                Nearest = isWaiting ? "" : nearest,
+                Unfinished = isWaiting ? nearest : "",
                 NeverReceives = (state & (HasNearest | StateBits)) == HasNearest && nearest.Length == 0,
                 Signer = signer,
                 OutOfOrderWith = other,

@@ -212,6 +212,11 @@ internal sealed class ResultResponder(
             report = report with { Holder = null };
         }
 
+        if (!requester.Member.Release.KnowsApplicationsOf121)
+        {
+            report = report with { Unfinished = "" };
+        }
+
         ResultResponse response = new(requester.Token, report, requester.OutputSizeMax);
         if (call is not null)
         {

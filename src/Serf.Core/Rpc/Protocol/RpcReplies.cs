@@ -405,6 +405,7 @@ internal record struct RunsRecord(
         Unfetched = report.Fetched is { } fetched ? Math.Max(1000 - fetched, 1) : 0;
         (IsHeld, HolderProcess) = (report.Holder is not null, report.Holder?.Process ?? 0);
         HolderName = report.Holder?.Name;
+        Unfinished = report.Unfinished;
     }
 
     /// <summary>The next bytes that the node has printed, in a record of the state <c>output</c>.</summary>
@@ -422,6 +423,9 @@ internal record struct RunsRecord(
     public int HolderProcess { get; set; }
 
     public string? HolderName { get; set; }
+
+    /// <inheritdoc cref="EventReport.Unfinished"/>
+    public string? Unfinished { get; set; }
 
     /// <inheritdoc cref="EventReport.OutOfOrderWith"/>
     public string? OutOfOrderWith { get; set; }
@@ -453,6 +457,7 @@ internal record struct RunsRecord(
                 KeepsEvents)
             {
                 Nearest = Nearest ?? "",
+                Unfinished = Unfinished ?? "",
                 Signer = Signer ?? "",
                 IsJob = IsJob,
                 HasRunJob = HasRunJob,
@@ -499,6 +504,10 @@ internal record struct RunsRecord(
         Skipped = fields.Includes(Skipped != 0) ? fields.Number(13, "Skipped"u8, Skipped) : 0;
         State = fields.Text(1, "State"u8, State);
         Unfetched = fields.Includes(Unfetched > 0) ? fields.Number(11, "Unfetched"u8, Unfetched) : 0;
+        if (fields.Includes(Unfinished is { Length: > 0 }))
+        {
+            Unfinished = fields.Text(17, "Unfinished"u8, Unfinished ?? "");
+        }
     }
 }
 

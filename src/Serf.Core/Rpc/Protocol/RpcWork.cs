@@ -1,4 +1,6 @@
 using System;
+using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Wire.Codec;
 
@@ -11,6 +13,9 @@ internal struct WorkRequest : IRecord
 {
     /// <summary>The longest <see cref="Handler"/>, in characters.</summary>
     public const int HandlerLengthMax = 128;
+
+    /// <inheritdoc cref="Cluster.Handlers.JobClient.HasVersion2"/>
+    public const int Version2 = 2;
 
     /// <summary>The name of the queue.</summary>
     public ByteString Name { get; set; }
@@ -39,6 +44,12 @@ internal struct WorkRequest : IRecord
     /// <summary>With <see cref="Events"/>: the instance expects events from before this connection.</summary>
     public bool Resumes { get; set; }
 
+    /// <summary>With <see cref="Events"/>: 0 or <see cref="Version2"/>. Releases before 1.21 skip that key.</summary>
+    public int Version { get; set; }
+
+    /// <summary>With <see cref="Version"/>: the names of all handlers that the process has for these events.</summary>
+    public IReadOnlyList<ByteString>? Siblings { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         AttemptCount = fields.Number(3, "Attempts"u8, AttemptCount);
@@ -49,7 +60,9 @@ internal struct WorkRequest : IRecord
         Instance = fields.Number(7, "Instance"u8, Instance);
         Name = fields.Text(0, "Name"u8, Name);
         Resumes = fields.Flag(8, "Resumes"u8, Resumes);
+        Siblings = fields.Includes(Siblings is not null) ? fields.Texts(10, "Siblings"u8, Siblings) : null;
         Timeout = fields.Duration(4, "Timeout"u8, Timeout);
+        Version = fields.Includes(Version > 0) ? fields.Number(9, "Version"u8, Version) : 0;
     }
 }
 
@@ -93,6 +106,12 @@ internal struct WorkRecord(string kind, int run) : IRecord
     /// <summary>Why a run is canceled: one of the words of <see cref="Cluster.Handlers.CancelReason"/>.</summary>
     public string Reason { get; set; } = "";
 
+    /// <summary>The node that has sent the event; empty if it is not known.</summary>
+    public ByteString Sender { get; set; }
+
+    /// <summary>The events with which the client may continue the run.</summary>
+    public IReadOnlyList<NextEvent>? Next { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Attempt = fields.Number(3, "Attempt"u8, Attempt);
@@ -100,9 +119,11 @@ internal struct WorkRecord(string kind, int run) : IRecord
         File = fields.Text(6, "File"u8, File);
         Id = fields.Text(2, "ID"u8, Id);
         Name = fields.Text(9, "Name"u8, Name);
+        Next = fields.Includes(Next is { Count: > 0 }) ? fields.Records(11, "Next"u8, Next) : null;
         Payload = fields.Bytes(4, "Payload"u8, Payload);
         Reason = fields.Text(8, "Reason"u8, Reason);
         Run = fields.Number(1, "Run"u8, Run);
+        Sender = fields.Includes(!Sender.IsEmpty) ? fields.Text(12, "Sender"u8, Sender) : default;
         Signer = fields.Text(5, "Signer"u8, Signer);
         if (fields.Includes(Trace is { Length: > 0 }))
         {
@@ -111,6 +132,31 @@ internal struct WorkRecord(string kind, int run) : IRecord
 
         Kind = fields.Text(0, "Type"u8, Kind);
     }
+}
+
+/// <summary>A further event of a batch.</summary>
+internal record struct NextEvent(string Id, ByteString Name, byte[]? Payload, ByteString Sender, string Signer)
+    : IRecord
+{
+    public NextEvent(UserEvent next)
+        : this(next.Id.ToString(), next.Name, next.Payload, next.Sender, next.Admission?.Signer?.Name ?? "")
+    {
+    }
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Id = fields.Text(0, "ID"u8, Id);
+        Name = fields.Text(1, "Name"u8, Name);
+        Payload = fields.Bytes(2, "Payload"u8, Payload);
+        Sender = fields.Text(3, "Sender"u8, Sender);
+        Signer = fields.Text(4, "Signer"u8, Signer);
+    }
+}
+
+/// <summary>An event of a batch that has succeeded.</summary>
+internal record struct PassedEvent(TimeSpan Duration) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Duration = fields.Duration(0, "Duration"u8, Duration);
 }
 
 /// <summary>Body of <c>confirm-job</c>.</summary>
@@ -134,10 +180,18 @@ internal struct FinishJobRequest : IRecord
     /// <summary>The job waits again, and the run does not count.</summary>
     public bool Releases { get; set; }
 
+    /// <summary>The events of a batch that have succeeded. The other fields are about the event after them.</summary>
+    public IReadOnlyList<PassedEvent>? Passed { get; set; }
+
+    /// <summary>That event is still running, and the run stays open.</summary>
+    public bool Continues { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        Continues = fields.Flag(5, "Continues"u8, Continues, isOptional: true);
         Failure = fields.Text(1, "Failure"u8, Failure);
         Output = fields.Bytes(2, "Output"u8, Output);
+        Passed = fields.Includes(Passed is { Count: > 0 }) ? fields.Records(4, "Passed"u8, Passed) : null;
         Releases = fields.Flag(3, "Release"u8, Releases);
         Run = fields.Number(0, "Run"u8, Run);
     }

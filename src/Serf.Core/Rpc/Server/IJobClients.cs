@@ -1,3 +1,4 @@
+using System;
 using Serf.Cluster.Handlers;
 
 namespace Serf.Rpc.Server;
@@ -12,7 +13,8 @@ internal interface IJobClients : IClientRegistry
     /// <summary>A client that <see cref="JobClient.Confirms"/> begins a run, and with it the run's timeout.</summary>
     void Confirm(int run);
 
-    void Finish(int run, RunOutcome outcome);
+    /// <inheritdoc cref="ClientRuns.Finish"/>
+    void Finish(int run, RunOutcome? outcome, TimeSpan[] passed);
 
     /// <summary>A silent client gets no job, and all members learn of it.</summary>
     void SetSilent(JobClient client, bool isSilent);
@@ -21,7 +23,7 @@ internal interface IJobClients : IClientRegistry
 /// <summary>The agent's side of the clients that have sent <c>work</c>.</summary>
 internal interface IClientRegistry
 {
-    /// <summary>The client wants no further job, and only the events that are waiting for it now.</summary>
+    /// <summary>The client wants no further job, and at most the events that are waiting for it now.</summary>
     void Stop(JobClient client);
 
     /// <summary>The connection has ended. The open runs go to other clients.</summary>

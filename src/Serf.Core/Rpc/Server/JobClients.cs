@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
@@ -62,7 +63,8 @@ internal sealed class JobClients(
 
     public void Confirm(int run) => handlers.Do(_ => runs.Confirm(run));
 
-    public void Finish(int run, RunOutcome outcome) => handlers.Do(_ => runs.Finish(run, outcome));
+    public void Finish(int run, RunOutcome? outcome, TimeSpan[] passed) =>
+        handlers.Do(_ => runs.Finish(run, outcome, passed));
 
     public void SetSilent(JobClient client, bool isSilent)
     {

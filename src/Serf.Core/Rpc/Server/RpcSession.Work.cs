@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
@@ -41,6 +42,7 @@ internal sealed partial class RpcSession
         {
             Confirms = request.Confirms,
             HandlesEvents = request.Events is { Length: > 0 },
+            HasVersion2 = request.Version >= WorkRequest.Version2,
         };
         HandlerOptions options = new(
             request.Timeout > TimeSpan.Zero ? request.Timeout : null,
@@ -72,12 +74,29 @@ internal sealed partial class RpcSession
 
     private void FinishJob(FinishJobRequest request)
     {
-        if (_work?.TryFinish(request.Run) != true)
+        if (_work?.IsOpen(request.Run) != true)
         {
+            _work?.SetSilent(false);
             Reply(NoSuchRun);
             return;
         }
 
+        TimeSpan[] passed = request.Passed is { Count: > 0 } all ? [.. all.Select(static one => one.Duration)] : [];
+        if (_work.Pass(passed, request.Continues) is { } refusal)
+        {
+            Reply(refusal);
+            return;
+        }
+
+        if (request.Continues)
+        {
+            _agent.JobClients!.Finish(request.Run, outcome: null, passed);
+            Reply("");
+            return;
+        }
+
+        _work.SetSilent(false);
+        _work.Forget(request.Run);
         if (request.Run == WorkRecord.GapRun)
         {
             _agent.Applications!.FinishGap(_work, isHandled: !request.Releases);
@@ -94,8 +113,8 @@ internal sealed partial class RpcSession
         RunOutcome outcome = request.Releases
             ? RunOutcome.GivenBack
             : new(request.Failure is { Length: > 0 } failure ? RunResults.NameOf(failure) : null);
-        _agent.JobClients!.Finish(
-            request.Run, outcome with { Output = output[Math.Max(output.Length - Limits.RunOutputSizeMax, 0)..] });
+        output = output[Math.Max(output.Length - Limits.RunOutputSizeMax, 0)..];
+        _agent.JobClients!.Finish(request.Run, outcome with { Output = output }, passed);
         Reply("");
     }
 
@@ -130,6 +149,9 @@ internal sealed partial class RpcSession
         private bool _isSilent;
         private bool _hasWarnedOfCut;
 
+        // The events of the open batch that the client has not begun.
+        private int _nextCount;
+
         public ulong Sequence => sequence;
 
         public bool IsStopping { get; set; }
@@ -138,10 +160,11 @@ internal sealed partial class RpcSession
 
         private IJobClients Clients => session._agent.JobClients!;
 
-        public override void Begin(int run, HandlerInvocation invocation)
+        public override void Begin(int run, HandlerInvocation invocation, IReadOnlyList<HandlerInvocation> next)
         {
             UserEvent job = (UserEvent)invocation.Event;
             _open.Add(run);
+            _nextCount = next.Count;
             if (Confirms)
             {
                 _unanswered.Add(run);
@@ -158,6 +181,8 @@ internal sealed partial class RpcSession
                 File = invocation.FilePath ?? "",
                 Trace = job.Trace ?? "",
                 NeedsConfirmation = Confirms,
+                Sender = HasVersion2 ? job.Sender : default,
+                Next = next.Count == 0 ? null : [.. next.Select(static one => new NextEvent((UserEvent)one.Event))],
             });
         }
 
@@ -188,7 +213,7 @@ internal sealed partial class RpcSession
             while (_unbegun is [int unbegun, ..])
             {
                 Forget(unbegun);
-                Clients.Finish(unbegun, new("the client does not answer", IsAttempt: false));
+                Clients.Finish(unbegun, new RunOutcome("the client does not answer", IsAttempt: false), []);
             }
         }
 
@@ -213,11 +238,28 @@ internal sealed partial class RpcSession
             return _open.Contains(run);
         }
 
-        /// <returns>False if the run was not open.</returns>
-        public bool TryFinish(int run)
+        public bool IsOpen(int run) => _open.Contains(run);
+
+        /// <returns>Null, or why the open run cannot have passed these events.</returns>
+        public string? Pass(TimeSpan[] durations, bool continues)
         {
-            SetSilent(false);
-            return Forget(run);
+            if (durations.Length > _nextCount)
+            {
+                return "the run has no further event";
+            }
+
+            if (continues && durations.Length == 0)
+            {
+                return "a run continues only after an event has passed";
+            }
+
+            if (Array.Exists(durations, static duration => duration < TimeSpan.Zero))
+            {
+                return "a duration must not be negative";
+            }
+
+            _nextCount = continues ? _nextCount - durations.Length : 0;
+            return null;
         }
 
         public void WarnOfCutOutput()
@@ -232,14 +274,14 @@ internal sealed partial class RpcSession
             }
         }
 
-        private bool Forget(int run)
+        public void Forget(int run)
         {
             _unanswered.Remove(run);
             _unbegun.Remove(run);
-            return _open.Remove(run);
+            _open.Remove(run);
         }
 
-        private void SetSilent(bool isSilent)
+        public void SetSilent(bool isSilent)
         {
             if (isSilent == _isSilent)
             {

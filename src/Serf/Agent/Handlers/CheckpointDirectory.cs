@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.IO;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
-using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
@@ -17,7 +16,8 @@ namespace Serf.Agent.Handlers;
 /// </summary>
 /// <param name="directory">The directory of the event store.</param>
 /// <param name="end">The position after the last event at the start of the agent.</param>
-internal sealed class CheckpointDirectory(string directory, ulong end, ILog log) : IHandlerCheckpoints
+internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
+    : IHandlerCheckpoints, IApplicationCheckpoints
 {
     /// <summary>Filters and command of a handler, as the event store remembers them.</summary>
     private const int HandlerKeySizeMax = 128 * 1024;
@@ -66,7 +66,6 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
         }
     }
 
-    /// <summary>Finds the handlers of applications. Call this before the first <see cref="SetAside"/>.</summary>
     public List<SavedApplication> FindApplications()
     {
         List<string> names = [];
@@ -90,16 +89,12 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
                 Delete(key);
             }
 
-            HandlerProgress progress = new();
-            _ = progress.TryRead(ReadProgress(path));
-            ByteString events = ByteString.FromText(key.Filters.Split(':', 2) is [_, { } named] ? named : "");
-            found.Add(new(new("user", events), key.Command, progress.ProcessStart, isExpected: prefix == Prefix));
+            found.Add(SavedApplication.Of(key, ReadProgress(path), isExpected: prefix == Prefix));
         }
 
         return found;
     }
 
-    /// <summary>Deletes the progress of a handler, whose checkpoint must be closed.</summary>
     public void Delete(HandlerKey key)
     {
         Libc.RemoveFile(CopyOf(key));
@@ -221,18 +216,4 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
 
         return found;
     }
-}
-
-/// <summary>What the event store has of an <see cref="ApplicationHandler"/>.</summary>
-internal sealed class SavedApplication(EventFilter filter, string command, ulong instance, bool isExpected)
-{
-    public EventFilter Filter => filter;
-
-    public string Command => command;
-
-    /// <summary>The last one that was connected; 0 if the progress is lost.</summary>
-    public ulong Instance => instance;
-
-    /// <summary>It was among the handlers of the last agent.</summary>
-    public bool IsExpected => isExpected;
 }

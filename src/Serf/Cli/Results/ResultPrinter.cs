@@ -177,6 +177,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             RunState.Waiting or RunState.Taken when report.Fetched is { } fetched =>
                 $"not finished, has fetched {fetched / 10}% of the files",
             RunState.Waiting or RunState.Taken when report.Holder is { } holder => $"not finished: {holder.Text}",
+            RunState.Waiting when report.Unfinished.Length > 0 => $"not finished ({report.Unfinished})",
             RunState.Waiting => "not finished",
             RunState.Taken => "has the item, not finished",
             RunState.Unknown when !report.HasDiskError => "does not know the event",

@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Primitives;
 using Xunit;
@@ -31,7 +32,8 @@ public sealed class HandlerTableTests
 
     private sealed class IdleClient : JobClient
     {
-        public override void Begin(int run, HandlerInvocation invocation) => Assert.Fail("No job runs.");
+        public override void Begin(int run, HandlerInvocation invocation, IReadOnlyList<HandlerInvocation> next) =>
+            Assert.Fail("No job runs.");
 
         public override void Cancel(int run, string reason) => Assert.Fail("No job runs.");
 

@@ -1,11 +1,12 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Threading.Tasks;
-using Serf.Agent.Api;
 using Serf.Agent.Handlers;
 using Serf.Cluster.Handlers;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Primitives;
 using Xunit;
 
@@ -103,8 +104,9 @@ public sealed class ApplicationRegistryTests : StoredHandlerFixture
 
     private ApplicationRegistry NewRegistry()
     {
-        ApplicationRegistry registry =
-            new(Runner, new CheckpointDirectory(Places, Store.End, Observer), Runner.Configure, Observer);
+        ApplicationRegistry registry = new(
+            Runner, Runner.Loop.Applications, new CheckpointDirectory(Places, Store.End, Observer), Runner.Configure,
+            static () => MonotonicClock.Now, Observer);
         Runner.Configure(registry.Rules);
         return registry;
     }
@@ -147,7 +149,8 @@ public sealed class ApplicationRegistryTests : StoredHandlerFixture
 
     private sealed class Client : JobClient
     {
-        public override void Begin(int run, HandlerInvocation invocation) => throw new NotSupportedException();
+        public override void Begin(int run, HandlerInvocation invocation, IReadOnlyList<HandlerInvocation> next) =>
+            throw new NotSupportedException();
 
         public override void BeginGap() => throw new NotSupportedException();
 

@@ -1,15 +1,20 @@
+using System;
 using System.Collections.Generic;
-using Serf.Cluster.Handlers;
 
-namespace Serf.Agent.Handlers;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// Decides when the handlers of applications pass an event or a gap to their clients. <see cref="ClientRuns"/> has the
 /// runs of the events. On the handler thread.
 /// </summary>
-internal sealed class ApplicationRuns(HandlerLoop loop, IHandlerObserver observer)
+internal sealed class ApplicationRuns(HandlerScheduler scheduler, ClientRuns clients, IHandlerObserver observer)
 {
     private const string Absent = "the application is not connected";
+
+    // A client may hold back the results of a batch for a moment, which must not look like a timeout.
+    private const long BatchTimeoutMillisecondsMin = 1000;
+
+    private HandlerTable Table => scheduler.Table;
 
     /// <summary>Gives a handler a client. One that is stopping finishes only the run that it has.</summary>
     /// <param name="instance">It is saved in place of a process.</param>
@@ -18,21 +23,32 @@ internal sealed class ApplicationRuns(HandlerLoop loop, IHandlerObserver observe
     {
         EndClient(application);
         application.Client = client;
+        application.Defaults = client.HasVersion2 ? new(Timeout: TimeSpan.Zero, Retries: 0) : default;
         HandlerQueue queue = QueueOf(application)!;
         if (hasGap)
         {
-            loop.Scheduler.AddGap(queue);
+            scheduler.AddGap(queue);
         }
 
-        loop.Scheduler.RecordProcess(queue.Source!, process: 0, instance);
+        // The memory of a new process has no kept version, so the node catches up as for a new handler.
+        HandlerProgress progress = queue.Source!.Checkpoint.Progress;
+        if (client.HasVersion2 && progress.ProcessStart != instance)
+        {
+            progress.Kept.Read([]);
+            scheduler.Kept.OnHandlersChanged();
+        }
+
+        scheduler.RecordProcess(queue.Source, process: 0, instance);
     }
 
-    public void Stop(ApplicationHandler application) => application.StopAt = loop.Scheduler.StoredEnd;
+    /// <param name="takesBacklog">The client still gets the events that wait now.</param>
+    public void Stop(ApplicationHandler application, bool takesBacklog) =>
+        application.StopAt = takesBacklog ? scheduler.StoredEnd : 0;
 
     /// <summary>The connection of a client has ended.</summary>
     public void Detach(JobClient client)
     {
-        if (loop.Table.Queues.Find(queue => queue.Application?.Client == client)?.Application is { } application)
+        if (Table.Queues.Find(queue => queue.Application?.Client == client)?.Application is { } application)
         {
             // A client that is killed during its stop has not crashed.
             client.IsStopped = application.StopAt is not null;
@@ -40,28 +56,28 @@ internal sealed class ApplicationRuns(HandlerLoop loop, IHandlerObserver observe
         }
 
         FinishGap(client, isHandled: false);
-        loop.Clients.Stop(client, isGone: true);
+        clients.Stop(client, isGone: true);
     }
 
     public void FinishGap(JobClient client, bool isHandled)
     {
-        if (loop.Table.Queues.Find(one => one.Application?.GapClient == client) is { Source: { } source } queue)
+        if (Table.Queues.Find(one => one.Application?.GapClient == client) is { Source: { } source } queue)
         {
             queue.Application!.GapClient = null;
             queue.IsActive = false;
             source.Checkpoint.Progress.Gaps.End(isHandled);
-            loop.Table.Save(source.Checkpoint);
+            Table.Save(source.Checkpoint);
         }
     }
 
     /// <summary>The node has lost events.</summary>
-    public void AddGaps() => loop.Table.Queues.ForEach(loop.Scheduler.AddGap);
+    public void AddGaps() => Table.Queues.ForEach(scheduler.AddGap);
 
     /// <summary>A handler is about to be removed, and will not hear of losses until it returns.</summary>
-    public void SetAside(ApplicationHandler application) => loop.Scheduler.AddGap(QueueOf(application)!);
+    public void SetAside(ApplicationHandler application) => scheduler.AddGap(QueueOf(application)!);
 
     /// <summary>Deletes the progress of a handler that is removed, or about to be.</summary>
-    public void Forget(ApplicationHandler application, HandlerKey key, CheckpointDirectory checkpoints)
+    public void Forget(ApplicationHandler application, HandlerKey key, IApplicationCheckpoints checkpoints)
     {
         QueueOf(application)?.Source?.Checkpoint.Dispose();
         checkpoints.Delete(key);
@@ -87,7 +103,7 @@ internal sealed class ApplicationRuns(HandlerLoop loop, IHandlerObserver observe
         }
 
         HandlerProgress progress = queue.Source!.Checkpoint.Progress;
-        if (loop.Scheduler.LeavesStored || !progress.Gaps.TryBegin(progress.First))
+        if (scheduler.LeavesStored || !progress.Gaps.TryBegin(progress.First))
         {
             return true;
         }
@@ -99,15 +115,34 @@ internal sealed class ApplicationRuns(HandlerLoop loop, IHandlerObserver observe
 
     public void Begin(ApplicationHandler application, HandlerQueue queue, HandlerInvocation invocation, long timeout)
     {
+        // The client has got this event in a batch.
+        if (invocation.IsPrefetched)
+        {
+            return;
+        }
+
         // The client may have gone while the run waited for its files, or for the disk.
         if (application.Client is { } client)
         {
-            loop.Clients.Begin(client, queue, invocation, timeout);
+            clients.Begin(client, queue, invocation, timeout, BatchOf(application, queue, invocation, timeout));
         }
         else
         {
-            loop.Scheduler.Complete(queue, invocation, new RunOutcome(Absent, IsAttempt: false));
+            scheduler.Complete(queue, invocation, new RunOutcome(Absent, IsAttempt: false));
         }
+    }
+
+    private List<HandlerInvocation>? BatchOf(
+        ApplicationHandler application, HandlerQueue queue, HandlerInvocation first, long timeout)
+    {
+        if (application is not { Client.HasVersion2: true, StopAt: null }
+            || timeout is > 0 and < BatchTimeoutMillisecondsMin)
+        {
+            return null;
+        }
+
+        int countMax = application.BatchSize.Next(first.Attempt, queue.CountWaiting(scheduler.StoredEnd));
+        return scheduler.Peek(queue, first, countMax);
     }
 
     // A stopping client waits for the disk, but not for a retry or for coalescing.
@@ -115,7 +150,7 @@ internal sealed class ApplicationRuns(HandlerLoop loop, IHandlerObserver observe
     {
         StoredEventQueue stored = queue.Stored!;
         bool isReading = stored.IsReading && queue.Filters.Count > 0;
-        return !loop.Scheduler.LeavesStored && stored.FirstNeeded < end
+        return !scheduler.LeavesStored && stored.FirstNeeded < end
             && (isReading || queue.IsReady(now, takesStored: true));
     }
 
@@ -123,7 +158,7 @@ internal sealed class ApplicationRuns(HandlerLoop loop, IHandlerObserver observe
     {
         if (application.Client is { } client)
         {
-            loop.Clients.Stop(client, isGone: false);
+            clients.Stop(client, isGone: false);
         }
 
         (application.Client, application.StopAt) = (null, null);
@@ -139,9 +174,9 @@ internal sealed class ApplicationRuns(HandlerLoop loop, IHandlerObserver observe
         }
 
         dropped.ForEach(invocation => observer.Dropped(invocation, queue.Command, Absent));
-        loop.Table.Remove(queue);
+        Table.Remove(queue);
     }
 
     private HandlerQueue? QueueOf(ApplicationHandler application) =>
-        loop.Table.Queues.Find(queue => queue.Application == application);
+        Table.Queues.Find(queue => queue.Application == application);
 }

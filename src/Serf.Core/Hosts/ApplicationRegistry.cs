@@ -1,15 +1,14 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Handlers;
+using System.Linq;
 using Serf.Cluster.Handlers;
-using Serf.Host;
-using Serf.Hosts;
+using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;
 
-namespace Serf.Agent.Api;
+namespace Serf.Hosts;
 
 /// <summary>
 /// Decides which handlers of applications the agent has, and which client continues which of them
@@ -26,17 +25,21 @@ internal sealed class ApplicationRegistry : IApplications, ILoopTimer
     private const string NumberMark = " #";
 
     private readonly List<Entry> _entries = [];
-    private readonly HandlerRunner _handlers;
-    private readonly CheckpointDirectory _checkpoints;
+    private readonly IHandlerThread _handlers;
+    private readonly ApplicationRuns _runs;
+    private readonly IApplicationCheckpoints _checkpoints;
+    private readonly Func<Instant> _clock;
     private readonly Action<List<HandlerRule>> _configure;
     private readonly ILog _log;
 
     /// <summary>Finds the handlers that earlier agents had. The first configuration must have the rules.</summary>
     /// <param name="configure">Receives <see cref="Rules"/> after each change, and configures the handlers.</param>
     public ApplicationRegistry(
-        HandlerRunner handlers, CheckpointDirectory checkpoints, Action<List<HandlerRule>> configure, ILog log)
+        IHandlerThread handlers, ApplicationRuns runs, IApplicationCheckpoints checkpoints,
+        Action<List<HandlerRule>> configure, Func<Instant> clock, ILog log)
     {
-        (_handlers, _checkpoints, _configure, _log) = (handlers, checkpoints, configure, log);
+        (_handlers, _runs, _checkpoints) = (handlers, runs, checkpoints);
+        (_configure, _clock, _log) = (configure, clock, log);
         foreach (SavedApplication saved in checkpoints.FindApplications())
         {
             Entry entry = new(saved.Filter, saved.Command) { Instance = saved.Instance, IsExpected = saved.IsExpected };
@@ -50,8 +53,6 @@ internal sealed class ApplicationRegistry : IApplications, ILoopTimer
     /// <summary>The handlers that are connected, or expected back.</summary>
     public List<HandlerRule> Rules =>
         _entries.FindAll(static entry => entry.IsExpected).ConvertAll(static entry => entry.Rule);
-
-    private ApplicationRuns Runs => _handlers.Loop.Applications;
 
     public string? Add(JobClient client, EventFilter filter, HandlerOptions options, in WorkRequest request)
     {
@@ -73,33 +74,42 @@ internal sealed class ApplicationRegistry : IApplications, ILoopTimer
         // The instance has given up this connection, which the agent has not noticed yet.
         if (entry.Client is { } old)
         {
-            _handlers.Do(_ => Runs.Detach(old));
+            _handlers.Do(_ => _runs.Detach(old));
         }
 
         // A new process may continue where its only predecessor stopped. Nobody else may use another's progress.
         bool hasOthers = namesakes.Exists(one => one != entry);
         bool hasGap = entry.Instance != instance && (request.Resumes || hasOthers || known is { Instance: 0 });
-        (entry.Client, entry.Instance, entry.IsExpected) = (client, instance, true);
+
+        // Only a name that is new here can be a rename. Processes with different handlers may share an application.
+        if (client.HasVersion2 && !namesakes.Exists(static one => one.IsExpected))
+        {
+            hasGap |= ReplaceFormerNames(entry, request.Siblings ?? []);
+        }
+
+        (entry.Client, entry.Instance, entry.IsExpected, entry.Successor) = (client, instance, true, null);
         entry.Rule = entry.Rule with { Options = options };
         _configure(Rules);
-        _handlers.Do(_ => Runs.Attach(entry.Handler, client, instance, hasGap));
+        _handlers.Do(_ => _runs.Attach(entry.Handler, client, instance, hasGap));
         return null;
     }
 
-    public void FinishGap(JobClient client, bool isHandled) => _handlers.Do(_ => Runs.FinishGap(client, isHandled));
+    public void FinishGap(JobClient client, bool isHandled) => _handlers.Do(_ => _runs.FinishGap(client, isHandled));
 
     public void Stop(JobClient client)
     {
         if (_entries.Find(one => one.Client == client) is { } entry)
         {
-            _handlers.Do(_ => Runs.Stop(entry.Handler));
+            // Beside another instance or a successor, no later process would get the backlog.
+            bool takesBacklog = !client.HasVersion2 || HasOtherInstance(entry) || entry.IsReplaced;
+            _handlers.Do(_ => _runs.Stop(entry.Handler, takesBacklog));
             Leave(entry);
         }
     }
 
     public void Remove(JobClient client)
     {
-        _handlers.Do(_ => Runs.Detach(client));
+        _handlers.Do(_ => _runs.Detach(client));
         if (_entries.Find(one => one.Client == client) is { } entry)
         {
             Leave(entry);
@@ -111,7 +121,7 @@ internal sealed class ApplicationRegistry : IApplications, ILoopTimer
     {
         if (_entries.Count > 0)
         {
-            _handlers.Do(_ => Runs.AddGaps());
+            _handlers.Do(_ => _runs.AddGaps());
         }
     }
 
@@ -145,14 +155,34 @@ internal sealed class ApplicationRegistry : IApplications, ILoopTimer
         }
     }
 
+    /// <summary>Ends the wait for the application's handlers of the same events that this process lacks.</summary>
+    /// <returns>Whether there are any.</returns>
+    private bool ReplaceFormerNames(Entry entry, IReadOnlyList<ByteString> siblings)
+    {
+        HashSet<string> present = [entry.Name, .. siblings.Select(static name => $"{ApplicationHandler.Prefix}{name}")];
+        List<Entry> former = _entries.FindAll(one =>
+            one.Application == entry.Application && one.Rule.Filter == entry.Rule.Filter
+            && !present.Contains(one.Name));
+        former.ForEach(one => one.Successor = entry);
+        former.FindAll(static one => one.IsAbsent).ForEach(GiveUp);
+        return former.Count > 0;
+    }
+
+    private bool HasOtherInstance(Entry entry) =>
+        FindAll(entry.Rule.Filter, entry.Name).Exists(one => one != entry && one.Client is not null);
+
     // Another instance carries on, so a later one must not find this progress, and repeat what that has handled.
     private void Leave(Entry entry)
     {
         entry.Client = null;
-        if (FindAll(entry.Rule.Filter, entry.Name).Exists(static one => one.Client is not null))
+        if (HasOtherInstance(entry))
         {
             Forget(entry);
             _configure(Rules);
+        }
+        else if (entry.IsReplaced)
+        {
+            GiveUp(entry);
         }
         else
         {
@@ -162,7 +192,7 @@ internal sealed class ApplicationRegistry : IApplications, ILoopTimer
 
     private void BeginAbsence(Entry entry)
     {
-        entry.ExpectedUntil = MonotonicClock.Now + AbsenceMax;
+        entry.ExpectedUntil = _clock() + AbsenceMax;
         if (entry.IsExpected)
         {
             NextDeadline = Instant.Min(NextDeadline, entry.ExpectedUntil);
@@ -179,7 +209,7 @@ internal sealed class ApplicationRegistry : IApplications, ILoopTimer
         }
         else
         {
-            _handlers.Do(_ => Runs.SetAside(entry.Handler));
+            _handlers.Do(_ => _runs.SetAside(entry.Handler));
         }
 
         _configure(Rules);
@@ -189,7 +219,7 @@ internal sealed class ApplicationRegistry : IApplications, ILoopTimer
     {
         _entries.Remove(entry);
         HandlerKey key = HandlerKey.OfApplication(entry.Rule.Filter, entry.Rule.Command);
-        _handlers.Do(_ => Runs.Forget(entry.Handler, key, _checkpoints));
+        _handlers.Do(_ => _runs.Forget(entry.Handler, key, _checkpoints));
     }
 
     private bool TryMakeRoom()
@@ -230,6 +260,14 @@ internal sealed class ApplicationRegistry : IApplications, ILoopTimer
     {
         /// <summary>The command without its number. The instances of an application share it.</summary>
         public string Name { get; } = command.Split(NumberMark)[0];
+
+        /// <summary>The name up to its first slash; empty without one.</summary>
+        public string Application => Name[..(Name.IndexOf('/', StringComparison.Ordinal) + 1)];
+
+        /// <summary>The same handler under its new name; null for none.</summary>
+        public Entry? Successor { get; set; }
+
+        public bool IsReplaced => Successor is { Client: not null };
 
         public HandlerRule Rule { get; set; } = new(filter, command, IsWorker: true) { Application = new() };
 

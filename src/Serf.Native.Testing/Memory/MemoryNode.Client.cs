@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Native.Client;
@@ -7,7 +8,7 @@ using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Memory;
 
-// For jobs, the node is a client of its machine's agent. It connects at the first such call.
+// For jobs and hosted handlers, the node is a client of its machine's agent. It connects at the first such call.
 internal sealed partial class MemoryNode : IJobBackend
 {
     private readonly Lock _clientLock = new();
@@ -37,6 +38,22 @@ internal sealed partial class MemoryNode : IJobBackend
         await (await ClientAsync(cancel).ConfigureAwait(false)).HandleJobsAsync(work, handler, feed, cancel)
             .ConfigureAwait(false);
 
+    public override async ValueTask ListenAsync(CancellationToken cancel)
+    {
+        string[] handled =
+            [.. _feed!.Queues.ToArray().Where(static one => one.IsHandling).Select(static one => one.Name ?? "")];
+        if (handled.Length > 0)
+        {
+            _world.Post(() => _world.Agents.HandledNames.UnionWith(handled));
+            await (await ClientAsync(cancel).ConfigureAwait(false)).ListenAsync(cancel).ConfigureAwait(false);
+        }
+
+        await base.ListenAsync(cancel).ConfigureAwait(false);
+    }
+
+    protected override void OnPublished(OutgoingEvent outgoing, Action<Exception?> end) =>
+        _world.Agents.Publish(Host.Machine, outgoing, end);
+
     private Task<AgentClient> ClientAsync(CancellationToken cancel)
     {
         lock (_clientLock)
@@ -53,6 +70,7 @@ internal sealed partial class MemoryNode : IJobBackend
         {
             Agent = new(Host.Machine.Name, () => _world.Agents.Connect(Host.Machine)),
             Signer = Signer,
+            HandlerFeed = _feed,
             Time = _world.Time.Awaited,
             Timeout = TimeSpan.FromDays(1),
         });
