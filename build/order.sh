@@ -32,16 +32,20 @@ agent() {
 first=$!
 "$serf" $(agent 2 -retry-join=127.0.0.1:17946) >"$directory/log" &
 second=$!
-trap 'kill $first $second' EXIT
+home=$(mktemp -d)
+trap 'kill $first $second; rm -rf "$home"' EXIT
+"$serf" init "-dir=$home" -node=n7 -bind=127.0.0.7:17946 >"$directory/log" 2>&1
 sleep 1
 echo "[\"$("$serf" keygen)\"]" >"$directory/keyring"
 rm -f "$directory/snapshot"
 
 # An agent unmaps its program a second after the start. Each function that it calls from then on brings back 64 kB. The
 # loops of its threads have been entered by then, so no call shows them.
-awk '$2 ~ /_(NodeLoop__Run|AgentLifecycle__Take)$/ { print $1 }' "$directory/names" >"$directory/calls.loops"
-calls alone 0.5 15 $(agent 6) &
+awk '$2 ~ /_(NodeLoop__Run|HandlerLoop__Run|AgentLifecycle__Take)$/ { print $1 }' "$directory/names" >"$directory/calls.loops"
+calls alone 0.5 100 $(agent 6) &
 alone=$!
+calls stored 0.5 100 agent "-config-dir=$home" &
+stored=$!
 
 # Ten idle seconds, then an event from another agent and an event from this agent.
 calls 0 10 16 $(agent 5 -join=127.0.0.1:17946) &
@@ -50,7 +54,7 @@ sleep 20
 "$serf" event -rpc-addr=127.0.0.1:17373 deploy now >"$directory/log"
 sleep 2
 "$serf" event -rpc-addr=127.0.0.5:17373 deploy again >"$directory/log"
-wait $alone $rest
+wait $rest
 
 # Long enough for a state exchange, and for memory to be released after many events.
 calls 1 0 80 $(agent 3 -join=127.0.0.1:17946 -event-handler=/bin/true) &
@@ -65,18 +69,22 @@ done
 
 payload=$(printf '%0400d' 0)
 count=0
-while [ $count -lt 3000 ]; do
+
+# On a busy machine, all events would take longer than the agent lives.
+end=$(($(date +%s) + 45))
+while [ $count -lt 3000 ] && [ "$(date +%s)" -lt $end ]; do
     "$serf" event -rpc-addr=127.0.0.3:17373 -coalesce=false load "$payload"
     count=$((count + 1))
 done >"$directory/log"
 
 calls 3 0 5 members -rpc-addr=127.0.0.3:17373
 calls 4 0 5 event -rpc-addr=127.0.0.3:17373 deploy again
-wait $plain $secret
-for list in loops alone 0 1 2 3 4; do
+wait $alone $stored $plain $secret
+for list in loops alone stored 0 1 2 3 4; do
     [ -s "$directory/calls.$list" ] || { echo "order.sh: no calls were seen, and build/order.txt stays as it is" >&2; exit 1; }
 done
 
 awk 'NR == FNR { names[$1] = names[$1] $2 "\n"; next } !seen[$1]++ { printf "%s", names[$1] }' \
-    "$directory/names" "$directory/calls.loops" "$directory/calls.alone" "$directory"/calls.[0-4] >build/order.txt
+    "$directory/names" "$directory/calls.loops" "$directory/calls.alone" "$directory/calls.stored" \
+    "$directory"/calls.[0-4] >build/order.txt
 wc -l build/order.txt
