@@ -107,6 +107,11 @@ internal interface ISerfEffects
     {
     }
 
+    /// <summary>A command of <c>serf once</c> has ended on any member, or could not start.</summary>
+    void OnceEnded(OnceEnd end)
+    {
+    }
+
     /// <summary>A member has changed. <see cref="Deliver"/> comes later, when changes are merged.</summary>
     void MemberChanged(SerfEventKind kind, MemberInfo member)
     {

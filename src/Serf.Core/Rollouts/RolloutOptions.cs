@@ -63,8 +63,8 @@ internal sealed record RolloutOptions(ByteString Name, EventTarget Target, byte[
     /// <summary>A node that is down runs it when it is back, and nothing can stop that.</summary>
     public bool ReachesDown => !IsCommand && !IsQuery && !Keeps;
 
-    /// <inheritdoc cref="RunMark.ContentOf"/>
-    public ulong Content => RunMark.ContentOf(Target.Files, Payload);
+    /// <inheritdoc cref="ContentHash.Of"/>
+    public ulong Content => ContentHash.Of(Target.Files, Payload);
 
     /// <summary>Asks the nodes for their records.</summary>
     public EventId Probe => RecordProbe.For(Target switch

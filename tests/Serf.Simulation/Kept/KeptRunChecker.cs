@@ -121,7 +121,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
     {
         cluster.See("kept: plain event skipped", invocation.Event is UserEvent { Keep: null } plain
-            && plain.Name == subject.Name && outcome.Failure == KeptRuns.Replaced.Failure);
+            && plain.Name == subject.Name && outcome.IsReplaced);
         if (invocation.Event is not UserEvent { Keep: not null, Files: not { IsFetchOnly: true } } step
             || step.Name != subject.Name || !outcome.IsSuccess)
         {

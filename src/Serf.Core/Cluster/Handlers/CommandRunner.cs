@@ -110,7 +110,7 @@ internal sealed class CommandRunner(
         }
 
         // Once it is recorded, the deploy would be compared with itself.
-        return script.Event.IsDeploy && !script.IsRecorded ? kept().CheckDeploy(script.Event) : null;
+        return script.Event.IsDeploy && !script.IsRecorded ? kept().Check(queue: null, invocation) : null;
     }
 
     protected override void Launch(CommandRun script, HandlerInvocation invocation)

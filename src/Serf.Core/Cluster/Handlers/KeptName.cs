@@ -27,12 +27,13 @@ internal sealed record KeptName(ByteString Name, ulong Latest, bool IsDeleted)
 
 /// <summary>The answer of the handler thread: what this node has of a name.</summary>
 /// <param name="Asked">What the table had told.</param>
-/// <param name="Serial">The lowest serial among the handlers; <see cref="ulong.MaxValue"/> without a handler.</param>
-/// <param name="Content">As in <see cref="KeptVersion"/>. Handlers that differ count as running, or as failed.</param>
-internal sealed record KeptState(KeptName Asked, ulong Serial, ulong Content)
+internal sealed record KeptState(KeptName Asked, NodeVersion Version)
 {
-    /// <summary>The content that the node's tag shows, unless it is running or failed.</summary>
-    public ulong Shown { get; init; } = Content;
+    /// <summary>False for an event that no handler of this node takes.</summary>
+    public bool CanRun { get; init; } = true;
+
+    /// <summary>The content that the node's tag shows; null for no tag.</summary>
+    public ulong? Shown { get; init; } = Version.Content;
 
     /// <summary>The deploy or the batch in the node's record, which outlives the agent; null for none.</summary>
     public UserEvent? Recorded { get; init; }

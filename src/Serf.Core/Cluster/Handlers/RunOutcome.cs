@@ -46,6 +46,9 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
     /// <summary>The handler has this kept version already. No program ran for it.</summary>
     public bool IsUnchanged { get; init; }
 
+    /// <summary>A later version of the kept name has come first. No program ran for it.</summary>
+    public bool IsReplaced { get; init; }
+
     /// <summary>The event is not retried.</summary>
     public bool IsFinal { get; init; }
 

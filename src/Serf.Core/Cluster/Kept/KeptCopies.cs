@@ -77,12 +77,17 @@ internal sealed class KeptCopies(
             }
 
             Copy copy = Use(version);
+            if (copy.Fetch.IsRunning)
+            {
+                continue;
+            }
+
             Instant retryAt = copy.FailedAt + _backoff.DelayAfter(Math.Max(copy.FailureCount - 1, 0));
-            if (!copy.Fetch.IsRunning && retryAt <= now)
+            if (retryAt <= now)
             {
                 Fetch(copy, now);
             }
-            else if (!copy.Fetch.IsRunning)
+            else
             {
                 DueAt = Instant.Min(DueAt, retryAt);
             }
@@ -108,10 +113,22 @@ internal sealed class KeptCopies(
             < HolderCountMax;
     }
 
-    // A holder that reboots keeps its place.
-    private bool MayHold(ClusterMember member) =>
-        member.Release.RunsDeploys && member.Info.Lifetime != NodeLifetime.Ephemeral && mayHaveStore(member)
-        && !EmbeddedTag.IsIn(member.Tags) && (member.Status == MemberStatus.Alive || member.IsExpected);
+    private bool MayHold(ClusterMember member)
+    {
+        if (!member.Release.RunsDeploys || member.Info.Lifetime == NodeLifetime.Ephemeral)
+        {
+            return false;
+        }
+
+        // It has no place for files.
+        if (!mayHaveStore(member) || EmbeddedTag.IsIn(member.Tags))
+        {
+            return false;
+        }
+
+        // A holder that reboots keeps its place.
+        return member.Status == MemberStatus.Alive || member.IsExpected;
+    }
 
     private Copy Use(UserEvent record)
     {

@@ -56,7 +56,7 @@ internal sealed class KeptEntry(ByteString name)
     public UserEvent? OpenAttempt => LastAttempt?.Keep!.Serial > Serial ? LastAttempt : null;
 
     /// <summary><see cref="LastDeploy"/>, if no version has its content; otherwise null.</summary>
-    public UserEvent? NeverKept => LastDeploy is { } last && Find(KeptVersion.ContentOf(last)) is null ? last : null;
+    public UserEvent? NeverKept => LastDeploy is { } last && Find(ContentHash.OfVersion(last)) is null ? last : null;
 
     /// <summary><see cref="LastDeploy"/>, if a rollback has followed it; otherwise null.</summary>
     public UserEvent? Undone =>
@@ -68,7 +68,7 @@ internal sealed class KeptEntry(ByteString name)
     /// <summary>The content of an unfinished rollout, or of a canary since the record; otherwise 0.</summary>
     public ulong BegunContent { get; set; }
 
-    /// <summary>The content of this node's last successful run, as <see cref="KeptVersion.Content"/>.</summary>
+    /// <summary>The content of this node's last successful run, to find its label; 0 for none.</summary>
     public ulong Content { get; set; }
 
     /// <summary>The label of <see cref="Content"/>.</summary>
@@ -104,7 +104,7 @@ internal sealed class KeptEntry(ByteString name)
 
         return KeptDetails.IsLabel(userEvent.Payload)
             ? ByteString.Copy(userEvent.Payload).ToString()
-            : HashLabelOf(KeptVersion.ContentOf(userEvent));
+            : HashLabelOf(ContentHash.OfVersion(userEvent));
     }
 
     /// <summary>Tells a version from others with the same label.</summary>
@@ -116,7 +116,7 @@ internal sealed class KeptEntry(ByteString name)
     /// <summary>The label of a content that this node has. Only the kept content gets the kept label.</summary>
     public string LabelOf(ulong content)
     {
-        if (Record is { } record && KeptVersion.ContentOf(record) == content)
+        if (Record is { } record && ContentHash.OfVersion(record) == content)
         {
             return LabelOf(record);
         }
@@ -130,7 +130,7 @@ internal sealed class KeptEntry(ByteString name)
     }
 
     /// <returns>Null unless a version with this content is remembered.</returns>
-    public UserEvent? Find(ulong content) => Versions.Find(one => KeptVersion.ContentOf(one) == content);
+    public UserEvent? Find(ulong content) => Versions.Find(one => ContentHash.OfVersion(one) == content);
 
     public bool Has(EventId id) => Versions.Exists(one => one.Id == id)
         || Deletion?.Id == id || LastDeploy?.Id == id || LastRollback?.Id == id;
@@ -165,12 +165,14 @@ internal sealed class KeptEntry(ByteString name)
     public void Verify()
     {
         Invariant.Holds(Versions.Count <= VersionCountMax);
+        Invariant.Holds(LastDeploy is null || IsLater(LastDeploy, Deletion), "a deletion ends earlier attempts");
+        Invariant.Holds(LastRollback is null || IsLater(LastRollback, Deletion), "a deletion ends earlier attempts");
         for (int index = 0; index < Versions.Count; index++)
         {
             UserEvent version = Versions[index];
             Invariant.Holds(IsLater(version, Deletion), "a deletion replaces all earlier versions");
             Invariant.Holds(index == 0 || IsLater(Versions[index - 1], version));
-            Invariant.Holds(Find(KeptVersion.ContentOf(version)) == version, "a content has one record");
+            Invariant.Holds(Find(ContentHash.OfVersion(version)) == version, "a content has one record");
         }
     }
 
@@ -221,7 +223,7 @@ internal sealed class KeptEntry(ByteString name)
 
     private bool AddVersion(UserEvent record)
     {
-        UserEvent? same = Find(KeptVersion.ContentOf(record));
+        UserEvent? same = Find(ContentHash.OfVersion(record));
         int place = Versions.FindLastIndex(one => IsLater(one, record)) + 1;
         if (!IsLater(record, same) || place == VersionCountMax)
         {

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
@@ -168,9 +167,9 @@ internal sealed class KeptEvents : NodePart
             return;
         }
 
-        if (KeptVersion.ContentOf(userEvent) != KeptVersion.ContentOf(record))
+        if (ContentHash.OfVersion(userEvent) != ContentHash.OfVersion(record))
         {
-            entry.BegunContent = KeptVersion.ContentOf(userEvent);
+            entry.BegunContent = ContentHash.OfVersion(userEvent);
             Save(now);
         }
     }
@@ -316,8 +315,8 @@ internal sealed class KeptEvents : NodePart
         }
 
         // A rollout that repeats the kept version leaves no node with another one.
-        ulong content = KeptVersion.ContentOf(batch);
-        if (entry is { Record: { } record, IsUnfinished: false } && KeptVersion.ContentOf(record) == content)
+        ulong content = ContentHash.OfVersion(batch);
+        if (entry is { Record: { } record, IsUnfinished: false } && ContentHash.OfVersion(record) == content)
         {
             return;
         }

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
@@ -44,30 +43,50 @@ internal sealed record KeptNode(string Name, string State, string Version)
             string version = member.Tags[tag.Span].ToString();
             bool canRun = entry.IsDeploy == true || mayHandle(member);
             bool hasRun = version.Length > 0 || Lists(member, KeptEntry.FailedTag, entry);
-            bool isSelected = entry.Record switch
-            {
-                null => hasRun,
-
-                // A rollout with a wider filter has changed it.
-                _ when hasRun && Selects(BegunAttemptOf(entry), member) => true,
-                { Target: { } target } => target.Selects(member.Name, member.Tags),
-
-                // Without a filter, an event is for the nodes that have its handler.
-                _ => canRun,
-            };
-            bool isPresent = member.Status == MemberStatus.Alive || member.IsExpected;
-            if (isSelected && isPresent && !EmbeddedTag.IsIn(member.Tags))
+            if (Counts(member, entry, canRun, hasRun))
             {
                 nodes.Add(new KeptNode(member.Name.ToString(), StateOf(member, entry, canRun, version), version));
             }
-            else if (hasRun && member.Status == MemberStatus.Alive && Selects(entry.Undone, member)
-                && version != KeptEntry.LabelOf(entry.Record!))
+            else if (hasRun && IsStranded(member, entry, version))
             {
                 nodes.Add(new KeptNode(member.Name.ToString(), Stranded, version));
             }
         }
 
         return nodes;
+    }
+
+    private static bool Counts(MemberInfo member, KeptEntry entry, bool canRun, bool hasRun)
+    {
+        bool isPresent = member.Status == MemberStatus.Alive || member.IsExpected;
+        if (!isPresent || EmbeddedTag.IsIn(member.Tags))
+        {
+            return false;
+        }
+
+        if (entry.Record is not { } record)
+        {
+            return hasRun;
+        }
+
+        // A rollout with a wider filter has changed it.
+        if (hasRun && Selects(BegunAttemptOf(entry), member))
+        {
+            return true;
+        }
+
+        // Without a filter, an event is for the nodes that have its handler.
+        return record.Target?.Selects(member.Name, member.Tags) ?? canRun;
+    }
+
+    private static bool IsStranded(MemberInfo member, KeptEntry entry, string version)
+    {
+        if (member.Status != MemberStatus.Alive || !Selects(entry.Undone, member))
+        {
+            return false;
+        }
+
+        return version != KeptEntry.LabelOf(entry.Record!);
     }
 
     private static bool Selects(UserEvent? attempt, MemberInfo member) =>
@@ -82,7 +101,7 @@ internal sealed record KeptNode(string Name, string State, string Version)
         }
 
         // The table does not note the batches of the kept content.
-        return entry.IsUnfinished || entry.Find(KeptVersion.ContentOf(attempt)) == entry.Record ? attempt : null;
+        return entry.IsUnfinished || entry.Find(ContentHash.OfVersion(attempt)) == entry.Record ? attempt : null;
     }
 
     private static bool Lists(MemberInfo member, string tag, KeptEntry entry) =>

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Handlers;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Kept;
@@ -18,7 +17,7 @@ internal sealed record RememberedVersion(UserEvent Record, string Signer)
 
     public ulong Serial => Record.Keep!.Serial;
 
-    public ulong Content => KeptVersion.ContentOf(Record);
+    public ulong Content => ContentHash.OfVersion(Record);
 
     public string Label => KeptEntry.LabelOf(Record);
 
@@ -88,9 +87,10 @@ internal sealed record KeptStatus(
         // A rollback that has stopped halfway is resumed. One that has reached no node may be impossible.
         if (entry is { IsUnfinished: true, LastRollback: { } back } && back.Keep!.Serial >= entry.NewestSerial)
         {
-            return entry.Find(KeptVersion.ContentOf(back)) ?? kept;
+            return entry.Find(ContentHash.OfVersion(back)) ?? kept;
         }
 
+        // The last deploy has failed or stopped, so the kept version is the one before it.
         ulong lastDeploy = entry.LastDeploy?.Keep!.Serial ?? 0;
         if (lastDeploy > entry.Serial && lastDeploy >= entry.BegunSerial)
         {
@@ -100,16 +100,19 @@ internal sealed record KeptStatus(
         // A canary, or a rollout from an earlier release. Of that, only the content tells whether it is a rollback.
         if (entry.BegunContent != 0)
         {
-            return entry.IsUnfinished && entry.Find(entry.BegunContent) == entry.Before ? entry.Before ?? kept : kept;
+            bool isRollback = entry is { IsUnfinished: true, Before: not null }
+                && entry.Find(entry.BegunContent) == entry.Before;
+            return isRollback ? entry.Before : kept;
         }
 
+        // A second rollback only repairs. It must not install what the first has removed.
         if (kept.Details is { IsRollback: true })
         {
             return nodes.Exists(static node => node.State is KeptNode.Differs or KeptNode.Failed) ? kept : null;
         }
 
         // A node has got a version of which this agent has not heard.
-        string before = entry.Before is null ? "" : entry.LabelOf(KeptVersion.ContentOf(entry.Before));
+        string before = entry.Before is null ? "" : entry.LabelOf(ContentHash.OfVersion(entry.Before));
         return nodes.Exists(node => node.State == KeptNode.Differs && node.Version != before) ? kept : entry.Before;
     }
 

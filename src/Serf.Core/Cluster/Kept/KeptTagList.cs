@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using Serf.Cluster.Handlers;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -14,14 +13,8 @@ internal sealed class KeptTagList
 
     public List<ByteString> Refused { get; } = [];
 
-    /// <param name="content">As in <see cref="KeptVersion"/>.</param>
-    public void Show(KeptEntry entry, ulong content)
-    {
-        if (content > KeptVersion.Failed)
-        {
-            _versions.Add(Tag(KeptEntry.TagPrefix + entry.Name, entry.LabelOf(content)));
-        }
-    }
+    public void Show(KeptEntry entry, ulong content) =>
+        _versions.Add(Tag(KeptEntry.TagPrefix + entry.Name, entry.LabelOf(content)));
 
     public Tags ToTags()
     {

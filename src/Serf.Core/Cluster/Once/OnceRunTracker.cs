@@ -97,7 +97,7 @@ internal sealed class OnceRunTracker(
             hasStarted ? OnceRunState.Ended : OnceRunState.Released,
             ticket.Call,
             parameters.KeyOf(ticket.Instance),
-            $"{(hasStarted ? "ended" : "could not start")} on {Node.Name}: {detail}",
+            OnceEndNote.Write($"{Node.Name}", hasStarted, detail),
             now);
     }
 
@@ -160,9 +160,12 @@ internal sealed class OnceRunTracker(
 
         if (_recorded.Add(update.Call + (ulong)update.State))
         {
-            Node.Effects.Audit(
-                new HistoryEntry(
-                    Node.Effects.WallTime, HistoryEntry.Once, $"{NameOf(update.Key)}", Detail: $"{update.Text}"));
+            (string key, string text) = ($"{NameOf(update.Key)}", $"{update.Text}");
+            Node.Effects.Audit(new HistoryEntry(Node.Effects.WallTime, HistoryEntry.Once, key, Detail: text));
+            if (OnceEndNote.Read(key, text, Node.Effects.WallTime) is { } end)
+            {
+                Node.Effects.OnceEnded(end);
+            }
         }
     }
 

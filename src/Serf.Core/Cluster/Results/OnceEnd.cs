@@ -1,6 +1,4 @@
 using System;
-using Serf.Cluster.Handlers.Records;
-using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -14,23 +12,6 @@ internal sealed record OnceEnd(string Key, long At, string Node, string Failure)
 {
     /// <summary>The key without its period. All runs of a cron job share it.</summary>
     public string Name => Key.LastIndexOf('@') is > 0 and int at && IsPeriod(Key.AsSpan(at + 1)) ? Key[..at] : Key;
-
-    /// <returns>Null unless the entry is the note about an end.</returns>
-    public static OnceEnd? Of(HistoryEntry entry)
-    {
-        if (entry.Kind != HistoryEntry.Once || entry.Detail.Split(": ", 2) is not [{ } head, { } reason])
-        {
-            return null;
-        }
-
-        string failure = RecordSummary.Shorten(ByteText.ToBytes(reason));
-        return head.Split(" on ", 2) switch
-        {
-            ["ended", { } node] => new(entry.Name, entry.At, node, reason == "exit status 0" ? "" : failure),
-            ["could not start", { } node] => new(entry.Name, entry.At, node, "could not start: " + failure),
-            _ => null,
-        };
-    }
 
     public static OnceEnd Read(ref VarintReader fields) => new(
         ByteText.FromBytes(fields.Text()), (long)fields.Number(long.MaxValue / 2), ByteText.FromBytes(fields.Text()),

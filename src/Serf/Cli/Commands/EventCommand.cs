@@ -428,7 +428,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         int exitCode = printer.Run(client, follow, isRetry ? null : _name);
         if (exitCode != 0)
         {
-            KeptEvents.Report(context, client, [follow.Id], printer.Verdict);
+            WaitingJobNotices.Report(context, client, [follow.Id], printer.Verdict);
         }
         else if (isRetry)
         {

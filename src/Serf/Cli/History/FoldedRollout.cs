@@ -80,7 +80,7 @@ internal sealed class FoldedRollout(HistoryEntry first)
     public bool Has(EventId id) => id == first.Rollout || Batches.Contains(id) || id == Transfer?.Id || id == Record
         || id == Closing?.Id || id == Attempt
         || (Batches.Exists(batch => batch.Time == id.Time)
-            && id.Hash == RunMark.ContentOf(_target?.Files, first.Payload));
+            && id.Hash == ContentHash.Of(_target?.Files, first.Payload));
 
     /// <summary>The first line says who, what, where and the verdict. Further ones explain a failure.</summary>
     /// <param name="sender">Empty if it is not known.</param>

@@ -59,7 +59,7 @@ internal sealed class KeptAftermath(KeptStatus? status, NextCommands next)
             return [];
         }
 
-        ulong content = KeptVersion.ContentOf(version);
+        ulong content = ContentHash.OfVersion(version);
         if (version.Details is { IsRollback: true } && status.Versions.Find(one => one.Content == content) is { } meant)
         {
             return ["To finish the rollback: " + next.Rollback(ArgumentsOf(meant))];

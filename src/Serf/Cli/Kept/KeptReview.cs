@@ -69,7 +69,7 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
     {
         string label = KeptEntry.LabelOf(version);
         if (status?.Versions is not [{ } kept, ..] || kept.Label != label
-            || kept.Content == KeptVersion.ContentOf(version) || version.Details is { IsRollback: true })
+            || kept.Content == ContentHash.OfVersion(version) || version.Details is { IsRollback: true })
         {
             return;
         }
@@ -121,7 +121,7 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
         bool isAllAtOnce = serving.Count > 1 && serving.TrueForAll(node => alive.Contains(node.Name))
             && NodeCount.Parse(details.Batch)?.Of(alive.Count) >= serving.Count;
         bool mayLoseTag = details is { IsForced: true } or { Health: not null }
-            || KeptVersion.ContentOf(kept) != KeptVersion.ContentOf(version);
+            || ContentHash.OfVersion(kept) != ContentHash.OfVersion(version);
         if (isAllAtOnce && mayLoseTag)
         {
             context.Error.Write(VisibleText.Of(

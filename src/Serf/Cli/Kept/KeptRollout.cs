@@ -241,7 +241,7 @@ internal sealed class KeptRollout
     }
 
     private bool IsKept(UserEvent version) =>
-        Status?.Record is { } kept && KeptVersion.ContentOf(kept) == KeptVersion.ContentOf(version);
+        Status?.Record is { } kept && ContentHash.OfVersion(kept) == ContentHash.OfVersion(version);
 
     // Release 1.19 would take the details of an event for a filter of its own, and refuse the next rollout.
     // It takes a deploy for a command to other nodes.

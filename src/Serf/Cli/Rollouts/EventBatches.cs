@@ -132,7 +132,7 @@ internal sealed class EventBatches(
     public void AwaitStops(RolloutPlanner planner) => Commands?.AwaitStops(isJson, planner.TakeStopped);
 
     // A command never becomes a job.
-    public void ReportKept(RolloutPlanner planner, OutcomeVerdict verdict) => KeptEvents.Report(
+    public void ReportWaiting(RolloutPlanner planner, OutcomeVerdict verdict) => WaitingJobNotices.Report(
         context, client, Commands is null ? planner.Batches.ConvertAll(static id => id.ToString()) : [], verdict);
 
     private static EventId IdIn(string text) =>

@@ -28,7 +28,7 @@ internal interface IBatchSender
     }
 
     /// <summary>After a failure: says which batches may still run as jobs.</summary>
-    void ReportKept(RolloutPlanner planner, OutcomeVerdict verdict)
+    void ReportWaiting(RolloutPlanner planner, OutcomeVerdict verdict)
     {
     }
 }

@@ -297,7 +297,7 @@ internal sealed class Rollout(
         int status = error is null ? ExpectFlag.Conclude(context, Outcome, $"{_options.Name}", _options.IsQuery) : 1;
         if (status != 0 && canAsk && !_options.Keeps)
         {
-            sender.ReportKept(_planner, Outcome.Verdict);
+            sender.ReportWaiting(_planner, Outcome.Verdict);
         }
 
         if (status != 0 || !_options.Keeps)

@@ -30,7 +30,7 @@ public sealed class KeptTableTests
         Assert.Equal(("v2 v1", false, "v2"), (Describe(deploy), deploy.IsUnfinished, deploy.Label));
         Assert.Equal((1798565833693UL, "role=^web$"), (deploy.Serial, deploy.Record!.Target!.ToString()));
         Assert.NotNull(deploy.Record.Files);
-        Assert.Equal(KeptVersion.ContentOf(deploy.Record), deploy.Content);
+        Assert.Equal(ContentHash.OfVersion(deploy.Record), deploy.Content);
         Assert.Equal(Version1("kept"), KeptTable.Format.Wrap(table.Encode()));
     }
 
@@ -43,13 +43,30 @@ public sealed class KeptTableTests
 
         Assert.True(progress.TryRead(stored));
 
-        (KeptVersion config, KeptVersion deploy) = (progress.Kept.Find(_config)!, progress.Kept.Find(_deploy)!);
-        Assert.Equal((table.Entries[0].BegunSerial, KeptVersion.Failed), (config.Serial, config.Content));
-        Assert.Equal((table.Entries[1].Serial, table.Entries[1].Content), (deploy.Serial, deploy.Content));
+        Assert.Equal(new(VersionState.Failed, table.Entries[0].BegunSerial), progress.Kept.Find(_config)!.Version);
+        Assert.Equal(
+            new(VersionState.Ok, table.Entries[1].Serial, table.Entries[1].Content),
+            progress.Kept.Find(_deploy)!.Version);
         Assert.Null(progress.Kept.Find(ByteString.FromText("other")));
         byte[] written = new byte[HandlerProgress.StoredSize];
         progress.Write(written);
         Assert.Equal(stored, written);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_restart_does_not_change_whether_a_failed_handler_is_behind(bool awaitsRetry)
+    {
+        KeptProgress progress = new();
+        progress.Add(_deploy, []).Version = new(VersionState.Failed, 7) { AwaitsRetry = awaitsRetry };
+        byte[] stored = new byte[KeptProgress.StoredSize];
+
+        progress.Write(stored);
+        progress.Read(stored);
+
+        NodeVersion read = progress.Find(_deploy)!.Version;
+        Assert.Equal((VersionState.Failed, awaitsRetry), (read.State, read.IsBehind(7)));
     }
 
     [Fact]
@@ -58,7 +75,7 @@ public sealed class KeptTableTests
         List<ByteString> names = [.. Enumerable.Range(0, 9).Select(number => ByteString.FromText($"name{number}"))];
         List<ByteString> kept = [.. names.Where((_, index) => index != 3)];
         HandlerProgress progress = new();
-        names.ForEach(name => progress.Kept.Add(name, kept).Serial = 7);
+        names.ForEach(name => progress.Kept.Add(name, kept).Version = new(VersionState.Running, 7));
         for (ulong position = 0; position < 32; position++)
         {
             progress.Take(position);
@@ -70,7 +87,7 @@ public sealed class KeptTableTests
         HandlerProgress again = new();
 
         Assert.True(again.TryRead(stored));
-        Assert.Equal(kept, names.Where(name => again.Kept.Find(name)?.Serial == 7));
+        Assert.Equal(kept, names.Where(name => again.Kept.Find(name)?.Version.Serial == 7));
         Assert.Equal(progress.Open, again.Open);
     }
 

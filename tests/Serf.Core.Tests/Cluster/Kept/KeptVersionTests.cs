@@ -47,7 +47,7 @@ public sealed class KeptVersionTests
     public void A_rollback_that_has_reached_a_node_is_resumed()
     {
         KeptEntry entry = EntryOf(StepsOf("v1 v2 v3 <v1!"));
-        (entry.BegunSerial, entry.BegunContent) = (4, KeptVersion.ContentOf(entry.Versions[2]));
+        (entry.BegunSerial, entry.BegunContent) = (4, ContentHash.OfVersion(entry.Versions[2]));
 
         Assert.Same(entry.Versions[2], KeptStatus.UndoTargetOf(entry, []));
     }
@@ -87,8 +87,8 @@ public sealed class KeptVersionTests
         KeptEntry entry = EntryOf(versions);
 
         Assert.Equal(3, entry.Versions.Count);
-        Assert.Equal("v2", entry.LabelOf(KeptVersion.ContentOf(versions[2])));
-        Assert.Matches("^v2#[0-9a-f]{6}$", entry.LabelOf(KeptVersion.ContentOf(versions[1])));
+        Assert.Equal("v2", entry.LabelOf(ContentHash.OfVersion(versions[2])));
+        Assert.Matches("^v2#[0-9a-f]{6}$", entry.LabelOf(ContentHash.OfVersion(versions[1])));
     }
 
     [Fact]

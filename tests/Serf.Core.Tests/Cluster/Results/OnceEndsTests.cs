@@ -1,5 +1,5 @@
 using System;
-using Serf.Cluster.History;
+using Serf.Cluster.Once;
 using Serf.Cluster.Results;
 using Xunit;
 
@@ -50,7 +50,7 @@ public sealed class OnceEndsTests
 
     private void Note(string key, string text)
     {
-        if (OnceEnd.Of(new HistoryEntry(1, HistoryEntry.Once, key, Detail: text)) is { } end)
+        if (OnceEndNote.Read(key, text, wallTime: 1) is { } end)
         {
             _ends.Add(end);
         }

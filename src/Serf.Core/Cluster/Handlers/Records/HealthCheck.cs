@@ -1,6 +1,7 @@
 using System;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Primitives;
 
 namespace Serf.Cluster.Handlers.Records;
 
@@ -41,6 +42,7 @@ internal sealed class HealthCheck(
         // If the node had this version already, nothing has run that could restart it.
         if (_health.AwaitsReturn && slot.Run is { HasStarted: true, HasReturned: false })
         {
+            slot.Run.HasMissedReturn = now >= slot.Run.Deadline;
             return Await(_health.NotReturned, now);
         }
 
@@ -69,6 +71,7 @@ internal sealed class HealthCheck(
     /// <param name="failure">Null for a success.</param>
     public void End(string? failure)
     {
+        Invariant.Holds(!_isEnded, "a check has one verdict");
         _isEnded = true;
         StopTry(failure ?? "");
         ref RecordedRun run = ref slot.Run;
@@ -116,6 +119,7 @@ internal sealed class HealthCheck(
 
     private void Try(HandlerInvocation invocation)
     {
+        Invariant.Holds(_isTrying && _running is null, "a check has one try at a time");
         if (RejectionOfTry() is { } rejection)
         {
             Tried(RunOutcome.Refused(rejection));

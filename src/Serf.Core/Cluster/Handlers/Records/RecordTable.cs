@@ -119,6 +119,7 @@ internal sealed class RecordTable
             if (slot.Run.State == RecordState.Ok)
             {
                 Invariant.Holds(slot.Run.Failure is null, "a success has no failure");
+                Invariant.Holds(!slot.Run.HasMissedReturn, "a success has had its return");
             }
         }
     }
@@ -154,27 +155,14 @@ internal sealed class RecordTable
     }
 
     // Events with ever new names must not push out the records of rollouts.
-    private static int WorthOf(Slot slot)
+    private static Worth WorthOf(Slot slot) => slot.Run switch
     {
-        if (!slot.Run.IsOfBatch)
-        {
-            return 0;
-        }
-
-        // Without its record, the node would run a deploy again.
-        if (slot.Run.IsOfDeploy)
-        {
-            return 4;
-        }
-
-        // The verdict of a run in progress is still to come.
-        return slot.Run.State switch
-        {
-            RecordState.Ok => 1,
-            RecordState.Failed => 2,
-            _ => 3,
-        };
-    }
+        { IsOfBatch: false } => Worth.PlainEvent,
+        { IsOfDeploy: true } => Worth.Deploy,
+        { State: RecordState.Ok } => Worth.SuccessfulBatch,
+        { State: RecordState.Failed } => Worth.FailedBatch,
+        _ => Worth.OpenBatch,
+    };
 
     private void DropOne()
     {
@@ -190,6 +178,20 @@ internal sealed class RecordTable
         _slots.Remove(least);
         _byKey.Remove(least.Key);
         HasUnrecordedPast = true;
+    }
+
+    // The first is dropped first.
+    private enum Worth
+    {
+        PlainEvent,
+        SuccessfulBatch,
+        FailedBatch,
+
+        /// <summary>Its verdict is still to come.</summary>
+        OpenBatch,
+
+        /// <summary>Without its record, the node would run it again.</summary>
+        Deploy,
     }
 
     /// <summary>The record of one name. The runs are fields, so that they can be changed in place.</summary>

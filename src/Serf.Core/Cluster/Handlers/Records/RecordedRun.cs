@@ -25,6 +25,9 @@ internal struct RecordedRun
 
     public bool HasReturned { get; set; }
 
+    /// <summary>It has failed because this agent was still there at the timeout.</summary>
+    public bool HasMissedReturn { get; set; }
+
     public bool IsCutOff { get; set; }
 
     /// <summary>A program was started. Otherwise the handlers had this version already.</summary>

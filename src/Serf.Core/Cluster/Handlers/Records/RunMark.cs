@@ -17,7 +17,7 @@ internal enum RunOrigin : byte
 
 /// <summary>What a record says of an event (<c>docs/protocol/rollouts.md#records</c>).</summary>
 /// <param name="Rollout">The default unless the event is a batch.</param>
-/// <param name="Content">From <see cref="ContentOf"/>.</param>
+/// <param name="Content">From <see cref="ContentHash.Of"/>.</param>
 /// <param name="Sender">The node that has sent it; empty if that is not known.</param>
 internal sealed record RunMark(EventId Event, EventId Rollout, ulong Content, string Sender, RunOrigin Origin)
 {
@@ -26,19 +26,15 @@ internal sealed record RunMark(EventId Event, EventId Rollout, ulong Content, st
 
     public static RunMark Of(UserEvent userEvent)
     {
-        RunOrigin origin = userEvent.Keep?.Step switch
+        RunOrigin origin = userEvent.Role switch
         {
-            null => RunOrigin.Sent,
-            KeepStep.Batch => RunOrigin.Kept,
-            _ => RunOrigin.CatchUp,
+            EventRole.KeptBatch or EventRole.DeployBatch => RunOrigin.Kept,
+            EventRole.KeptCatchUp or EventRole.DeployCatchUp => RunOrigin.CatchUp,
+            _ => RunOrigin.Sent,
         };
-        ulong content = ContentOf(userEvent.Files, userEvent.Payload);
+        ulong content = ContentHash.Of(userEvent.Files, userEvent.Payload);
         return new(userEvent.Id, userEvent.Rollout, content, userEvent.Sender.ToString(), origin);
     }
-
-    /// <summary>A hash of the payload and the files.</summary>
-    public static ulong ContentOf(EventFiles? files, byte[]? payload) =>
-        EventId.Of(0, (files?.Id ?? default).Span, payload).Hash;
 
     public static RunMark Read(ref VarintReader fields) => new(
         new EventId(fields.Number(), fields.Number()),

@@ -98,13 +98,14 @@ internal sealed class RunRecorder(
             return null;
         }
 
+        // Serials order the rollouts of a kept name.
         if (last.Origin == RunOrigin.Kept && userEvent.Keep is not null)
         {
             return null;
         }
 
         // The order of equal events makes no difference, but equal commands may each install something else.
-        if (userEvent.Command is null && last.Content == RunMark.ContentOf(userEvent.Files, userEvent.Payload))
+        if (userEvent.Command is null && last.Content == ContentHash.Of(userEvent.Files, userEvent.Payload))
         {
             return null;
         }
@@ -125,13 +126,12 @@ internal sealed class RunRecorder(
         }
 
         RecordedRun last = slot.Run;
-        if (last is not { HasStarted: true, HasReturned: false, Event.Health: { AwaitsReturn: true } earlier })
+        if (last is not { HasStarted: true, HasReturned: false, Event.Health.AwaitsReturn: true })
         {
             return false;
         }
 
-        return last.State == RecordState.Unchecked
-            || last.Failure?.StartsWith(earlier.NotReturned, StringComparison.Ordinal) == true;
+        return last.State == RecordState.Unchecked || last.HasMissedReturn;
     }
 
     /// <summary>The program is about to start.</summary>
@@ -148,6 +148,7 @@ internal sealed class RunRecorder(
         if (isRepeat)
         {
             slot.Run.Failure = null;
+            slot.Run.HasMissedReturn = false;
         }
 
         return RecordProbe.IsDurable(userEvent) ? Snapshot() : null;
@@ -250,8 +251,8 @@ internal sealed class RunRecorder(
         bool isSame = slot.Run.Exists && slot.Run.IsOf(userEvent);
 
         // One handler lags behind another, and will get the recorded event too.
-        if (!isSame && slot.Run is { Exists: true, State: RecordState.Running }
-            && userEvent.Rollout == default && slot.Run.Event?.LamportTime > userEvent.LamportTime)
+        bool runsLater = slot.Run.State == RecordState.Running && slot.Run.Event?.LamportTime > userEvent.LamportTime;
+        if (runsLater && userEvent.Rollout == default)
         {
             return null;
         }
@@ -261,6 +262,7 @@ internal sealed class RunRecorder(
             Supersede(slot, isSame ? "the handler runs again" : $"the event {userEvent.Id} has replaced it");
         }
 
+        Invariant.Holds(slot.Run.State != RecordState.Unchecked, "a run replaces none that awaits its verdict");
         SaveSoon(isUrgent: slot.Run.IsOfBatch);
         slot.Before = slot.Run;
         if (!isSame || slot.Run.Event is null)
@@ -328,6 +330,7 @@ internal sealed class RunRecorder(
 
     private HealthCheck Watch(RecordTable.Slot slot)
     {
+        Invariant.Holds(slot.Run.State == RecordState.Unchecked, "only an unchecked run has a check");
         HealthCheck check = new(slot, host, commands, processes, _node!, OnChecked);
         _checks.Add(check);
         return check;

@@ -9,7 +9,7 @@ using Serf.Rpc.Protocol;
 namespace Serf.Cli.Results;
 
 /// <summary>Prints the <see cref="KeptNotice"/> for each event of a command that has failed.</summary>
-internal static class KeptEvents
+internal static class WaitingJobNotices
 {
     public static void Report(CliContext context, RpcClient client, List<string> ids, OutcomeVerdict verdict)
     {

@@ -1,0 +1,124 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Handlers.Records;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Handlers;
+
+/// <summary>How far the last run of a kept name has come.</summary>
+internal enum VersionState : byte
+{
+    /// <summary>Nothing has run, or nobody knows what.</summary>
+    None,
+    Running,
+
+    /// <summary>The run is over, and the node has yet to return or to pass its check.</summary>
+    Unchecked,
+    Ok,
+    Failed,
+}
+
+/// <summary>
+/// What a node, or one of its handlers, has of a kept name, and how that changes. <see cref="VersionRules"/> decides
+/// by it, and the node's tags show it. A deploy stores it as a <see cref="RecordedRun"/>, and a handler in its
+/// <see cref="KeptProgress"/>.
+/// </summary>
+/// <param name="Serial">The latest rollout that has reached the node; 0 for none.</param>
+/// <param name="Content">See <see cref="ContentHash.OfVersion"/>; null unless the state is ok.</param>
+internal sealed record NodeVersion(VersionState State, ulong Serial, ulong? Content = null)
+{
+    public static NodeVersion None { get; } = new(VersionState.None, 0);
+
+    /// <summary>The node has failed to catch up with that rollout, and will try again.</summary>
+    public bool AwaitsRetry { get; init; }
+
+    public bool IsInstalling => State is VersionState.Running or VersionState.Unchecked;
+
+    public bool HasResult => State is VersionState.Ok or VersionState.Failed;
+
+    public static NodeVersion OfDeploy(RecordedRun run)
+    {
+        UserEvent deploy = run.Batch!;
+        Invariant.Holds(deploy.Keep is not null, "only the run of a kept name has a version");
+        NodeVersion begun = new(VersionState.Running, deploy.Keep.Serial);
+        if (run.State == RecordState.Failed)
+        {
+            return begun.Fail(deploy, mayRepeat: true);
+        }
+
+        // A node that had the version already stays in service during its check.
+        if (run.State == RecordState.Ok || !run.HasStarted)
+        {
+            return begun.Succeed(deploy);
+        }
+
+        return run.State == RecordState.Unchecked ? begun.In(VersionState.Unchecked) : begun;
+    }
+
+    /// <summary>A node is only as far as the last of its handlers.</summary>
+    /// <param name="run">The node's last run of a batch; null for none.</param>
+    public static NodeVersion OfHandlers(List<NodeVersion> handlers, RecordedRun? run)
+    {
+        NodeVersion last = handlers.MinBy(static one => (one.Serial, !one.AwaitsRetry))!;
+        if (StateOfReturn(run) is { } state)
+        {
+            return last.In(state);
+        }
+
+        if (handlers.Exists(static one => one.State == VersionState.Failed))
+        {
+            return last.In(VersionState.Failed);
+        }
+
+        return handlers.TrueForAll(one => one.Content == last.Content) ? last : last.In(VersionState.Running);
+    }
+
+    /// <returns>Null unless the run expects a restart or a reboot that has not come.</returns>
+    public static VersionState? StateOfReturn(RecordedRun? run) => run switch
+    {
+        { HasStarted: false } => null,
+        { State: RecordState.Unchecked } => VersionState.Unchecked,
+        { State: RecordState.Failed, HasReturned: false, Batch.Health: not null } => VersionState.Failed,
+        _ => null,
+    };
+
+    public bool Has(UserEvent version) => Content == ContentHash.OfVersion(version);
+
+    /// <summary>The rollout with this serial has yet to run here.</summary>
+    public bool IsBehind(ulong serial) => Serial < serial || (Serial == serial && AwaitsRetry);
+
+    /// <summary>The rollout with this serial is the last that has run here.</summary>
+    public bool IsAt(ulong serial) => Serial == serial && !AwaitsRetry;
+
+    /// <summary>A node forgets what it has run before the name was deleted.</summary>
+    public NodeVersion Since(ulong deletedAt) => Serial < deletedAt ? None : this;
+
+    /// <summary>The node needs no further run for this rollout. Its serial never falls.</summary>
+    public NodeVersion Reach(ulong serial) =>
+        serial < Serial ? this : this with { Serial = serial, AwaitsRetry = false };
+
+    public NodeVersion Begin(ulong serial) => Reach(serial).In(VersionState.Running);
+
+    public NodeVersion Succeed(UserEvent version)
+    {
+        Invariant.Holds(State == VersionState.Running, "only a run that has begun succeeds");
+        return this with { State = VersionState.Ok, Content = ContentHash.OfVersion(version) };
+    }
+
+    /// <summary>Only a catch-up is tried again. A person has seen the failure of a batch, and decides.</summary>
+    /// <param name="mayRepeat">False if the program must not run a second time.</param>
+    public NodeVersion Fail(UserEvent version, bool mayRepeat)
+    {
+        Invariant.Holds(State == VersionState.Running, "only a run that has begun fails");
+        NodeVersion failed = In(VersionState.Failed);
+        return version.Role.IsCatchUp && mayRepeat ? failed with { AwaitsRetry = true } : failed;
+    }
+
+    public void Verify()
+    {
+        Invariant.Holds((State == VersionState.Ok) == Content.HasValue, "only a success has a content");
+        Invariant.Holds(Serial > 0 || !AwaitsRetry, "a retry is for a rollout");
+    }
+
+    private NodeVersion In(VersionState state) => this with { State = state, Content = null };
+}

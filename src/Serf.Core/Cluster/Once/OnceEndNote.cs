@@ -1,0 +1,37 @@
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Once;
+
+/// <summary>
+/// Writes and decodes the text of a note about the end of a command. All releases carry the exit status only there,
+/// so the wording is a part of the protocol (<c>docs/protocol/once.md#runs</c>).
+/// </summary>
+internal static class OnceEndNote
+{
+    private const string Ended = "ended";
+    private const string NotStarted = "could not start";
+
+    /// <param name="detail">The exit status, or why the command has not started.</param>
+    public static string Write(string node, bool hasStarted, string detail) =>
+        $"{(hasStarted ? Ended : NotStarted)} on {node}: {detail}";
+
+    /// <returns>Null for a note about anything else.</returns>
+    public static OnceEnd? Read(string key, string text, long wallTime)
+    {
+        if (text.Split(": ", 2) is not [{ } head, { } detail])
+        {
+            return null;
+        }
+
+        string failure = RecordSummary.Shorten(ByteText.ToBytes(detail));
+        return head.Split(" on ", 2) switch
+        {
+            [Ended, { } node] => new(key, wallTime, node, FailureText.StatusOf(detail) == 0 ? "" : failure),
+            [NotStarted, { } node] => new(key, wallTime, node, $"{NotStarted}: {failure}"),
+            _ => null,
+        };
+    }
+}
