@@ -48,7 +48,8 @@ internal sealed class HeldNodes(
         _held.RemoveAll(one => one.Name == node);
         bool hasVerdict = report.Results is [.., { IsVerdict: true }];
         bool isAway = report.State is RunState.Down or RunState.Silent || LacksExitCode(report);
-        if (!report.IsSuccess && !hasVerdict && !(health.AwaitsReturn && mayBeAway && isAway))
+        bool mayBeRestarting = health.AwaitsReturn && mayBeAway && isAway;
+        if (!report.IsSuccess && !hasVerdict && !mayBeRestarting)
         {
             return false;
         }
@@ -98,6 +99,17 @@ internal sealed class HeldNodes(
 
         GiveUp(clock());
         Remind(clock());
+    }
+
+    public void Verify()
+    {
+        foreach (HeldNode node in _held)
+        {
+            Invariant.Holds(_held.Find(one => one.Name == node.Name) == node, "a node has one check");
+            Invariant.Holds(
+                outcome.Reports.GetValueOrDefault(node.Name) is not { IsSuccess: true },
+                "a node has no success before its check");
+        }
     }
 
     private static bool LacksExitCode(EventReport report) => report is
@@ -292,6 +304,7 @@ internal sealed class HeldNodes(
 
     private void End(HeldNode node, List<HandlerResult> results)
     {
+        Invariant.Holds(_held.Contains(node), "a wait has one verdict");
         _held.Remove(node);
         outcome.Add(node.Name, new(RunState.Ended, results) { Signer = node.Report.Signer });
         reporter.Checked(node.Name, node.IsCutOff);

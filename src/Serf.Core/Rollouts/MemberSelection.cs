@@ -38,11 +38,23 @@ internal abstract class MemberSelection(EventTarget target)
         }
     }
 
-    /// <summary>A command is not for an embedded node, unless the user names it.</summary>
-    public bool Matches(RpcMember member) =>
-        (target.Command is null || !EmbeddedTag.IsIn(member.Tags) || target.Names(member.Name))
-        && (target.IsEverybody || target.Selects(member.Name, member.Tags)
-            || (member.HasUnknownTags && (target.Nodes.Count == 0 || target.Names(member.Name))));
+    public bool Matches(RpcMember member)
+    {
+        // A command is not for an embedded node, unless the user names it.
+        if (target.Command is not null && EmbeddedTag.IsIn(member.Tags) && !target.Names(member.Name))
+        {
+            return false;
+        }
+
+        if (target.IsEverybody || target.Selects(member.Name, member.Tags))
+        {
+            return true;
+        }
+
+        // Tags that nobody knows may match.
+        bool matchesName = target.Nodes.Count == 0 || target.Names(member.Name);
+        return member.HasUnknownTags && matchesName;
+    }
 
     /// <summary>False if the member has answered that it has no handler.</summary>
     public bool MayHaveHandler(RpcMember member) => !NeedsHandlers || !_withoutHandler.Contains(member.Name);

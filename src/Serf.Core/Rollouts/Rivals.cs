@@ -101,8 +101,21 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
         return marks.OfType<RunMark>().Where(static mark => mark.Origin != RunOrigin.CatchUp);
     }
 
-    public bool IsNewer(RunMark mark) => mark.Rollout != Rollout
-        && (mark.Event.Time > _resumedAt || (Rollout.Time > 0 && mark.IsNewerThan(Rollout)));
+    public bool IsNewer(RunMark mark)
+    {
+        if (mark.Rollout == Rollout)
+        {
+            return false;
+        }
+
+        if (mark.Event.Time > _resumedAt)
+        {
+            return true;
+        }
+
+        // Before its first event, this rollout has no place among the others.
+        return Rollout.Time > 0 && mark.IsNewerThan(Rollout);
+    }
 
     /// <param name="nodes">All nodes of the rollout.</param>
     /// <returns>Null, or why the rollout must not go on.</returns>
@@ -121,6 +134,7 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
             }
         }
 
+        // Something older has run on a node after its batch.
         foreach (string node in nodes.Where(_runs.Contains))
         {
             if (survey.LastOf(node)?.Mark is { } last && last.Rollout != Rollout && last.Content != options.Content)

@@ -54,6 +54,7 @@ internal sealed partial class RolloutPlanner
             return false;
         }
 
+        // It runs the record when it is back.
         if (_options.Keeps && !IsAlive(member))
         {
             return false;
@@ -76,7 +77,7 @@ internal sealed partial class RolloutPlanner
         down.ForEach(node => Outcome.Add(node, new(RunState.NotRun, [])));
 
         _rest = _rest.FindAll(member => CurrentOf(member) is not null && !down.Contains(NameOf(member)))
-            .ConvertAll(member => IsAlive(member) && HasGoneDown(member) ? member : CurrentOf(member)!.Value);
+            .ConvertAll(member => HasGoneDown(member) ? member : CurrentOf(member)!.Value);
         Order();
         if (_options.ReachesDown)
         {

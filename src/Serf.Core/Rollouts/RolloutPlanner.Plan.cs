@@ -123,8 +123,9 @@ internal sealed partial class RolloutPlanner
     private void CheckHandlers(List<RpcMember> members)
     {
         // Each batch of a mistyped name would be kept for a later handler. A query may be answered by a client.
-        if ((_options.ReachesDown || _options.Keeps) && !members.Exists(CanRun) && _options.Resume is null
-            && _options.Expectation.NeededOf(1) > 0)
+        bool outlivesClient = _options.ReachesDown || _options.Keeps;
+        bool needsRun = _options.Resume is null && _options.Expectation.NeededOf(1) > 0;
+        if (outlivesClient && needsRun && !members.Exists(CanRun))
         {
             throw new RolloutRefusedException(
                 $"no live node has a handler for '{_options.Name}'; see 'serf handlers'. Nothing was sent");
@@ -244,17 +245,21 @@ internal sealed partial class RolloutPlanner
     }
 
     // Such a node may be out of service already, and the others may be all that still serve.
-    private bool GoesFirst(RpcMember member) => RankOf(member) < 2;
+    private bool GoesFirst(RpcMember member) => RankOf(member) < Rank.Healthy;
 
-    private int RankOf(RpcMember member)
+    private Rank RankOf(RpcMember member)
     {
         if (_options.ReachesDown && !IsAlive(member))
         {
-            return 4;
+            return Rank.Down;
         }
 
-        int group = _unhealthy.Contains(NameOf(member)) ? 0 : 2;
-        return IsEntry(member) ? group + 1 : group;
+        if (_unhealthy.Contains(NameOf(member)))
+        {
+            return IsEntry(member) ? Rank.UnhealthyEntry : Rank.Unhealthy;
+        }
+
+        return IsEntry(member) ? Rank.HealthyEntry : Rank.Healthy;
     }
 
     private void Order()
@@ -313,6 +318,22 @@ internal sealed partial class RolloutPlanner
             return !_options.ReachesDown;
         }
 
-        return batch.AliveCount < size && !IsEntry(member) && !batch.Members.Exists(IsEntry);
+        // The client could not follow the others while its agent restarts.
+        if (IsEntry(member) || batch.Members.Exists(IsEntry))
+        {
+            return false;
+        }
+
+        return batch.AliveCount < size;
+    }
+
+    // The order in which nodes get their batches.
+    private enum Rank
+    {
+        Unhealthy,
+        UnhealthyEntry,
+        Healthy,
+        HealthyEntry,
+        Down,
     }
 }

@@ -63,14 +63,22 @@ internal sealed partial class RolloutPlanner
         foreach (string node in names)
         {
             bool isAfter = ByteString.FromText(node) > after;
-            bool isDone = !open.Contains(node) && (_done.Contains(node) || Outcome.Reports.ContainsKey(node));
-            if (isDone && (isAfter || _options.Skip.Contains(node)))
+            if (open.Contains(node))
             {
-                exceptions.Add((node, false));
+                // -after would leave it out. A node that has failed must count even if it goes.
+                bool needsName = !isAfter || failed.Contains(node);
+                if (needsName && !after.IsEmpty)
+                {
+                    exceptions.Add((node, IsIncluded: true));
+                }
             }
-            else if (open.Contains(node) && !after.IsEmpty && (!isAfter || failed.Contains(node)))
+            else if (_done.Contains(node) || Outcome.Reports.ContainsKey(node))
             {
-                exceptions.Add((node, true));
+                // -after would take it again. A name that the user has left out stays in the command.
+                if (isAfter || _options.Skip.Contains(node))
+                {
+                    exceptions.Add((node, IsIncluded: false));
+                }
             }
         }
 
@@ -150,9 +158,16 @@ internal sealed partial class RolloutPlanner
     }
 
     // Something else has reached a finished node while the earlier parts ran.
-    private bool IsUndone(string node, ResumeState state) => state.Since > 0 && _done.Contains(node)
-        && _rivals.MarksOf(node).MaxBy(static mark => mark.Event.Time) is { } newest
-        && newest.Content != _options.Content && newest.Event.Time > state.Since;
+    private bool IsUndone(string node, ResumeState state)
+    {
+        if (state.Since == 0 || !_done.Contains(node))
+        {
+            return false;
+        }
+
+        RunMark? newest = _rivals.MarksOf(node).MaxBy(static mark => mark.Event.Time);
+        return newest?.Event.Time > state.Since && newest.Content != _options.Content;
+    }
 
     private bool HasMissed(string node, ResumeState state)
     {
@@ -264,9 +279,15 @@ internal sealed partial class RolloutPlanner
     private bool MayRunTwice(string node)
     {
         EventReport report = Outcome.Reports[node];
-        if (_options.IsQuery || report.IsFromNewAgent)
+        if (_options.IsQuery)
         {
-            return !_options.IsQuery;
+            return false;
+        }
+
+        // Nobody knows whether the agent before has begun it.
+        if (report.IsFromNewAgent)
+        {
+            return true;
         }
 
         if (Outcome.Of(node) == NodeOutcome.Failed || report.State == RunState.NotRun)
@@ -275,7 +296,13 @@ internal sealed partial class RolloutPlanner
         }
 
         // A command has excluded the nodes that were down.
-        if ((_options.IsCommand && _downAtStart.Contains(node)) || _rest.Exists(one => NameOf(one) == node))
+        if (_options.IsCommand && _downAtStart.Contains(node))
+        {
+            return false;
+        }
+
+        // It has had no batch.
+        if (_rest.Exists(one => NameOf(one) == node))
         {
             return false;
         }
@@ -291,7 +318,8 @@ internal sealed partial class RolloutPlanner
         foreach (RpcMember member in _rest)
         {
             bool isOptional = !_selection.IsRequired(member) || MayVanish(member);
-            if (member.Name <= after && isOptional && !failed.Contains(NameOf(member)) && !IsNamed(member))
+            bool countsAnyway = failed.Contains(NameOf(member)) || IsNamed(member);
+            if (member.Name <= after && isOptional && !countsAnyway)
             {
                 after = names.Select(ByteString.FromText).Where(name => name < member.Name).DefaultIfEmpty().Max();
             }

@@ -27,7 +27,7 @@ internal sealed partial class RolloutPlanner
     private readonly FleetSurvey _survey;
     private readonly Rivals _rivals;
     private readonly HeldNodes? _held;
-    private readonly Stack<IEnumerator<RolloutStep>> _steps = new();
+    private readonly StepSequence _steps;
 
     // The nodes that no longer match. They count as failed, and do not stop the rollout.
     private readonly HashSet<string> _skipped = [];
@@ -56,7 +56,7 @@ internal sealed partial class RolloutPlanner
         _rivals = new Rivals(options, _survey, number);
         _held = options.Health is { } health ? new HeldNodes(options, health, _survey, Outcome, reporter) : null;
         _after = options.After;
-        _steps.Push(Run().GetEnumerator());
+        _steps = new StepSequence(Run());
     }
 
     public EventOutcome Outcome { get; }
@@ -67,11 +67,14 @@ internal sealed partial class RolloutPlanner
     /// <summary>The nodes and their order are decided. Before that, nothing was sent.</summary>
     public bool IsPlanned { get; private set; }
 
-    /// <summary>Null unless the rollout has stopped early. Empty if the outcome shows why.</summary>
-    public string? Error { get; private set; }
+    /// <summary>Null unless the rollout has stopped early.</summary>
+    public RolloutStop? Stop { get; private set; }
 
-    /// <summary>It has stopped because of what somebody else has sent.</summary>
-    public bool HasConflict { get; private set; }
+    /// <inheritdoc cref="StopReason.Conflict"/>
+    public bool HasConflict => Stop is { Reason: StopReason.Conflict };
+
+    /// <summary>After the last step: enough nodes have succeeded.</summary>
+    public bool HasSucceeded => Stop is null && Outcome.Verdict == OutcomeVerdict.Success;
 
     /// <summary>The batches that were sent, in their order.</summary>
     public List<EventId> Batches { get; } = [];
@@ -80,38 +83,37 @@ internal sealed partial class RolloutPlanner
     public int UnbegunCount => _rest.Count(member => !Outcome.Reports.ContainsKey(NameOf(member)));
 
     /// <summary>The client's own node is in a batch that may restart its agent.</summary>
-    public bool MayLoseAgent => _held is not null && (_held.Holds(_options.EntryNode)
-        || (_options.Health!.AwaitsReturn && !_isSending && _open.Exists(IsEntry)));
+    public bool MayLoseAgent
+    {
+        get
+        {
+            if (_held?.Holds(_options.EntryNode) == true)
+            {
+                return true;
+            }
+
+            bool runsBatch = !_isSending && _open.Exists(IsEntry);
+            return runsBatch && _options.Health is { AwaitsReturn: true };
+        }
+    }
+
+    private bool HasTooManyFailures => FailureCount() > _failureCountMax;
 
     /// <returns>Null if the rollout is over.</returns>
     /// <exception cref="RolloutRefusedException">The rollout cannot start.</exception>
     public RolloutStep? Next(Instant now)
     {
         _now = now;
-        while (Error is null && _steps.TryPeek(out IEnumerator<RolloutStep>? steps))
-        {
-            if (!steps.MoveNext())
-            {
-                _steps.Pop().Dispose();
-            }
-            else if (steps.Current is NestedSteps nested)
-            {
-                _steps.Push(nested.Steps.GetEnumerator());
-            }
-            else
-            {
-                return steps.Current;
-            }
-        }
-
-        return null;
+        RolloutStep? step = _steps.Next();
+        Invariant.Holds(step is null || Stop is null, "a rollout that has stopped takes no step");
+        return step;
     }
 
     /// <summary>The host could not finish a step, and does no further one.</summary>
     /// <param name="mayHaveSent">False if the agent has refused the step.</param>
     public void Abandon(bool mayHaveSent)
     {
-        Error = "";
+        StopFor(StopReason.Abandoned);
         if (mayHaveSent || !_isSending)
         {
             CloseBatch();
@@ -125,17 +127,48 @@ internal sealed partial class RolloutPlanner
     public void TakeStopped(string node, EventReport report)
     {
         bool lacksResult = Outcome.Reports.GetValueOrDefault(node) is { IsFinal: false } && !IsHeld(node);
-        bool lacksCheck = _held is not null && (report.IsSuccess || report.IsUnchecked);
-        if (report.State == RunState.Ended && lacksResult && !lacksCheck)
+        if (report.State != RunState.Ended || !lacksResult)
         {
-            Outcome.Add(node, report);
+            return;
         }
+
+        // Nobody waits for its check any more.
+        if (_held is not null && (report.IsSuccess || report.IsUnchecked))
+        {
+            return;
+        }
+
+        Outcome.Add(node, report);
     }
 
     /// <summary>A newer rollout of the query has asked this node.</summary>
     public void RecordNewerQuery(string node, string sender) => _rivals.RecordNewerQuery(node, sender);
 
+    /// <summary>Only the simulator and tests call this, between steps.</summary>
+    public void Verify()
+    {
+        Outcome.Verify();
+        _held?.Verify();
+        if (!IsPlanned)
+        {
+            Invariant.Holds(Id.Time == 0 && Batches.Count == 0, "nothing is sent before the plan");
+            return;
+        }
+
+        HashSet<string> rest = [.. _rest.ConvertAll(NameOf)];
+        Invariant.Holds(rest.Count == _rest.Count, "a node has one place");
+        Invariant.Holds(rest.IsSubsetOf(_nodes), "conflicts are looked for on every node that gets a batch");
+        Invariant.Holds(!rest.Overlaps(_done), "a node that is left out gets no batch");
+        Invariant.Holds(rest.IsSupersetOf(_open.ConvertAll(NameOf)), "a node keeps its place during its batch");
+    }
+
     private static NestedSteps Do(IEnumerable<RolloutStep> steps) => new(steps);
+
+    private void StopFor(StopReason reason, string? explanation = null)
+    {
+        Stop = new RolloutStop(reason, explanation);
+        _steps.End();
+    }
 
     private IEnumerable<RolloutStep> Run()
     {
@@ -148,9 +181,9 @@ internal sealed partial class RolloutPlanner
 
         // The nodes of an earlier part may still owe their checks.
         yield return Do(AwaitHealth());
-        if (_rest.Count > 0 && FailureCount() > _failureCountMax)
+        if (_rest.Count > 0 && HasTooManyFailures)
         {
-            Error = "";
+            StopFor(StopReason.TooManyFailures);
             yield break;
         }
 
@@ -186,7 +219,7 @@ internal sealed partial class RolloutPlanner
         spread.Failures.ForEach(failure => TakeFailedFetch(failure.Key, failure.Value));
         if (FailureCount() > Math.Max(_failureCountMax, failedBefore))
         {
-            Error = "not all nodes have the files, so no handler was started";
+            StopFor(StopReason.FilesMissing, "not all nodes have the files, so no handler was started");
         }
     }
 
@@ -216,72 +249,85 @@ internal sealed partial class RolloutPlanner
 
     private IEnumerable<RolloutStep> RunNextBatch(int number)
     {
-        if (FailureCount() <= _failureCountMax && Busy() is { Count: > 0 } earlier)
+        if (!HasTooManyFailures && Busy() is { Count: > 0 } earlier)
         {
             yield return Do(ReadLateResults(earlier, waits: earlier.Count >= _size));
             yield return Do(Review(updates: true));
         }
 
-        if (FailureCount() <= _failureCountMax && Busy() is { } busy && busy.Count >= _size)
+        if (!HasTooManyFailures)
         {
-            Error = $"the batch size allows no more nodes while these may still run: {NameList.Of(busy)}";
+            yield return Do(AwaitTurn(number));
+        }
+
+        // The last nodes have gone meanwhile.
+        if (_rest.Count == 0)
+        {
             yield break;
         }
 
-        if (FailureCount() <= _failureCountMax && _blocked.Count > 0)
+        if (HasTooManyFailures)
+        {
+            StopFor(StopReason.TooManyFailures);
+            yield break;
+        }
+
+        // A node of an earlier batch is back, and still runs. The next round waits for it.
+        int room = _size - Busy().Count;
+        if (room <= 0)
+        {
+            yield break;
+        }
+
+        // Only nodes that are down remain, and nothing could stop the event at their return.
+        if (_options.ReachesDown && !IsAlive(_rest[0]))
+        {
+            _downAtStart.UnionWith(_rest.ConvertAll(NameOf));
+            if (FailureCount() > 0 && Outcome.Verdict != OutcomeVerdict.Success)
+            {
+                StopFor(
+                    StopReason.WithheldFromDown,
+                    "not all nodes have succeeded, so those that are down do not get the event");
+                yield break;
+            }
+        }
+
+        List<PlannedBatch> batches = Divide(room);
+        List<RpcMember> batch = batches[0].Members;
+        string names = NameList.Of(batch.ConvertAll(NameOf));
+        _reporter.Progress($"Batch {number} of {number + batches.Count - 1}: {names}");
+        yield return Do(RunBatch(batch));
+        yield return Do(Review(updates: !HasTooManyFailures));
+    }
+
+    private IEnumerable<RolloutStep> AwaitTurn(int number)
+    {
+        List<string> busy = Busy();
+        if (busy.Count >= _size)
+        {
+            StopFor(
+                StopReason.BatchFull,
+                $"the batch size allows no more nodes while these may still run: {NameList.Of(busy)}");
+        }
+        else if (_blocked.Count > 0)
         {
             yield return Do(AwaitOlderCommand());
         }
-        else if (FailureCount() <= _failureCountMax && number > 1 && _options.Pause > TimeSpan.Zero)
+        else if (number > 1 && _options.Pause > TimeSpan.Zero)
         {
             _reporter.Progress($"Pausing for {GoDuration.ToText(_options.Pause)} before the next batch");
             yield return new SleepStep(_options.Pause);
             yield return Do(Review(updates: true));
         }
-
-        // A node of an earlier batch may be back, and still run.
-        int room = _size - Busy().Count;
-        if (_rest.Count == 0 || (room <= 0 && FailureCount() <= _failureCountMax))
-        {
-            yield break;
-        }
-
-        Error = ReasonToStop();
-        if (Error is null)
-        {
-            List<PlannedBatch> batches = Divide(room);
-            List<RpcMember> batch = batches[0].Members;
-            string names = NameList.Of(batch.ConvertAll(NameOf));
-            _reporter.Progress($"Batch {number} of {number + batches.Count - 1}: {names}");
-            yield return Do(RunBatch(batch));
-            yield return Do(Review(updates: FailureCount() <= _failureCountMax));
-        }
-    }
-
-    /// <returns>Null if the next batch may start.</returns>
-    private string? ReasonToStop()
-    {
-        if (FailureCount() > _failureCountMax)
-        {
-            return "";
-        }
-
-        if (!_options.ReachesDown || IsAlive(_rest[0]))
-        {
-            return null;
-        }
-
-        _downAtStart.UnionWith(_rest.ConvertAll(NameOf));
-        if (FailureCount() > 0 && Outcome.Verdict != OutcomeVerdict.Success)
-        {
-            return "not all nodes have succeeded, so those that are down do not get the event";
-        }
-
-        return null;
     }
 
     private IEnumerable<RolloutStep> RunBatch(List<RpcMember> batch)
     {
+        Invariant.Holds(IsPlanned && !_options.IsDryRun);
+        Invariant.Holds(batch.Count > 0, "a batch without names would select all nodes");
+        Invariant.Holds(!HasTooManyFailures, "no batch starts while too many nodes have failed");
+        Invariant.Holds(batch.Count(IsAlive) + Busy().Count <= _size, "a live node keeps its place until its result");
+        Invariant.Holds(_held is not { Count: > 0 }, "no batch starts while a node awaits its check");
         SendStep send = new(batch, TargetOf(batch));
         _open = batch;
         _isSending = true;
@@ -301,8 +347,9 @@ internal sealed partial class RolloutPlanner
         yield return follow;
 
         // The connection may end before the first report.
-        if (follow.AgentError is not null && !IsHeld(_options.EntryNode)
-            && Outcome.Reports.GetValueOrDefault(_options.EntryNode) is not { IsFinal: true })
+        bool hasEntryEnded =
+            IsHeld(_options.EntryNode) || Outcome.Reports.GetValueOrDefault(_options.EntryNode) is { IsFinal: true };
+        if (follow.AgentError is not null && !hasEntryEnded)
         {
             _ = Take(_options.EntryNode, new(RunState.Down, []));
         }
@@ -370,10 +417,17 @@ internal sealed partial class RolloutPlanner
 
         foreach (EventId id in open.Select(node => _sent[node].Id).Distinct().ToList())
         {
-            yield return new ReadStep(
-                id, ReadPurpose.LateResults, waits,
-                (node, report) => report.IsFinal && open.Contains(node) && _sent[node].Id == id && open.Remove(node)
-                    && Take(node, report));
+            yield return new ReadStep(id, ReadPurpose.LateResults, waits, (node, report) =>
+            {
+                bool isAwaited = open.Contains(node) && _sent[node].Id == id;
+                if (!isAwaited || !report.IsFinal)
+                {
+                    return false;
+                }
+
+                open.Remove(node);
+                return Take(node, report);
+            });
         }
 
         yield return Do(AwaitHealth());
@@ -401,7 +455,7 @@ internal sealed partial class RolloutPlanner
         // Without its agent, the rollout cannot go on.
         if (_survey.Error is not null)
         {
-            Error = "";
+            StopFor(StopReason.AgentLost);
         }
     }
 
@@ -418,7 +472,7 @@ internal sealed partial class RolloutPlanner
                 string what = $"an older rollout's command on {NameList.Of(nodes)}; to end it: serf run -stop={older}";
                 if (_now > end)
                 {
-                    Error = "timed out waiting for " + what;
+                    StopFor(StopReason.OlderCommandRuns, "timed out waiting for " + what);
                     yield break;
                 }
 
@@ -448,8 +502,10 @@ internal sealed partial class RolloutPlanner
         yield return Do(_survey.Renew());
         List<string> nodes = [.. _nodes.Concat(_finished).Order(StringComparer.Ordinal)];
         yield return Do(_rivals.AskAbout(nodes, _rivals.IsNewer));
-        Error = _rivals.Find(nodes);
-        HasConflict = Error is not null;
+        if (_rivals.Find(nodes) is { } conflict)
+        {
+            StopFor(StopReason.Conflict, conflict);
+        }
     }
 
     /// <param name="updates">Also decides anew about the members that have not begun.</param>
@@ -470,9 +526,23 @@ internal sealed partial class RolloutPlanner
             && Outcome.Reports[node].State is RunState.Waiting or RunState.Taken or RunState.Silent),
     ];
 
-    // A member that was already down stops the rollout only if its handler fails.
-    private int FailureCount() => Unsuccessful().Count(node => !_skipped.Contains(node)
-        && !(_downAtStart.Contains(node) && Outcome.Reports[node].State is RunState.Down or RunState.Unknown));
+    private int FailureCount() => Unsuccessful().Count(StopsRollout);
+
+    private bool StopsRollout(string unsuccessful)
+    {
+        if (_skipped.Contains(unsuccessful))
+        {
+            return false;
+        }
+
+        // A member that was already down stops the rollout only if its handler fails.
+        if (_downAtStart.Contains(unsuccessful))
+        {
+            return Outcome.Reports[unsuccessful].State is not (RunState.Down or RunState.Unknown);
+        }
+
+        return true;
+    }
 
     private List<string> Unsuccessful() =>
         Outcome.Nodes(static outcome => outcome is not (NodeOutcome.Succeeded or NodeOutcome.Excused));

@@ -82,16 +82,15 @@ public sealed class TidyTests
         Assert.Equal(complaints, Rules.LinqForPackets(Core(path, "using System.Linq;")).Count());
     }
 
-    [Theory]
-    [InlineData("WorkQueue")]
-    [InlineData("Once")]
-    [InlineData("Results")]
-    [InlineData("Kept")]
-    [InlineData("Members")]
-    [InlineData("Store")]
-    [InlineData("Persistence")]
-    public void No_expression_hides_a_decision(string directory) =>
-        AssertTidy(SourceFile.Under($"src/Serf.Core/Cluster/{directory}").SelectMany(Rules.HiddenDecisions));
+    [Fact]
+    public void No_expression_hides_a_decision()
+    {
+        string[] exempt =
+            File.ReadAllLines(Path.Combine(SourceFile.RepositoryRoot, "tests/Serf.Core.Tests/Tidy/hidden-decisions.txt"));
+
+        AssertTidy(_sources.Where(file => !exempt.Contains(Path.GetDirectoryName(file.Path)))
+            .SelectMany(Rules.HiddenDecisions));
+    }
 
     [Theory]
     [InlineData("_ = a && b();", 1)]

@@ -95,6 +95,7 @@ internal sealed class RolloutClient : IRolloutReporter
         try
         {
             _step = Planner!.Next(Cluster.World.Now);
+            Planner.Verify();
         }
         catch (RolloutRefusedException refusal)
         {
@@ -251,11 +252,9 @@ internal sealed class RolloutClient : IRolloutReporter
     private void Conclude()
     {
         EventOutcome outcome = Planner!.Outcome;
-        outcome.Verify();
         Cluster.See("rollout: stopped by another", Planner.HasConflict);
         string reports = string.Join("; ", outcome.Reports.Select(static one => $"{one.Key}: {Describe(one.Value)}"));
-        bool isSuccess = Planner.Error is null && outcome.Verdict == OutcomeVerdict.Success;
-        End(isSuccess ? null : $"{Planner.Error} {outcome.Verdict}; {reports}");
+        End(Planner.HasSucceeded ? null : $"{Planner.Stop} {outcome.Verdict}; {reports}");
     }
 
     private void End(string? failure)

@@ -14,7 +14,6 @@ internal sealed class KeptFetch(NodeContext node, FileExchange files)
     /// <param name="onEnded">Gets null or the error. It is not called after <see cref="Cancel"/>.</param>
     public void Begin(UserEvent record, Action<string?, Instant> onEnded)
     {
-        Invariant.Holds(!IsRunning, "files have one fetch");
         FileClaim claim = new(record, isReplaceable: false, ended => node.Later(at => End(ended, onEnded, at)))
         {
             IsForProgram = false,

@@ -75,7 +75,7 @@ internal sealed class Rollout(
                 keep?.Invoke();
             }
 
-            Close(status == 0, _planner.Error ?? "");
+            Close(status == 0, _planner.Stop?.Explanation ?? "");
             return status;
         }
         catch (Exception exception) when (exception is RpcClientException or CommandException)
@@ -280,21 +280,21 @@ internal sealed class Rollout(
 
     private int Conclude()
     {
-        string? error = _planner.Error;
+        RolloutStop? stop = _planner.Stop;
         bool canAsk = _isConnected && !client.IsInterrupted;
         sender.AwaitStops(_planner);
-        if (canAsk && (error is not null || Outcome.Verdict != OutcomeVerdict.Success))
+        if (canAsk && !_planner.HasSucceeded)
         {
             ExpectFlag.ExplainMissing(context, client, Outcome);
         }
 
         PrintSummary();
-        if (error is { Length: > 0 })
+        if (stop?.Explanation is { } error)
         {
             Print("Error: " + error);
         }
 
-        int status = error is null ? ExpectFlag.Conclude(context, Outcome, $"{_options.Name}", _options.IsQuery) : 1;
+        int status = stop is null ? ExpectFlag.Conclude(context, Outcome, $"{_options.Name}", _options.IsQuery) : 1;
         if (status != 0 && canAsk && !_options.Keeps)
         {
             sender.ReportWaiting(_planner, Outcome.Verdict);

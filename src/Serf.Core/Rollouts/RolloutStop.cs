@@ -1,0 +1,32 @@
+namespace Serf.Rollouts;
+
+/// <summary>Why a rollout has ended before its last step.</summary>
+internal enum StopReason : byte
+{
+    /// <summary>More nodes have failed than the user allows.</summary>
+    TooManyFailures,
+
+    /// <summary>Too many nodes could not fetch the files.</summary>
+    FilesMissing,
+
+    /// <summary>Nodes without a result fill the batch.</summary>
+    BatchFull,
+
+    /// <summary>An event that has failed is not left for the nodes that are down.</summary>
+    WithheldFromDown,
+
+    /// <summary>The command of an older rollout has not ended in time.</summary>
+    OlderCommandRuns,
+
+    /// <summary>Somebody else has sent something to the same nodes.</summary>
+    Conflict,
+
+    /// <summary>The client's agent has not come back from its batch.</summary>
+    AgentLost,
+
+    /// <summary>The host could not finish a step, as after a signal.</summary>
+    Abandoned,
+}
+
+/// <param name="Explanation">For the user; null if the nodes' results or the host's own error say enough.</param>
+internal sealed record RolloutStop(StopReason Reason, string? Explanation = null);
