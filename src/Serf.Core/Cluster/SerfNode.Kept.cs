@@ -14,13 +14,16 @@ internal sealed partial class SerfNode
     public KeptEvents Kept { get; }
 
     /// <summary>The kept names, with the deleted ones, and the version that each member has.</summary>
-    public List<KeptStatus> KeptStatuses(Instant now)
+    public List<KeptStatus> KeptStatuses(Instant now) => KeptStatusesOf(MembersOfCluster(now));
+
+    /// <summary>As <see cref="KeptStatuses"/>, by the tags of these members.</summary>
+    public List<KeptStatus> KeptStatusesOf(List<MemberInfo> members)
     {
         List<KeptEntry> refused = Kept.Refused.Entries.FindAll(one => Kept.Table.Find(one.Name) is null);
         return
         [
-            .. Kept.Table.Entries.ConvertAll(entry => StatusOf(entry, now)),
-            .. refused.ConvertAll(entry => StatusOf(entry, now) with { Serial = 0, LacksFiles = false }),
+            .. Kept.Table.Entries.ConvertAll(entry => StatusOf(entry, members)),
+            .. refused.ConvertAll(entry => StatusOf(entry, members) with { Serial = 0, LacksFiles = false }),
         ];
     }
 
@@ -39,10 +42,9 @@ internal sealed partial class SerfNode
         return statuses;
     }
 
-    private KeptStatus StatusOf(KeptEntry entry, Instant now)
+    private KeptStatus StatusOf(KeptEntry entry, List<MemberInfo> members)
     {
-        List<KeptNode> nodes =
-            KeptNode.Of(entry, MembersOfCluster(now), member => _workQueue.MayHandle(member.Name, entry.Name));
+        List<KeptNode> nodes = KeptNode.Of(entry, members, member => _workQueue.MayHandle(member.Name, entry.Name));
         return new KeptStatus(
             entry.Name, entry.NewestSerial, entry.IsUnfinished, entry.Versions.ConvertAll(Remembered),
             AdmissionOf(entry.Record)?.Rejection ?? "", nodes)

@@ -2,13 +2,17 @@ using System.Collections.Generic;
 
 namespace Serf.Rollouts;
 
-/// <summary>Shows the user what <see cref="RolloutPlanner"/> does. Texts may contain what members have sent.</summary>
-internal interface IRolloutReporter
+/// <summary>Shows the user what a planner does. Texts may contain what members have sent.</summary>
+internal interface IProgressReporter
 {
     void Progress(string text);
 
     void Hint(string text);
+}
 
+/// <summary>Shows the user what <see cref="RolloutPlanner"/> finds out about nodes.</summary>
+internal interface IRolloutReporter : IProgressReporter
+{
     /// <summary>The rollout is about to be refused because of these nodes.</summary>
     /// <param name="hasRemedy">Another <c>-expect</c> would allow it.</param>
     void Missing(List<string> nodes, bool hasRemedy);

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Members;
@@ -78,4 +79,25 @@ internal abstract class MemberSelection(EventTarget target)
         current.ForEach(member => (IsGoneForGood(member) ? gone : listed).Add(member.Name));
         return earlier.FindAll(one => gone.Contains(one.Name) || (MayVanish(one) && !listed.Contains(one.Name)));
     }
+
+    /// <returns>Why the agent would refuse an event with this target; null if it would not.</returns>
+    public string? RefusalAmong(List<RpcMember> members) =>
+        target.Bytes.IsEmpty ? null : target.Check(members.ConvertAll(InfoOf));
+
+    private static MemberInfo InfoOf(RpcMember member)
+    {
+        MemberStatus status = Array.Find(
+            [MemberStatus.Alive, MemberStatus.Leaving, MemberStatus.Left, MemberStatus.Failed],
+            one => one.Label() == member.Status);
+        return new(member.Name, member.Address, member.Tags, status, member.Versions)
+        {
+            Release = ProgramRelease.Parse(member.Release ?? ""),
+            HasUnknownTags = member.HasUnknownTags,
+            Lifetime = member.Lifetime,
+            IsExpected = member.IsExpected,
+        };
+    }
 }
+
+/// <summary>A selection that asks no agent by itself.</summary>
+internal sealed class TargetSelection(EventTarget target) : MemberSelection(target);

@@ -76,6 +76,8 @@ internal sealed partial class RolloutPlanner
     /// <summary>After the last step: enough nodes have succeeded.</summary>
     public bool HasSucceeded => Stop is null && Outcome.Verdict == OutcomeVerdict.Success;
 
+    public List<string> Succeeded => Outcome.Nodes(static outcome => outcome == NodeOutcome.Succeeded);
+
     /// <summary>The batches that were sent, in their order.</summary>
     public List<EventId> Batches { get; } = [];
 
@@ -216,7 +218,7 @@ internal sealed partial class RolloutPlanner
         SpreadStep spread = new([.. _rest]);
         yield return spread;
         _rivals.RecordSent(spread.Id);
-        spread.Failures.ForEach(failure => TakeFailedFetch(failure.Key, failure.Value));
+        spread.Reports.Failures.ForEach(failure => TakeFailedFetch(failure.Key, failure.Value));
         if (FailureCount() > Math.Max(_failureCountMax, failedBefore))
         {
             StopFor(StopReason.FilesMissing, "not all nodes have the files, so no handler was started");

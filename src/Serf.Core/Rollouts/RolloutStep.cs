@@ -1,14 +1,15 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Rollouts;
 
 /// <summary>
-/// Something that <see cref="RolloutPlanner"/> asks its host to do. The host fills in the answer, and then asks for the
-/// next step.
+/// Something that <see cref="RolloutPlanner"/> or <see cref="KeptPlanner"/> asks its host to do. The host fills in the
+/// answer, and then asks for the next step.
 /// </summary>
 internal abstract class RolloutStep
 {
@@ -36,8 +37,27 @@ internal sealed class SpreadStep(List<RpcMember> members) : RolloutStep
     /// <summary>The event that has only fetched.</summary>
     public EventId Id { get; set; }
 
-    /// <summary>The reports of the nodes that could not fetch, except those that were down before.</summary>
-    public List<KeyValuePair<string, EventReport>> Failures { get; set; } = [];
+    public TransferReports Reports { get; } = new(members);
+}
+
+/// <summary>Signs and sends an attempt, a record or a deletion.</summary>
+/// <param name="payload">Null for none.</param>
+internal sealed class PublishStep(EventTarget target, byte[]? payload) : RolloutStep
+{
+    public EventTarget Target => target;
+
+    public byte[]? Payload => payload;
+
+    public EventId Id { get; set; }
+}
+
+/// <summary>Gives the user's files to the client's agent.</summary>
+internal sealed class UploadStep : RolloutStep;
+
+/// <summary>Gets the kept names from the client's agent.</summary>
+internal sealed class ListKeptStep : RolloutStep
+{
+    public List<KeptStatus> Statuses { get; set; } = [];
 }
 
 /// <summary>Signs and sends a batch.</summary>

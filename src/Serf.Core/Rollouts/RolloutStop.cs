@@ -26,6 +26,12 @@ internal enum StopReason : byte
 
     /// <summary>The host could not finish a step, as after a signal.</summary>
     Abandoned,
+
+    /// <summary>No node has succeeded, as <c>-expect=0</c> allows, so the version is not kept.</summary>
+    NothingToKeep,
+
+    /// <summary>A node has not confirmed the record or the deletion.</summary>
+    Unconfirmed,
 }
 
 /// <param name="Explanation">For the user; null if the nodes' results or the host's own error say enough.</param>

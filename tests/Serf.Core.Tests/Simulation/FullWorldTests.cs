@@ -26,6 +26,7 @@ public sealed class FullWorldTests
         "kept: record forged", "kept: batch forged", "kept: request forged", "rollback in calm: deploy",
         "kept: plain event ran", "deploy: one node repaired", "deploy: signer removed",
         "deploy: node caught up", "deploy: node skipped", "deploy: catch-up repeated", "deploy: second name caught up",
+        "kept: name deleted", "kept: ran after a deletion", "kept: refused", "deploy: rolled back by itself",
         "kept: serial ahead of the clock", "rollout: client died", "rollout: client outlives its agent",
         "rollout: stopped by another", "rollout: resumed with success", "rollout: too late to resume",
         "rollout: return after a Restart", "rollout: return after a Reboot", "rollout: run cut off",

@@ -51,10 +51,11 @@ internal sealed class FullWorld(
         KeptSubject app = new("app", isDeploy: true);
         return random.Below(6) switch
         {
-            0 or 1 => [site],
-            2 or 3 => [app],
-            4 => [site, app],
-            _ => [new("base", isDeploy: true), app],
+            0 => [site],
+            1 or 2 => [app],
+            3 => [site, app],
+            4 => [site, new("base", isDeploy: true), app],
+            _ => [new("base", isDeploy: true), new("config", isDeploy: true), site, app],
         };
     }
 
@@ -85,8 +86,11 @@ internal sealed class FullWorld(
         RolloutClients rolloutClients = new(cluster);
         RolloutWorkload rollouts = new(cluster, rolloutClients) { IsSigned = random.Below(2) == 0 };
         List<KeptSubject> subjects = DrawKeptNames(random);
-        List<KeptWorkload> kept =
-            subjects.ConvertAll(name => new KeptWorkload(cluster, rolloutClients, name) { Share = 1.0 / subjects.Count });
+        List<KeptWorkload> kept = subjects.ConvertAll(name => new KeptWorkload(cluster, rolloutClients, name)
+        {
+            Share = 1.0 / subjects.Count,
+            IsShortLived = random.Below(4) == 0,
+        });
         WaitingWorkload waiting = new(cluster);
         List<Workload> workloads =
         [
@@ -191,6 +195,12 @@ internal sealed class FullWorld(
         else if (random.Below(3) == 0)
         {
             kept[^1].Repair(cluster.AnyAgent()!);
+            AwaitRollouts();
+        }
+
+        if (kept[0].IsShortLived)
+        {
+            kept[0].Delete(cluster.AnyAgent()!);
             AwaitRollouts();
         }
 

@@ -46,7 +46,7 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
         }
 
         KeptRelease? kept = subject.Find(serial);
-        if (serial != 0 && kept is not { HasSucceeded: true })
+        if (serial != 0 && !subject.Deletions.Contains(serial) && kept is not { HasSucceeded: true })
         {
             return $"the serial {serial} of {subject} is kept, and no such rollout has succeeded";
         }
@@ -78,6 +78,11 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
     private string? ExamineTag(Machine machine)
     {
         string tag = subject.TagOf(machine.Agent!);
+        if (tag.Length > 0 && subject.EntryOn(machine) is { Deletion: not null, IsDeleted: true })
+        {
+            return $"{machine} shows {subject} {tag}, which is deleted";
+        }
+
         bool isUntrue = tag.Length > 0
             && LastRunsOn(machine).Exists(run => run is null || !HasVersion(run) || !runs.IsLabelOf(run, tag));
         return isUntrue ? $"{machine} shows {subject} {tag}, and has another version" : null;
@@ -159,8 +164,7 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
             return null;
         }
 
-        // A rollback uploads nothing.
-        Machine? holder = cluster.Present.FirstOrDefault(machine => (machine == kept.Sender && !kept.Details.IsRollback)
+        Machine? holder = cluster.Present.FirstOrDefault(machine => (machine == kept.Sender && kept.HasUpload)
             || machine.Runs.Exists(run => run.Event.Name == subject.Name && run.Event.Keep?.Serial == kept.Serial));
         return holder is null ? null : $"{holder} has dropped the files of {kept}";
     }

@@ -1,150 +1,255 @@
 using System;
 using System.Collections.Generic;
+using System.Diagnostics;
 using System.Linq;
-using Serf.Cluster.Handlers.Records;
-using Serf.Cluster.Kept;
+using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Rollouts;
+using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Rollouts;
 
 namespace Serf.Simulation.Kept;
 
 /// <summary>
-/// One process of <c>serf deploy</c>, <c>serf rollback</c> or <c>serf event -keep</c>: it sends the attempt, the files,
-/// the batches and the record, and may die between them.
+/// One process of <c>serf deploy</c>, <c>serf rollback</c>, <c>serf event -keep</c> or <c>serf kept -delete</c>. It
+/// does the steps of the production <see cref="KeptPlanner"/>, and may die between them.
 /// </summary>
 internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, RolloutClients clients, SimCluster cluster)
+    : IProgressReporter
 {
     private static readonly TimeSpan _recordTime = TimeSpan.FromSeconds(30);
 
-    /// <summary>It is before or after its batches.</summary>
+    private AgentConnection _connection = null!;
+    private KeptRelease? _release;
+
     public bool IsBusy { get; private set; }
 
-    /// <param name="choose">Gets the serial and the name's first serial; returns null to send nothing.</param>
-    public void Begin(SimAgent agent, Func<ulong, ulong, KeptRelease?> choose)
+    public KeptPlanner Planner { get; private set; } = null!;
+
+    public List<RpcMember> Members { get; private set; } = [];
+
+    public SimAgent Agent => _connection.Agent;
+
+    /// <summary>Runs after its batches have failed, if it is still connected.</summary>
+    public Action? OnFailed { get; set; }
+
+    /// <summary>Only users have the client's key, and only what they roll out is a release.</summary>
+    public VersionChoice Choice => new(Planner.Status!, record => subject.Find(record.Keep!.Serial) is not null, this);
+
+    /// <param name="command">Runs when the client has read the kept names. It may do nothing.</param>
+    public void Begin(SimAgent agent, Action<KeptClient> command)
     {
-        List<RecordAnswer> answers = [];
-        AgentConnection connection = Connect(agent);
-        connection.Read(RecordProbe.For(subject.Name), wait: null, Take, _ => connection.Call((node, reply) =>
+        Connect(agent);
+        _connection.ListMembers(members => _connection.Call((_, reply) =>
         {
-            KeptEntry? entry = node.Kept.Table.Find(subject.Name);
-            ulong serial = KeptSerial.Next(entry?.NewestSerial ?? 0, answers, agent.WallTime, cluster.Random.Seed());
-            ulong first = entry?.Record is { } record ? KeptEntry.FirstSerialOf(record) : serial;
-
-            // The checkers know a release by its serial.
-            reply(() => Announce(connection, subject.Find(serial) is null ? choose(serial, first) : null));
-        }));
-
-        void Take(string node, EventReport report) =>
-            answers.AddRange(RecordAnswer.In(report.Results) is { } answer ? [answer] : []);
-    }
-
-    private AgentConnection Connect(SimAgent agent)
-    {
-        IsBusy = true;
-        return new AgentConnection(agent, () => IsBusy = false);
-    }
-
-    private void Announce(AgentConnection connection, KeptRelease? release)
-    {
-        if (release is null)
-        {
-            IsBusy = false;
-            return;
-        }
-
-        SimAgent agent = connection.Agent;
-        subject.Releases.Add(release);
-        agent.Note($"rolls out {release}: {release.Details}");
-        cluster.See("kept: serial ahead of the clock", release.Serial > (ulong)agent.WallTime);
-        if (release.Target.Nodes.Count > 0)
-        {
-            SendBatches(agent, release, error: null);
-            return;
-        }
-
-        ByteString attempt = release.WireNameOf(release.Attempt, agent.WallTime, SimSigner.Key);
-        connection.Send(release.Attempt, attempt, release.Payload, (_, refusal) =>
-        {
-            if (refusal is not null || release.Files is null || release.Details.IsRollback)
+            Members = members;
+            Planner = new KeptPlanner(subject.Name, subject.StatusOn(agent), this);
+            reply(() =>
             {
-                SendBatches(agent, release, refusal);
+                IsBusy = false;
+                Decide(() => command(this));
+            });
+        }));
+    }
+
+    /// <param name="describe">Makes the release for the target of the batches.</param>
+    public void RollOut(WantedVersion version, Func<EventTarget, KeptRelease> describe) =>
+        DoSteps(Planner.Plan(version, Facts()), () =>
+        {
+            if (IsTaken(Planner.Target.Keep!.Serial))
+            {
+                End(failure: null);
                 return;
             }
 
-            connection.Call((_, reply) =>
-                release.Files.Upload(agent, subject.IsDeploy, error => reply(() => SendBatches(agent, release, error))));
+            _release = describe(Planner.Target);
+            subject.Releases.Add(_release);
+            Agent.Note($"rolls out {_release}: {_release.Details}");
+            cluster.See("kept: serial ahead of the clock", _release.Serial > (ulong)Agent.WallTime);
+            DoSteps(Planner.Begin(), () => clients.Begin(Agent, _release.Rollout, _release.Rollout.Options, Conclude));
         });
+
+    public void Delete() => DoSteps(Planner.Delete(Facts()), () =>
+    {
+        cluster.See("kept: name deleted");
+        End(failure: null);
+    });
+
+    void IProgressReporter.Progress(string text) => Agent.Note($"client of {subject}: {text}");
+
+    void IProgressReporter.Hint(string text) => Agent.Note($"client of {subject}: {text}");
+
+    // The checkers know a step by its serial.
+    private bool IsTaken(ulong serial) => subject.Find(serial) is not null || subject.Deletions.Contains(serial);
+
+    private ClientFacts Facts() => new(Agent.Machine.Name, SimCluster.Id, Agent.WallTime, cluster.Random.Seed());
+
+    private void Connect(SimAgent agent)
+    {
+        IsBusy = true;
+        _connection = new AgentConnection(agent, () => IsBusy = false);
     }
 
-    /// <param name="error">Null, or why the attempt or the upload has failed.</param>
-    private void SendBatches(SimAgent agent, KeptRelease release, string? error)
+    private void Conclude(RolloutClient batches)
     {
-        IsBusy = false;
-        if (error is not null)
+        Connect(batches.Agent);
+        if (batches.Failure is not null)
         {
-            RequireFault(release, error);
+            cluster.See("kept: rollout stopped");
+            IsBusy = false;
+            if (batches.Planner is { IsPlanned: true, Stop: not { Reason: StopReason.Abandoned } } && !Planner.IsRepair)
+            {
+                DoSteps(Planner.SurveyFailure(batches.Planner), () =>
+                {
+                    IsBusy = false;
+                    OnFailed?.Invoke();
+                });
+            }
+
             return;
         }
 
-        clients.Begin(agent, release.Rollout, release.Rollout.Options, client =>
+        if (!clients.IsCalm && cluster.Random.Below(12) == 0)
         {
-            if (client.Failure is not null || client.Planner!.Outcome.SucceededCount == 0)
+            cluster.See("kept: client died before the record");
+            End(failure: null);
+            return;
+        }
+
+        DoSteps(Planner.Keep(batches.Planner!), () =>
+        {
+            cluster.See(Planner.IsRepair ? "deploy: one node repaired" : "kept: record confirmed");
+            bool isKept = cluster.Machines.Exists(machine => subject.SerialOn(machine) >= _release!.Serial);
+            Scenarios.Require(isKept || Planner.IsRepair ? null : $"{_release} succeeds, and is on no disk");
+            End(failure: null);
+        });
+    }
+
+    private void DoSteps(IEnumerable<RolloutStep> steps, Action succeeded)
+    {
+        IsBusy = true;
+        StepSequence sequence = new(steps);
+        Advance(refusal: null);
+
+        void Advance(string? refusal) => Decide(() =>
+        {
+            if (refusal is not null)
             {
-                cluster.See("kept: rollout stopped");
+                End(refusal);
             }
-            else if (release.Target.Nodes.Count > 0)
+            else if (sequence.Next() is { } step)
             {
-                cluster.See("deploy: one node repaired");
+                Do(step, Advance);
             }
-            else if (!clients.IsCalm && cluster.Random.Below(12) == 0)
+            else if (Planner.Stop is { } stop)
             {
-                cluster.See("kept: client died before the record");
+                End(stop.Explanation);
             }
             else
             {
-                SendRecord(client.Agent, release, client.Planner);
+                succeeded();
             }
         });
     }
 
-    private void SendRecord(SimAgent agent, KeptRelease release, RolloutPlanner batches)
+    private void Decide(Action decide)
     {
-        Dictionary<string, EventReport> reports = [];
-        AgentConnection connection = Connect(agent);
-        release.HasSucceeded = true;
-        release.LamportTime = batches.Id.Time;
-        ByteString record = release.WireNameOf(release.Record, agent.WallTime, SimSigner.Key);
-        connection.Send(release.Record, record, release.Payload, (id, refusal) =>
+        try
         {
-            if (refusal is null)
-            {
-                connection.Read(id, _recordTime, (node, report) => reports[node] = report, Conclude);
-            }
-            else
-            {
-                Conclude(refusal);
-            }
-        });
-
-        bool HasConfirmed(string node) => reports.GetValueOrDefault(node) is { IsSuccess: true };
-
-        void Conclude(string? refusal)
+            decide();
+        }
+        catch (RolloutRefusedException refusal)
         {
-            IsBusy = false;
-            release.Confirmed.AddRange(cluster.Machines.Where(machine => HasConfirmed(machine.Name)));
-            cluster.See("kept: record confirmed", release.Confirmed.Count > 0);
-            checker.CheckConfirmed(release);
-            List<string> succeeded = batches.Outcome.Nodes(static one => one == NodeOutcome.Succeeded);
-            if (succeeded.Find(node => !HasConfirmed(node)) is { } node)
-            {
-                RequireFault(release, refusal ?? $"{node} has not confirmed the record");
-            }
+            cluster.See("kept: refused");
+            End(refusal.Message);
         }
     }
 
-    private void RequireFault(KeptRelease release, string failure) =>
-        Scenarios.Require(clients.IsCalm ? $"{release} fails without any fault: {failure}" : null);
+    /// <param name="done">Gets null, or the agent's refusal.</param>
+    private void Do(RolloutStep step, Action<string?> done)
+    {
+        switch (step)
+        {
+            case ListMembersStep list:
+                _connection.ListMembers(members =>
+                {
+                    list.Members = members;
+                    done(null);
+                });
+                break;
+            case ListKeptStep list:
+                _connection.Call((_, reply) =>
+                {
+                    list.Statuses = KeptSubject.StatusesOn(Agent);
+                    reply(() => done(null));
+                });
+                break;
+            case ReadStep read:
+                _connection.Read(read.Id, read.Waits ? _recordTime : null, (node, report) => Take(read, node, report), done);
+                break;
+            case PublishStep publish:
+                Publish(publish, done);
+                break;
+            case UploadStep:
+                _release!.HasUpload = true;
+                _connection.Call((_, reply) =>
+                    _release.Files!.Upload(Agent, subject.IsDeploy, error => reply(() => done(error))));
+                break;
+            case SleepStep sleep:
+                cluster.World.Schedule(sleep.Time, () => done(null));
+                break;
+            default:
+                throw new UnreachableException();
+        }
+    }
+
+    private void Take(ReadStep read, string node, EventReport report)
+    {
+        _ = read.Take(node, report);
+        if (read.Waits && report.IsSuccess && _release is { HasSucceeded: true })
+        {
+            _release.Confirmed.AddRange(cluster.Machines.Where(machine => machine.Name == node));
+            checker.CheckConfirmed(_release);
+        }
+    }
+
+    private void Publish(PublishStep step, Action<string?> done)
+    {
+        KeepMark mark = step.Target.Keep!;
+        if (mark.Step == KeepStep.Record)
+        {
+            _release!.Record = step.Target;
+        }
+
+        if (mark.Step == KeepStep.Deletion)
+        {
+            if (IsTaken(mark.Serial))
+            {
+                End(failure: null);
+                return;
+            }
+
+            subject.Deletions.Add(mark.Serial);
+        }
+
+        byte[] payload = step.Payload ?? [];
+        ByteString wireName = subject.WireNameOf(step.Target, payload, Agent.WallTime, SimSigner.Key);
+        _connection.Send(step.Target, wireName, payload, (id, refusal) =>
+        {
+            step.Id = id;
+            done(refusal);
+        });
+    }
+
+    private void End(string? failure)
+    {
+        IsBusy = false;
+        if (failure is not null)
+        {
+            Agent.Note($"client of {subject} fails: {failure}");
+            Scenarios.Require(clients.IsCalm ? $"a client of {subject} fails without any fault: {failure}" : null);
+        }
+    }
 }

@@ -34,14 +34,14 @@ internal sealed class KeptForger(SimCluster cluster, KeptSubject subject)
         switch (cluster.Random.Below(subject.IsSigned ? 6 : 3))
         {
             case 0 or 1:
-                Send(other, "record replayed", old, old.WireNameOf(old.Record, now, SimSigner.Key, node));
+                Send(other, "record replayed", old, subject.WireNameOf(old.Record!, old.Payload, now, SimSigner.Key, node));
                 break;
             case 2:
-                EventTarget foreign = later.Record.With(later.Record.Details! with { Cluster = _otherCluster });
-                Send(other, "record of another cluster", later, later.WireNameOf(foreign, now, SimSigner.Key));
+                EventTarget foreign = later.Record!.With(later.Record.Details! with { Cluster = _otherCluster });
+                Send(other, "record of another cluster", later, subject.WireNameOf(foreign, later.Payload, now, SimSigner.Key));
                 break;
             case 3:
-                Send(other, "record forged", later, later.WireNameOf(later.Record, now, SimSigner.OtherKey));
+                Send(other, "record forged", later, subject.WireNameOf(later.Record!, later.Payload, now, SimSigner.OtherKey));
                 break;
             case 4:
                 EventTarget batch = later.Target.WithNodes([node]);
@@ -52,13 +52,14 @@ internal sealed class KeptForger(SimCluster cluster, KeptSubject subject)
             default:
                 // A client of the node's own agent imitates the node's request.
                 KeptRelease same = Altered(latest, latest.Serial);
-                Send(victim, "request forged", same, same.WireNameOf(same.Record, now, SimSigner.OtherKey, node));
+                Send(victim, "request forged", same, subject.WireNameOf(same.Record!, same.Payload, now, SimSigner.OtherKey, node));
                 break;
         }
     }
 
     private static KeptRelease Altered(KeptRelease release, ulong serial) => release with
     {
+        Record = release.Record!.With(new KeepMark(KeepStep.Record, serial)),
         Rollout = new SentRollout(release.Rollout.Options with
         {
             Payload = "forged"u8.ToArray(),

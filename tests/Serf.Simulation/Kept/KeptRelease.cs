@@ -1,7 +1,5 @@
-using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
@@ -28,37 +26,23 @@ internal sealed record KeptRelease(int Version, SentFiles? Files, SentRollout Ro
 
     public byte[] Payload => Rollout.Options.Payload!;
 
-    /// <summary>All batches have succeeded, and the client has begun to send the record.</summary>
-    public bool HasSucceeded { get; set; }
+    /// <summary>Null until all batches have succeeded, and the client has begun to send it.</summary>
+    public EventTarget? Record { get; set; }
+
+    public bool HasSucceeded => Record is not null;
 
     /// <summary>That of the rollout, once it has succeeded.</summary>
-    public ulong LamportTime { get; set; }
+    public ulong LamportTime => Record?.Details!.LamportTime ?? 0;
+
+    /// <summary>Its client has given the files to its agent.</summary>
+    public bool HasUpload { get; set; }
 
     /// <summary>The machines that have confirmed the record.</summary>
     public List<Machine> Confirmed { get; } = [];
 
-    public EventTarget Attempt => Target.With(new KeepMark(KeepStep.Attempt, Serial));
-
-    public EventTarget Record => Target.With(new KeepMark(KeepStep.Record, Serial))
-        .With(Details with { IsForced = false, LamportTime = LamportTime });
-
     public static string LabelOf(int version) => $"v{version}";
 
     public static bool Selects(Tags tags) => tags[Tag.Key.Span] == Tag.Value;
-
-    /// <summary>An attempt or a record in wire format. Its signature has expired before a new node sees it.</summary>
-    /// <param name="node">The only node that is to run a record; empty for the record itself.</param>
-    public ByteString WireNameOf(EventTarget step, long wallTime, byte[] key, ByteString node = default)
-    {
-        ByteString name = Rollout.Options.Name;
-        if (Rollout.IsSigned)
-        {
-            SignedContent content = new(SignedKind.Record, name, step.Bytes, Payload);
-            name = SimSigner.Sign(content, wallTime, TimeSpan.FromSeconds(1), key).AddTo(name);
-        }
-
-        return new EventTarget(node.IsEmpty ? [] : [node], step.WireTags).AddTo(name);
-    }
 
     public override string ToString() => $"{Rollout.Options.Name} {Label} with serial {Serial}";
 }

@@ -189,6 +189,11 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             serial = Math.Max(serial, ReleaseOf(last).Serial);
         }
 
+        if (subject.IsDeletedSince(serial))
+        {
+            return null;
+        }
+
         return KeptRelease.Selects(run.Machine.Tags) && subject.Find(serial) is { } known
             && subject.SerialOn(run.Machine) <= serial && run.Event.LamportTime < known.LamportTime
                 ? $"it goes back from {known} to the plain event {run.Event.Id}"
@@ -254,7 +259,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
 
     private KeptRelease? AwaitedOn(SimRun run)
     {
-        if (!subject.IsDeploy || _floors[run.Agent] == 0)
+        if (!subject.IsDeploy || _floors[run.Agent] == 0 || subject.IsDeletedSince(_floors[run.Agent]))
         {
             return null;
         }
@@ -273,6 +278,11 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             return null;
         }
 
+        if (cluster.Observers.OfType<KeptRunChecker>().Any(checker => checker.IsDeleted(other)))
+        {
+            return null;
+        }
+
         cluster.See("deploy: second name caught up");
         bool awaitsCheck = other is { Invocation.IsCheck: false, HasSucceeded: true, Event.Health: { } health }
             && other.Agent == run.Agent && run.StartedAt < other.StartedAt + health.Timeout
@@ -280,6 +290,8 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         bool isRunning = other is { IsAlive: true, IsStopped: false } && other.Agent == run.Agent;
         return isRunning || awaitsCheck ? $"while it still catches up with {other.Event.Name}" : null;
     }
+
+    private bool IsDeleted(SimRun run) => run.Event.Name == subject.Name && subject.IsDeletedSince(run.Event.Keep!.Serial);
 
     private static string? ExamineFiles(SimRun run, KeptRelease release)
     {
@@ -303,6 +315,13 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         if (before.Serial > release.Serial)
         {
             return $"and so goes back from {before}";
+        }
+
+        // A node forgets which version it has run before a deletion.
+        if (subject.Deletions.Exists(deletion => deletion > before.Serial && deletion < release.Serial))
+        {
+            cluster.See("kept: ran after a deletion");
+            return null;
         }
 
         // A plain event has changed what the handler has.

@@ -1,8 +1,11 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Wire.Messages;
@@ -23,6 +26,37 @@ internal sealed class KeptSubject(string name, bool isDeploy)
     public bool IsSigned { get => field || isDeploy; init; }
 
     public List<KeptRelease> Releases { get; } = [];
+
+    /// <summary>The serials of the deletions that users have sent.</summary>
+    public List<ulong> Deletions { get; } = [];
+
+    /// <summary>What <c>serf kept</c> gets from an agent.</summary>
+    public static List<KeptStatus> StatusesOn(SimAgent agent)
+    {
+        // The simulator does not gossip these tags.
+        List<MemberInfo> members = [.. agent.Host.Serf.MembersOfCluster(agent.Now).Select(member =>
+            agent.Machine.Cluster.Agents.FirstOrDefault(one => one.Host.Name == member.Name) is { } other
+                ? member with { Tags = Tags.From([.. member.Tags.Entries, .. other.KeptTags.Entries]) }
+                : member)];
+        return agent.Host.Serf.KeptStatusesOf(members);
+    }
+
+    /// <summary>Nodes may have forgotten this rollout.</summary>
+    public bool IsDeletedSince(ulong serial) => Deletions.Exists(deletion => deletion >= serial);
+
+    /// <summary>A step for the table in wire format. Its signature has expired before a new node sees it.</summary>
+    /// <param name="node">The only node that is to run a record; empty for the record itself.</param>
+    public ByteString WireNameOf(EventTarget step, byte[] payload, long wallTime, byte[] key, ByteString node = default)
+    {
+        ByteString signed = Name;
+        if (IsSigned)
+        {
+            SignedContent content = new(SignedKind.Record, Name, step.Bytes, payload);
+            signed = SimSigner.Sign(content, wallTime, TimeSpan.FromSeconds(1), key).AddTo(Name);
+        }
+
+        return new EventTarget(node.IsEmpty ? [] : [node], step.WireTags).AddTo(signed);
+    }
 
     /// <returns>Null if no user has rolled that out.</returns>
     public KeptRelease? Find(ulong serial) => Releases.Find(one => one.Serial == serial);
@@ -52,21 +86,10 @@ internal sealed class KeptSubject(string name, bool isDeploy)
 
     /// <summary>The version to which <c>serf rollback</c> leads through this agent.</summary>
     /// <returns>Null if it changes nothing.</returns>
-    public KeptRelease? UndoTargetOn(SimAgent agent)
-    {
-        if (agent.Host.Serf.Kept.Table.Find(Name) is not { } entry)
-        {
-            return null;
-        }
+    public KeptRelease? UndoTargetOn(SimAgent agent) => Find(StatusOn(agent)?.UndoSerial ?? 0);
 
-        // The simulator does not gossip these tags.
-        List<MemberInfo> members = [.. agent.Host.Serf.MembersOfCluster(agent.Now).Select(member =>
-            agent.Machine.Cluster.Agents.FirstOrDefault(one => one.Host.Name == member.Name) is { } other
-                ? member with { Tags = Tags.From([.. member.Tags.Entries, .. other.KeptTags.Entries]) }
-                : member)];
-        List<KeptNode> nodes = KeptNode.Of(entry, members, member => agent.Host.Serf.MayHandle(member, Name));
-        return Find(KeptStatus.UndoTargetOf(entry, nodes)?.Keep!.Serial ?? 0);
-    }
+    /// <returns>Null if the agent does not know the name.</returns>
+    public KeptStatus? StatusOn(SimAgent agent) => StatusesOn(agent).Find(one => one.Name == Name);
 
     public override string ToString() => name;
 }

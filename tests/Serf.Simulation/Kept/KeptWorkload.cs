@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Rollouts;
@@ -14,8 +13,8 @@ using Serf.Simulation.Rollouts;
 namespace Serf.Simulation.Kept;
 
 /// <summary>
-/// Users roll out versions of one deploy or kept event, repeat or force old ones, roll back, and send plain
-/// events. Machines get the handler late, and a <see cref="KeptForger"/> interferes.
+/// Users roll out versions of one deploy or kept event, repeat or force old ones, roll back, delete the name, and
+/// send plain events. Machines get the handler late, and a <see cref="KeptForger"/> interferes.
 /// </summary>
 internal sealed class KeptWorkload : Workload
 {
@@ -25,6 +24,7 @@ internal sealed class KeptWorkload : Workload
     private readonly RolloutClients _rollouts;
     private readonly List<KeptClient> _clients = [];
     private int _plainCount;
+    private int _versionCount;
 
     public KeptWorkload(SimCluster cluster, RolloutClients rollouts, KeptSubject subject)
         : base(cluster)
@@ -38,6 +38,9 @@ internal sealed class KeptWorkload : Workload
 
     /// <summary>Its part of the rollouts of all kept names.</summary>
     public double Share { get; init; } = 1;
+
+    /// <summary>Users delete the name now and then, as that of a preview.</summary>
+    public bool IsShortLived { get; init; }
 
     private string Name => _subject.Name.ToString();
 
@@ -58,6 +61,7 @@ internal sealed class KeptWorkload : Workload
         Cluster.Repeat(pace * Share * 0.1, RollBack);
         Cluster.Repeat(pace * Share * 0.05, Repair);
         Cluster.Repeat(_subject.IsDeploy ? 0 : Random.Swarm(0.1, 0.3), SendPlain);
+        Cluster.Repeat(IsShortLived ? 0.1 : 0, Delete);
         Cluster.Repeat(0.15, _forger.Send);
         Cluster.Repeat(0.05, agent =>
         {
@@ -75,32 +79,44 @@ internal sealed class KeptWorkload : Workload
     {
     }
 
-    public void Send(SimAgent agent) => Start(agent, details =>
+    public void Send(SimAgent agent) => Start(agent, client =>
     {
+        if (_subject.IsDeploy && Random.Below(4) == 0)
+        {
+            client.OnFailed = () => RollBackAfter(client);
+        }
+
         List<KeptRelease> earlier = _subject.Releases;
         if (earlier.Count == 0 || Random.Below(3) > 0)
         {
-            return NewVersion(details);
+            RollOut(client, NewVersion());
+            return;
         }
 
         KeptRelease again = earlier[Random.Below(earlier.Count)];
-        return new Plan(again.Version, again.Files, details with { IsForced = Random.Below(3) == 0 });
+        RollOut(client, new Build(again.Version, again.Files), isForced: Random.Below(3) == 0);
     });
 
     /// <summary>Runs the kept version of a deploy again on one node, as <c>-force -node</c> does.</summary>
-    public void Repair(SimAgent agent) => Start(agent, details =>
+    public void Repair(SimAgent agent) => Start(agent, client =>
     {
-        if (!_subject.IsDeploy || _subject.Find(_subject.SerialOn(agent.Machine)) is not { } kept
+        if (!_subject.IsDeploy || client.Planner.Status?.Versions is not [{ } kept, ..]
             || Cluster.AnyAgent() is not { Machine.ChangesName: false } node || !MayRunOn(node.Machine))
         {
-            return null;
+            return;
         }
 
-        return new Plan(kept.Version, kept.Files, details with { IsForced = true })
+        EventTarget target = client.Planner.WithKeptFilters(EventTarget.Of([node.Host.Name], []));
+        WantedVersion version = client.Choice.ToRepeat(kept.Label, target);
+        Repeat(client, version with { Details = version.Details with { IsForced = true } });
+    });
+
+    public void Delete(SimAgent agent) => Start(agent, static client =>
+    {
+        if (client.Planner.Status is { IsDeleted: false })
         {
-            Remembered = kept,
-            Nodes = [node.Host.Name],
-        };
+            client.Delete();
+        }
     });
 
     /// <summary>In calm: a rollout fails, a rollback restores the kept version, and a second one does nothing.</summary>
@@ -116,7 +132,7 @@ internal sealed class KeptWorkload : Workload
         }
 
         _rollouts.IsCalm = false;
-        Start(entry.Agent!, details => NewVersion(details) with { IsBroken = true });
+        Start(entry.Agent!, client => RollOut(client, NewVersion() with { IsBroken = true }));
         finish();
         _rollouts.IsCalm = true;
         KeptRelease? target = _subject.UndoTargetOn(entry.Agent!);
@@ -169,19 +185,28 @@ internal sealed class KeptWorkload : Workload
     private void AddHandler(Machine machine) =>
         machine.Handlers.Add($"user:{Name}={Name}{machine.HandlersOf(Name).Count}");
 
-    private Plan NewVersion(KeptDetails details) => new(
-        _subject.Releases.Count, Random.Below(2) == 0 ? new SentFiles(Random, 1 + Random.Below(9000)) : null, details);
+    private Build NewVersion() =>
+        new(_versionCount++, Random.Below(2) == 0 ? new SentFiles(Random, 1 + Random.Below(9000)) : null);
 
-    private void RollBack(SimAgent agent) => Start(agent, details =>
+    private void RollBack(SimAgent agent) => Start(agent, client => RollBack(client, name: null));
+
+    private void RollBackAfter(KeptClient failed) => Start(failed.Agent, client =>
     {
-        if (_subject.UndoTargetOn(agent) is not { } target)
+        if (VersionChoice.AfterFailure(client.Planner.Status, failed.Planner.Target.Keep!.Serial, client) is { } name)
         {
-            return null;
+            Cluster.See("deploy: rolled back by itself");
+            RollBack(client, name);
         }
-
-        Cluster.See("kept: rolled back");
-        return new Plan(target.Version, target.Files, details with { IsRollback = true }) { Remembered = target };
     });
+
+    private void RollBack(KeptClient client, string? name)
+    {
+        if (client.Planner.Status is { IsDeleted: false } && client.Choice.ToRollBack(name, client.Members) is { } version)
+        {
+            Cluster.See("kept: rolled back");
+            Repeat(client, version);
+        }
+    }
 
     private void SendPlain(SimAgent agent)
     {
@@ -196,29 +221,22 @@ internal sealed class KeptWorkload : Workload
         agent.Send(name, payload, coalesce: false, static (_, _) => { });
     }
 
-    /// <param name="choose">Gets the details that each version has; returns null to send nothing.</param>
-    private void Start(SimAgent agent, Func<KeptDetails, Plan?> choose)
+    private void Start(SimAgent agent, Action<KeptClient> command)
     {
-        if (!_rollouts.MayBegin(agent, Name) || !Cluster.Present.Any(MayRunOn))
+        if (_rollouts.MayBegin(agent, Name) && Cluster.Present.Any(MayRunOn))
         {
-            return;
+            _clients.Add(new KeptClient(_subject, _checker, _rollouts, Cluster));
+            _clients[^1].Begin(agent, command);
         }
-
-        _clients.Add(new KeptClient(_subject, _checker, _rollouts, Cluster));
-        _clients[^1].Begin(agent, (serial, first) =>
-        {
-            KeptDetails details = new() { Cluster = SimCluster.Id, Time = agent.WallTime, FirstSerial = first };
-            return choose(details) is { } plan ? ReleaseOf(plan, serial, agent.Machine) : null;
-        });
     }
 
-    private KeptRelease ReleaseOf(Plan plan, ulong serial, Machine sender)
+    private void RollOut(KeptClient client, Build build, bool isForced = false)
     {
-        string label = KeptRelease.LabelOf(plan.Version);
-        EventTarget target = EventTarget.Of(plan.Nodes, [KeptRelease.Tag]).With(new KeepMark(KeepStep.Batch, serial));
-        if (plan.Files is not null)
+        string label = KeptRelease.LabelOf(build.Version);
+        EventTarget target = EventTarget.Of([], [KeptRelease.Tag]);
+        if (build.Files is not null)
         {
-            target = target.With(new EventFiles(plan.Files.Id));
+            target = target.With(new EventFiles(build.Files.Id));
         }
 
         if (_subject.IsDeploy)
@@ -227,39 +245,52 @@ internal sealed class KeptWorkload : Workload
         }
 
         byte[] payload = ByteString.FromText(_subject.IsDeploy ? $"install {Name} {label}" : label).Span.ToArray();
-        RolloutOptions options = _rollouts.DrawFlags(new(_subject.Name, target, payload, BatchSize: default)
+        RolloutOptions flags = DrawFlags(target, payload);
+        KeptDetails details = new()
         {
-            Expectation = Expectation.All with { IsOfLiving = true },
-            KeptExpectation = Random.Below(2) == 0 ? Expectation.All : null,
-        });
-        if (plan.Remembered?.Rollout.Options is { } old)
-        {
-            options = options with { BatchSize = old.BatchSize, Pause = old.Pause, Health = old.Health };
-        }
-
-        KeptDetails details = plan.Details with
-        {
-            Batch = options.BatchSize.Number.ToString(CultureInfo.InvariantCulture),
-            Pause = options.Pause,
-            Health = options.Health,
+            Batch = flags.BatchSize.Number.ToString(CultureInfo.InvariantCulture),
+            Pause = flags.Pause,
+            Health = flags.Health,
             Label = _subject.IsDeploy ? label : "",
+            IsForced = isForced,
         };
-        options = options with { Target = target.With(details) };
-        SentRollout rollout = plan.IsBroken
-            ? new(options) { IsSigned = _subject.IsSigned, FailingRuns = 1 }
-            : _rollouts.DrawPrograms(options, _subject.IsSigned);
-        return new KeptRelease(plan.Version, plan.Files, rollout, sender);
+        RollOut(client, new WantedVersion(payload, target, details), build, flags);
     }
 
-    /// <summary>What a user asks for.</summary>
-    private sealed record Plan(int Version, SentFiles? Files, KeptDetails Details)
+    // The version's own batch, pause and check apply.
+    private void Repeat(KeptClient client, WantedVersion version)
     {
-        /// <summary>The release whose batch, pause and check apply; null for new ones.</summary>
-        public KeptRelease? Remembered { get; init; }
+        KeptRelease? earlier = _subject.Releases.Find(one => one.Payload.AsSpan().SequenceEqual(version.Payload));
+        Scenarios.Require(earlier is null ? $"a client signs a version of {Name} that no user has rolled out" : null);
+        RolloutOptions flags = DrawFlags(version.Target, version.Payload) with
+        {
+            BatchSize = NodeCount.Parse(version.Details.Batch)!.Value,
+            Pause = version.Details.Pause,
+            Health = version.Details.Health,
+        };
+        RollOut(client, version, new Build(earlier!.Version, earlier.Files), flags);
+    }
 
-        /// <summary>Empty for all that the filter selects.</summary>
-        public List<ByteString> Nodes { get; init; } = [];
+    private RolloutOptions DrawFlags(EventTarget target, byte[]? payload) =>
+        _rollouts.DrawFlags(new(_subject.Name, target, payload, BatchSize: default)
+        {
+            Expectation = KeptPlanner.Expectation,
+            KeptExpectation = KeptPlanner.GuardOf(hasBatchFlag: Random.Below(2) == 0, expectation: null),
+        });
 
+    private void RollOut(KeptClient client, WantedVersion version, Build build, RolloutOptions flags) =>
+        client.RollOut(version, target =>
+        {
+            RolloutOptions options = flags with { Target = target };
+            SentRollout rollout = build.IsBroken
+                ? new(options) { IsSigned = _subject.IsSigned, FailingRuns = 1 }
+                : _rollouts.DrawPrograms(options, _subject.IsSigned);
+            return new KeptRelease(build.Version, build.Files, rollout, client.Agent.Machine);
+        });
+
+    /// <param name="Files">Null for none.</param>
+    private sealed record Build(int Version, SentFiles? Files)
+    {
         /// <summary>Each run fails.</summary>
         public bool IsBroken { get; init; }
     }

@@ -19,7 +19,7 @@ namespace Serf.Simulation.Rollouts;
 /// <list type="number">
 /// <item>Of the nodes that one client has begun on, at most a batch and the tolerated failures are out of service. At
 /// most a batch of them are not known to the client as failed or down. Nodes that were down when they got their batch
-/// do not count, because nothing can pace their return.</item>
+/// do not count, because nothing can pace their return. Nodes that leave a version to catch up do count.</item>
 /// <item>No handler or command begins an older rollout after a newer one. Kept events have their own order.</item>
 /// <item>At exit code 0, each node that counts has been in service with this version, and had begun no other when the
 /// client last asked.</item>
@@ -44,6 +44,11 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
 
     public override void OnRunStarted(SimRun run)
     {
+        if (run is { Event.Keep: not null, Invocation.IsCheck: false })
+        {
+            ExamineCatchUps(run);
+        }
+
         if (run.Event.Rollout == default)
         {
             return;
@@ -224,6 +229,43 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
 
         Excuses.Use(RolloutExcuses.ShortLivedNodeNotCounted);
         return null;
+    }
+
+    private void ExamineCatchUps(SimRun starting)
+    {
+        SentRollout? rollout = _parts.ConvertAll(static part => part.Rollout).Find(
+            one => one.Concerns(starting) && one.Options.Target.Keep?.Serial == starting.Event.Keep!.Serial);
+        if (rollout is null)
+        {
+            return;
+        }
+
+        List<SimRun> open = [];
+        foreach (Machine machine in cluster.Machines)
+        {
+            List<SimRun> runs = machine.Runs.FindAll(rollout.Concerns);
+            SimRun? last = machine == starting.Machine ? starting : runs.LastOrDefault();
+            bool hasServed = runs.Exists(run => run != last && IsInService(run, run.Event.Health));
+            if (hasServed && (last == starting || IsInstalling(last!, starting.StartedAt)))
+            {
+                open.Add(last!);
+            }
+        }
+
+        if (open.Count > rollout.Options.BatchSize.Number && open.Exists(static run => run.Event.Role.IsCatchUp))
+        {
+            Excuses.Use(RolloutExcuses.CatchUpsIgnoreBatch);
+        }
+    }
+
+    private static bool IsInstalling(SimRun run, Instant now)
+    {
+        if (run is { HasSucceeded: true, Event.Health: { } health })
+        {
+            return now < run.StartedAt + run.Duration + health.Timeout && !IsInService(run, health);
+        }
+
+        return run.IsAlive;
     }
 
     private static bool IsWithinLimits(List<Machine> away, RolloutPart part)

@@ -48,7 +48,7 @@ internal sealed class RolloutClient : IRolloutReporter
 
     public void Begin()
     {
-        Selection selection = new(_options.Target) { NeedsHandlers = !_options.IsCommand };
+        TargetSelection selection = new(_options.Target) { NeedsHandlers = !_options.IsCommand };
         Note($"begins with {_options}");
         _connection.Read(HandlerProbe.For(_options.Name, false), wait: null, selection.TakeProbe, Then(() =>
             _connection.ListMembers(members =>
@@ -59,9 +59,9 @@ internal sealed class RolloutClient : IRolloutReporter
             })));
     }
 
-    void IRolloutReporter.Progress(string text) => Note(text);
+    void IProgressReporter.Progress(string text) => Note(text);
 
-    void IRolloutReporter.Hint(string text) => Note(text);
+    void IProgressReporter.Hint(string text) => Note(text);
 
     void IRolloutReporter.Missing(List<string> nodes, bool hasRemedy) => Note($"misses {string.Join(", ", nodes)}");
 
@@ -162,21 +162,12 @@ internal sealed class RolloutClient : IRolloutReporter
         Advance();
     });
 
-    private void Spread(SpreadStep spread)
-    {
-        Dictionary<string, EventReport> reports = [];
+    private void Spread(SpreadStep spread) =>
         Send(_options.Target.With(EventFiles.ToFetch(_options.Target.Files!.Id)), spread.Members, id =>
-            _connection.Read(id, _options.BatchTimeout, (node, report) => reports[node] = report, Then(() =>
-            {
-                spread.Id = id;
-                spread.Failures = [.. reports.Where(one => LacksFiles(one.Key, one.Value))];
-                Advance();
-            })));
-
-        bool LacksFiles(string node, EventReport report) =>
-            spread.Members.Exists(one => NameOf(one) == node && (IsAlive(one) || report.State != RunState.Down))
-            && report.IsCounted && !(report with { OutOfOrderWith = null }).IsSuccess;
-    }
+        {
+            spread.Id = id;
+            _connection.Read(id, _options.BatchTimeout, spread.Reports.Take, Then(Advance));
+        });
 
     private void Send(EventTarget target, List<RpcMember> members, Action<EventId> sent)
     {
@@ -264,6 +255,4 @@ internal sealed class RolloutClient : IRolloutReporter
         _connection.Close();
         _ended(this);
     }
-
-    private sealed class Selection(EventTarget target) : MemberSelection(target);
 }

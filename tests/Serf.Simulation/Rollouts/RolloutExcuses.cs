@@ -12,6 +12,10 @@ internal static class RolloutExcuses
         nameof(ShortLivedNodeNotCounted), "docs/protocol/rollouts.md",
         "is ephemeral, and vanishes in its batch before it reports anything", Clients, 0.005);
 
+    /// <summary>Nodes that had a version catch up beside each other, or beside a batch.</summary>
+    public static readonly Excuse CatchUpsIgnoreBatch = new(
+        nameof(CatchUpsIgnoreBatch), "docs/protocol/kept.md", "returning nodes do not catch up in batches", Clients, 0.01);
+
     /// <summary>A node has succeeded, begun a newer rollout, and then not answered the client's last question.</summary>
     public static readonly Excuse NewerRolloutUnseen = new(
         nameof(NewerRolloutUnseen), "docs/protocol/rollouts.md",

@@ -82,23 +82,9 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     /// <exception cref="CommandException">The event could not be sent.</exception>
     public void Check(List<RpcMember> members)
     {
-        if (!Target.Bytes.IsEmpty && Target.Check(members.ConvertAll(InfoOf)) is { } error)
+        if (RefusalAmong(members) is { } error)
         {
             throw new CommandException(VisibleText.Of("Error: " + error));
-        }
-
-        static MemberInfo InfoOf(RpcMember member)
-        {
-            MemberStatus status = Array.Find(
-                [MemberStatus.Alive, MemberStatus.Leaving, MemberStatus.Left, MemberStatus.Failed],
-                one => one.Label() == member.Status);
-            return new(member.Name, member.Address, member.Tags, status, member.Versions)
-            {
-                Release = ProgramRelease.Parse(member.Release ?? ""),
-                HasUnknownTags = member.HasUnknownTags,
-                Lifetime = member.Lifetime,
-                IsExpected = member.IsExpected,
-            };
         }
     }
 

@@ -13,6 +13,7 @@ using Serf.Cluster;
 using Serf.Cluster.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rollouts;
 
 namespace Serf.Cli.Commands;
 
@@ -93,7 +94,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         ByteString name = ByteString.FromText(Flags.Arguments[0]);
         KeptRollout kept = ReadKept(context, client, name);
         kept.RollsBack = _autoRollback.Value;
-        EventTarget target = kept.WithKeptFilters(_target.Read(client.MembersOfCluster()));
+        EventTarget target = kept.Planner.WithKeptFilters(_target.Read(client.MembersOfCluster()));
         if (!HasCommand)
         {
             VersionFlags.Sign.IsRequired = FindKept(kept).IsDeploy;
@@ -102,18 +103,19 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         using SigningKey? key = VersionFlags.IsDryRun.Value ? null : kept.OpenKey();
         using FileUpload? upload = _files.IsSet ? new(_files.Value, context, client, isCommand: true) : null;
         VersionRollout rollout = NewRollout(context, client, _patience);
-        WantedVersion version = HasCommand ? NewVersion(context, name, target, upload) : Again(kept, target, key);
+        WantedVersion version =
+            HasCommand ? NewVersion(context, target, upload) : kept.ToRepeat(Flags.Arguments[1], target, key);
         bool hasVerdict = false;
         KeptRollout? undoing = null;
         int status = 1;
         try
         {
-            status = rollout.Run(kept, version);
+            status = rollout.Run(kept, version, upload);
             hasVerdict = !client.IsInterrupted;
             if (status != 0 && _autoRollback.Value && hasVerdict)
             {
                 undoing = ReadKept(context, client, name);
-                Undo(context, undoing, rollout, key);
+                Undo(undoing, rollout, key);
             }
 
             return status;
@@ -136,8 +138,8 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
     private static string JsonOf(KeptRollout? undoing)
     {
         using JsonWriter json = new();
-        json.BeginObject().Key("rolled_back"u8).Bool(undoing is { HasKept: true });
-        if (undoing is { HasKept: true })
+        json.BeginObject().Key("rolled_back"u8).Bool(undoing is { Planner.HasKept: true });
+        if (undoing is { Planner.HasKept: true })
         {
             json.Text("version"u8, undoing.Status!.Versions[0].Label);
         }
@@ -149,9 +151,8 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         ? status
         : throw Misuse(VisibleText.Of($"'{Flags.Arguments[0]}' is not kept yet, so a command must follow, after --."));
 
-    private WantedVersion NewVersion(CliContext context, ByteString name, EventTarget target, FileUpload? upload)
+    private WantedVersion NewVersion(CliContext context, EventTarget target, FileUpload? upload)
     {
-        VersionFlags.Rollout.SetDefaults(DefaultBatch, TimeSpan.Zero);
         target = target.With(new RemoteCommand((int)Math.Ceiling(_timeout.Value.TotalSeconds)));
         if (upload is not null)
         {
@@ -159,34 +160,18 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         }
 
         byte[] command = ByteText.ToBytes(CommandWords.Join(Flags.Arguments[3..], context));
-        KeptDetails details = new() { Label = Flags.Arguments[1], Health = _health.Wait };
-        return new(name, command, target, details) { Upload = upload };
-    }
-
-    private WantedVersion Again(KeptRollout kept, EventTarget target, SigningKey? key)
-    {
-        VersionChoice choice = new(kept.Status!);
-        return choice.Prepare(choice.Named(Flags.Arguments[1]), target, VersionFlags, key);
+        return new(command, target, new() { Label = Flags.Arguments[1], Health = _health.Wait, Batch = DefaultBatch });
     }
 
     /// <param name="kept">Was read after the failure.</param>
-    private void Undo(CliContext context, KeptRollout kept, VersionRollout rollout, SigningKey? key)
+    private void Undo(KeptRollout kept, VersionRollout rollout, SigningKey? key)
     {
-        if (kept.Status is not { Record: not null } status)
+        if (VersionChoice.AfterFailure(kept.Status, rollout.Serial, kept) is { } version)
         {
-            context.Error.Write("No rollback: no version is kept yet\n");
-            return;
+            // The nodes that the deploy has not reached stay as they are.
+            VersionFlags.IsForced.Value = false;
+            _ = rollout.RollBack(kept, version, key);
         }
-
-        if (status.Serial > rollout.Serial)
-        {
-            context.Error.Write("No rollback: somebody has begun a later rollout\n");
-            return;
-        }
-
-        // The nodes that the deploy has not reached stay as they are.
-        VersionFlags.IsForced.Value = false;
-        _ = new Rollback(context, VersionFlags, rollout).Run(kept, status.Versions[0].Label, key);
     }
 
     private void CheckArguments()

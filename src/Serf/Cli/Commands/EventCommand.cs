@@ -16,6 +16,7 @@ using Serf.Linux.Interop;
 using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
@@ -229,8 +230,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         if (_keep.Value)
         {
             _kept = new KeptRollout(context, client, _sign, ByteString.FromText(_name));
-            KeptDetails details = _rollout.AddTo(new KeptDetails { IsForced = _force.Value, Health = _health.Wait });
-            target = _kept.Mark(_kept.WithKeptFilters(target), KeepStep.Batch, details);
+            target = _kept.Planner.WithKeptFilters(target);
         }
 
         using SigningKey? key = _dryRun.Value ? null : _kept?.OpenKey() ?? OpenKeyAtHand(context, target);
@@ -241,15 +241,27 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         using FileUpload? upload = _files.IsSet ? new(_files.Value, context, client, isCommand: false) : null;
         target = upload is null ? target : target.With(new EventFiles(upload.Id));
-        _kept?.Review(Request(target));
+        if (_kept is not null)
+        {
+            KeptDetails details = _rollout.AddTo(new KeptDetails { IsForced = _force.Value, Health = _health.Wait });
+            target = _kept.Plan(new WantedVersion(Request(target).Payload, target, details));
+        }
+
         upload?.Check(target);
         if (_dryRun.Value)
         {
             return Preview(context, client, target, upload, expectation ?? Expectation.All, isJson);
         }
 
-        _kept?.Announce(Request(target));
-        upload?.Send(client, target);
+        if (_kept is null)
+        {
+            upload?.Send(client, target);
+        }
+        else
+        {
+            _kept.Begin(upload);
+        }
+
         return waits ? SendAndWait(context, target, upload, expectation, timeout, isJson) : Send(context, target);
     }
 
@@ -311,7 +323,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         _rollout.Keep();
-        return expectation ?? KeptRollout.Expectation;
+        return expectation ?? KeptPlanner.Expectation;
     }
 
     private void CheckStdin(CliContext context, bool isRollout)
@@ -408,7 +420,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             };
             Rollout rollout = NewRollout(context, client, expectation ?? Expectation.All, selection, batches);
             NextCommands next = new(Flags, Words[..^Flags.Arguments.Length]);
-            int status = _kept?.Run(rollout, selection, Request(target), follow, next) ?? rollout.Run();
+            int status = _kept?.Run(rollout, follow, next) ?? rollout.Run();
             return output?.Conclude(status) ?? status;
         }
 

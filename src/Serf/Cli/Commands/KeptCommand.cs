@@ -7,11 +7,8 @@ using Serf.Cli.Kept;
 using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
-using Serf.Cluster;
 using Serf.Cluster.Kept;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 
@@ -71,7 +68,7 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
         List<KeptStatus> statuses = client.Kept().FindAll(static one => !one.IsDeleted);
         if (name is not null)
         {
-            statuses = [VersionChoice.Find(statuses, name)];
+            statuses = [FindName(statuses, name)];
         }
 
         if (_delete.Value)
@@ -151,30 +148,8 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
         VersionFlags.Sign.IsRequired = status.IsDeploy;
         using SigningKey? key = kept.OpenKey();
         using Interrupt interrupt = new(client.Interrupt, onAnySignal: true);
-        EventTarget target = EventTarget.Of([], []);
-        KeptDetails details = new();
-        List<RpcMember> nodes = client.MembersOfCluster().FindAll(ClusterSelection.IsAlive);
-        if (status.IsDeploy)
-        {
-            // These marks make the nodes check it against run_signers. Earlier releases keep no deploys.
-            target = target.With(new RemoteCommand(TimeoutSeconds: 1));
-            details = details with { Label = status.History[0].Label };
-            nodes = nodes.FindAll(FleetSurvey.KeepsRecords);
-        }
-
-        if (status.Nodes.Exists(static node => node.Version.Length > 0))
-        {
-            context.Error.Write(VisibleText.Of(
-                $"Warning: all nodes lose the tag {KeptEntry.TagPrefix}{status.Name}. A load balancer or a serf watch "
-                + "that selects by it will have no nodes") + "\n");
-        }
-
         long nanoseconds = timeout.Ticks * TimeSpan.NanosecondsPerTick;
-        kept.Send(
-            new(status.Name, null, Coalesce: false, 0) { Target = kept.Mark(target, KeepStep.Deletion, details) },
-            new("", Follow: true, Retry: false, nanoseconds, ResultPrinter.OutputSizeMax),
-            nodes.ConvertAll(static one => one.Name.ToString()));
-        context.Error.Write(VisibleText.Of($"{status.Name} is no longer kept. The nodes stay as they are") + "\n");
+        kept.Delete(new("", Follow: true, Retry: false, nanoseconds, ResultPrinter.OutputSizeMax));
         return 0;
     }
 }

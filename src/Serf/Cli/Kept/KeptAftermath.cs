@@ -5,7 +5,6 @@ using Serf.Cli.Parsing;
 using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cli.Client;
+using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Run;
 using Serf.Cli.Signing;
@@ -25,6 +26,15 @@ internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCo
         int status = base.Run(arguments, context);
         _lastLines.ForEach(line => context.Error.Write(VisibleText.Of(line) + "\n"));
         return status;
+    }
+
+    /// <exception cref="CommandException">The name is not kept.</exception>
+    protected static KeptStatus FindName(List<KeptStatus> statuses, string name)
+    {
+        statuses = statuses.FindAll(static one => !one.IsDeleted);
+        List<string> names = statuses.ConvertAll(static one => one.Name.ToString());
+        return statuses.Find(one => one.Name.ToString() == name)
+            ?? throw new CommandException(VisibleText.Of($"Error: '{name}' is not kept{Hint.Meant(name, names)}"));
     }
 
     /// <summary>Reads what the agent knows of the name.</summary>
@@ -55,10 +65,10 @@ internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCo
     {
         VersionFlags.Check();
         RpcClient client = Join(context, "Error rolling back: ", timeout);
-        KeptStatus status = VersionChoice.Find(client.Kept(), keptName);
+        KeptStatus status = FindName(client.Kept(), keptName);
         KeptRollout kept = ReadKept(context, client, status.Name);
         VersionFlags.Sign.IsRequired = status.IsDeploy;
         using SigningKey? key = VersionFlags.IsDryRun.Value ? null : kept.OpenKey();
-        return new Rollback(context, VersionFlags, NewRollout(context, client, timeout)).Run(kept, version, key);
+        return NewRollout(context, client, timeout).RollBack(kept, version, key);
     }
 }

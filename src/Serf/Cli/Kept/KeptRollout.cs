@@ -1,16 +1,19 @@
 using System;
 using System.Collections.Generic;
+using System.Diagnostics;
 using System.Linq;
 using Serf.Cli.Client;
+using Serf.Cli.Files;
+using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
+using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
@@ -18,31 +21,26 @@ using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Kept;
 
-/// <summary>The steps before and after the batches of a kept rollout (<c>docs/protocol/kept.md#events</c>).</summary>
-internal sealed class KeptRollout
+/// <summary>Does the steps of a <see cref="KeptPlanner"/> through an agent, and prints how they have ended.</summary>
+/// <remarks>The methods throw <see cref="CommandException"/> if the planner refuses or stops.</remarks>
+internal sealed class KeptRollout : IProgressReporter
 {
-    // The tags of the nodes travel by gossip, and may come after their results.
-    private const int TagPollCount = 100;
-    private static readonly TimeSpan _tagPollInterval = TimeSpan.FromMilliseconds(50);
-
     private readonly CliContext _context;
     private readonly RpcClient _client;
     private readonly SignFlag _sign;
-    private readonly ByteString _name;
     private readonly ByteString _cluster;
 
     /// <summary>Reads what the agent knows of the name.</summary>
     public KeptRollout(CliContext context, RpcClient client, SignFlag sign, ByteString name)
     {
-        (_context, _client, _sign, _name) = (context, client, sign, name);
-        Status = client.Kept(out _cluster).Find(one => one.Name == name);
+        (_context, _client, _sign) = (context, client, sign);
+        Planner = new KeptPlanner(name, client.Kept(out _cluster).Find(one => one.Name == name), this);
     }
 
-    /// <summary>The default of <c>-expect</c>. Nodes that are down get the record when they return.</summary>
-    public static Expectation Expectation => Expectation.All with { IsOfLiving = true };
+    public KeptPlanner Planner { get; }
 
-    /// <summary>As it was before this rollout; null for a new name.</summary>
-    public KeptStatus? Status { get; }
+    /// <inheritdoc cref="KeptPlanner.Status"/>
+    public KeptStatus? Status => Planner.Status;
 
     /// <summary>Takes the lines that must follow the command's error; null to print them at once.</summary>
     public List<string>? LastLines { get; init; }
@@ -50,124 +48,63 @@ internal sealed class KeptRollout
     /// <summary>The caller rolls back after a failure, so the user needs no command for that.</summary>
     public bool RollsBack { get; set; }
 
-    /// <summary>The record of this rollout is confirmed.</summary>
-    public bool HasKept { get; private set; }
-
-    /// <summary>
-    /// The nodes that are down run the version together when they return, which <c>-batch</c> was to prevent.
-    /// </summary>
-    /// <returns>See <see cref="RolloutOptions.KeptExpectation"/>.</returns>
+    /// <inheritdoc cref="KeptPlanner.GuardOf" path="/returns"/>
     public static Expectation? GuardOf(RolloutFlags flags, Flag<string> expect) =>
-        flags.HasBatch ? ExpectFlag.Parse(expect) ?? Expectation.All : null;
+        KeptPlanner.GuardOf(flags.HasBatch, ExpectFlag.Parse(expect));
 
     /// <returns>The caller disposes of it; null if nothing is signed.</returns>
     public SigningKey? OpenKey() =>
-        _sign.OpenIfNeeded(_context, _client, _name, isSigned: Status?.Record?.Signature is not null);
+        _sign.OpenIfNeeded(_context, _client, Planner.Name, isSigned: Status?.Record?.Signature is not null);
 
-    /// <summary>A forgotten <c>-tag</c> must not install the version on all nodes.</summary>
-    public EventTarget WithKeptFilters(EventTarget given) =>
-        given.Filters.Count == 0 && (Status?.Record ?? Status?.Attempt?.Record)?.Target is { } kept
-            ? EventTarget.Of([.. given.Nodes], kept.Filters)
-            : given;
+    /// <inheritdoc cref="VersionChoice.ToRepeat"/>
+    public WantedVersion ToRepeat(string name, EventTarget target, SigningKey? key) =>
+        Decide(() => ChoiceWith(key).ToRepeat(name, target));
 
-    /// <summary>Marks a step that is later than all that the live nodes have seen for the name.</summary>
-    /// <exception cref="CommandException">A member is too old for it.</exception>
-    public EventTarget Mark(EventTarget target, KeepStep step, KeptDetails details)
+    /// <inheritdoc cref="VersionChoice.ToRollBack"/>
+    public WantedVersion? ToRollBack(string? name, SigningKey? key) =>
+        Decide(() => ChoiceWith(key).ToRollBack(name, _client.MembersOfCluster()));
+
+    /// <returns>The target of the batches.</returns>
+    public EventTarget Plan(WantedVersion version)
     {
-        long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        ulong serial = KeptSerial.Next(
-            Status?.Serial ?? 0, NodeRecords.Read(_client, _name).Values, now, (ulong)Random.Shared.Next());
-        target = target.With(new KeepMark(step, serial));
-        if (!KnowsDetails(isDeploy: target.Command is not null, details.IsForced))
-        {
-            return target;
-        }
-
-        return target.With(details with
-        {
-            Cluster = _cluster,
-            Time = now,
-            LamportTime = 0,
-            FirstSerial = Status?.Record is { } kept ? KeptEntry.FirstSerialOf(kept) : serial,
-        });
+        DoSteps(Planner.Plan(version, Facts()));
+        return Planner.Target;
     }
 
-    /// <summary>The checks and hints before the first change.</summary>
-    /// <param name="request">Its target has the files, and the mark of the batches.</param>
-    /// <exception cref="CommandException">The rollout must not start.</exception>
-    public void Review(EventRequest request)
-    {
-        UserEvent version = VersionIn(request);
-        if (Status?.Record is { } kept && kept.IsDeploy != version.IsDeploy)
-        {
-            string kind = kept.IsDeploy ? "a deploy" : "an event";
-            throw new CommandException(VisibleText.Of($"Error: '{_name}' is kept as {kind}. Use another name"));
-        }
+    /// <param name="upload">Null if the user has given no files.</param>
+    public void Begin(FileUpload? upload) => DoSteps(Planner.Begin(), upload: upload);
 
-        if (IsForSomeNodes(request) && !IsKept(version))
-        {
-            throw new CommandException(
-                "Error: -node only runs the kept version again, and this one has another label, command or files. "
-                + "To install it on all its nodes, leave out -node");
-        }
-
-        List<RpcMember> members = _client.MembersOfCluster();
-        ClusterSelection selection = new(_context, _client, request.Target!);
-        selection.Check(members);
-        KeptReview.CheckTagRoom(members.FindAll(selection.Matches), version);
-        if (!IsForSomeNodes(request))
-        {
-            KeptReview review = new(_context, Status, members);
-            review.CheckFilters(request.Target!);
-            review.MentionRebuild(version);
-            review.MentionDroppedCheck(version);
-            review.MentionStranded(version, members.FindAll(selection.Matches));
-            review.WarnOfOutage(version, members.FindAll(selection.Matches));
-        }
-    }
-
-    /// <summary>From here on, a rollback restores the kept version, even if no node has begun.</summary>
-    /// <inheritdoc cref="Review" path="/param"/>
-    public void Announce(EventRequest request)
-    {
-        if (request.Target!.Details is not null && !IsForSomeNodes(request))
-        {
-            Announce(_sign.Sign(StepOf(request, KeepStep.Attempt)), request.Target.IsDeploy);
-        }
-    }
+    /// <inheritdoc cref="Run" path="/param"/>
+    public void Delete(FollowRunsRequest follow) => DoSteps(Planner.Delete(Facts()), follow);
 
     /// <summary>Sends the batches, and the record if they have succeeded.</summary>
-    /// <inheritdoc cref="Review" path="/param"/>
-    /// <param name="follow">The request for results, without the ID.</param>
+    /// <param name="follow">The request for the confirmations, without the ID.</param>
     /// <returns>The exit code.</returns>
-    public int Run(
-        Rollout rollout, ClusterSelection selection, EventRequest request, FollowRunsRequest follow, NextCommands next)
+    public int Run(Rollout rollout, FollowRunsRequest follow, NextCommands next)
     {
-        if (IsForSomeNodes(request))
+        if (Planner.IsRepair)
         {
             return rollout.Run();
         }
 
-        List<RpcMember> selected = selection.All().FindAll(selection.Matches);
-        KeptStatus? after = null;
         int status;
         try
         {
-            status = rollout.Run(() => after = Keep(rollout, selection, selected, request, follow));
+            status = rollout.Run(() => DoSteps(Planner.Keep(rollout.Planner), follow));
         }
         catch (RpcClientException exception) when (exception.IsAway || _client.IsInterrupted)
         {
-            ExplainLoss(rollout, VersionIn(request), next);
+            ExplainLoss(rollout, Planner.Version, next);
             throw;
         }
 
         if (status != 0)
         {
-            ExplainFailure(rollout, VersionIn(request), next);
+            ExplainFailure(rollout, Planner.Version, next);
             return status;
         }
 
-        return ReportStranded(after, next);
+        return ReportStranded(Planner.After, next);
     }
 
     /// <summary>Names the nodes that a rollback has left out.</summary>
@@ -183,122 +120,86 @@ internal sealed class KeptRollout
         return 1;
     }
 
-    /// <summary>Sends a record or a deletion, and waits until these nodes have synced it.</summary>
-    /// <param name="findGone">Returns the members that have retired or vanished meanwhile.</param>
-    /// <exception cref="CommandException">One of them has not.</exception>
-    public void Send(
-        EventRequest request, FollowRunsRequest follow, List<string> nodes, Func<List<RpcMember>>? findGone = null)
-    {
-        string id = _client.Publish(_sign.Sign(request));
-        Dictionary<string, EventReport> reports = [];
-        _client.ReadReports(follow with { Id = id }, (node, report) => reports[node] = report);
+    void IProgressReporter.Progress(string text) => Print(text);
 
-        // A node without an event store keeps nothing.
-        nodes = nodes.FindAll(
-            node => reports.GetValueOrDefault(node) is not ({ IsSuccess: true } or { State: RunState.NoHandler }));
+    void IProgressReporter.Hint(string text) => Hint.Write(_context, VisibleText.Of(text));
 
-        // A node that is gone for good needs no record, but some other node must have it.
-        if (nodes.Count > 0 && findGone is not null && reports.Values.Any(static report => report.IsSuccess))
-        {
-            findGone().ForEach(member => nodes.Remove(member.Name.ToString()));
-        }
-
-        if (nodes is [{ } first, ..])
-        {
-            string reason =
-                reports.GetValueOrDefault(first) is { Results: [.., { } last] } ? last.Failure : "no answer";
-            throw new CommandException(VisibleText.Of(
-                $"Error: {NameList.Of(nodes)} did not confirm the record ({reason}). Other nodes may have it. "
-                + "See 'serf kept', and repeat the command"));
-        }
-    }
-
-    // A batch for named nodes repairs them, and changes nothing in the table.
-    private static bool IsForSomeNodes(EventRequest request) => request.Target!.Nodes.Count > 0;
-
-    private static UserEvent VersionIn(EventRequest request) =>
-        new(0, request.Target!.AddTo(request.Name), request.Payload, coalesce: false);
-
-    private static EventRequest StepOf(EventRequest request, KeepStep step) => request with
-    {
-        Target = request.Target!.With(request.Target.Keep! with { Step = step }),
-        Coalesce = false,
-        Lifetime = 0,
-    };
-
-    private void Announce(EventRequest attempt, bool isDeploy)
+    private static T Decide<T>(Func<T> decide)
     {
         try
         {
-            _ = _client.Publish(attempt);
+            return decide();
         }
-        catch (RpcClientException exception) when (isDeploy && exception.Kind == RpcErrorKind.TooLarge)
+        catch (RolloutRefusedException refusal)
+        {
+            throw new CommandException("Error: " + VisibleText.Of(refusal.Message));
+        }
+    }
+
+    private static bool IsSignedBy(UserEvent record, SigningKey key) => record.Signature is { } signature
+        && Sodium.Verify(key.PublicKey, signature.Message(record.Content), signature.Proof);
+
+    private VersionChoice ChoiceWith(SigningKey? key) =>
+        new(Status!, key is null ? null : record => IsSignedBy(record, key), this);
+
+    private ClientFacts Facts() => new(
+        _client.OwnName() ?? "", _cluster, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), (ulong)Random.Shared.Next());
+
+    private void DoSteps(IEnumerable<RolloutStep> steps, FollowRunsRequest follow = default, FileUpload? upload = null)
+    {
+        StepSequence sequence = new(steps);
+        while (Decide(sequence.Next) is { } step)
+        {
+            Do(step, follow, upload);
+        }
+
+        if (Planner.Stop is { } stop)
+        {
+            throw new CommandException(VisibleText.Of("Error: " + stop.Explanation));
+        }
+    }
+
+    private void Do(RolloutStep step, FollowRunsRequest follow, FileUpload? upload)
+    {
+        switch (step)
+        {
+            case ListMembersStep list:
+                list.Members = _client.MembersOfCluster();
+                break;
+            case ListKeptStep list:
+                list.Statuses = _client.Kept();
+                break;
+            case ReadStep read:
+                FollowRunsRequest asked = read.Waits ? follow : new() { OutputSize = Limits.RunOutputSizeMax };
+                _client.ReadReports(asked with { Id = read.Id.ToString() }, (node, report) => read.Take(node, report));
+                break;
+            case PublishStep publish:
+                Publish(publish);
+                break;
+            case UploadStep:
+                upload!.Send(_client, Planner.Target);
+                break;
+            case SleepStep sleep:
+                _client.Sleep(sleep.Time);
+                break;
+            default:
+                throw new UnreachableException();
+        }
+    }
+
+    private void Publish(PublishStep step)
+    {
+        EventRequest request = new(Planner.Name, step.Payload, Coalesce: false) { Target = step.Target };
+        try
+        {
+            step.Id = EventBatches.IdIn(_client.Publish(_sign.Sign(request)));
+        }
+        catch (RpcClientException exception) when (step.Target.IsDeploy && exception.Kind == RpcErrorKind.TooLarge)
         {
             throw new CommandException(
                 $"Error: the command is too long ({exception.Message}). Put it into a script, and send that along: "
                 + "serf deploy -file=script.sh NAME VERSION -- sh script.sh");
         }
-    }
-
-    private bool IsKept(UserEvent version) =>
-        Status?.Record is { } kept && ContentHash.OfVersion(kept) == ContentHash.OfVersion(version);
-
-    // Release 1.19 would take the details of an event for a filter of its own, and refuse the next rollout.
-    // It takes a deploy for a command to other nodes.
-    private bool KnowsDetails(bool isDeploy, bool isForced)
-    {
-        string? entry = _client.OwnName();
-        List<RpcMember> earlier = _client.MembersOfCluster().FindAll(member => !FleetSurvey.KeepsRecords(member)
-            && (isDeploy ? MemberSelection.NameOf(member) == entry : ClusterSelection.IsAlive(member)));
-        if (earlier.Count > 0 && (isDeploy || isForced))
-        {
-            throw new CommandException(VisibleText.Of(
-                $"Error: {(isDeploy ? "a deploy" : "-force")} needs release 1.20 on "
-                + $"{NameList.Of(earlier.ConvertAll(MemberSelection.NameOf))}. Nothing was sent"));
-        }
-
-        return earlier.Count == 0;
-    }
-
-    /// <returns>The status with the record.</returns>
-    private KeptStatus? Keep(
-        Rollout rollout, ClusterSelection selection, List<RpcMember> selected, EventRequest request,
-        FollowRunsRequest follow)
-    {
-        List<string> nodes = rollout.Succeeded;
-        if (nodes.Count == 0)
-        {
-            throw new CommandException("Error: no node has succeeded, so this version is not kept");
-        }
-
-        UserEvent version = VersionIn(request);
-        EventRequest record = StepOf(request, KeepStep.Record);
-        if (version.Details is { } details)
-        {
-            EventTarget target = record.Target!.With(details with
-            {
-                IsForced = false,
-                LamportTime = rollout.Id.Time,
-
-                // After a repeat, another rollback would otherwise install the version that the first has removed.
-                IsRollback = details.IsRollback || (IsKept(version) && Status!.Record!.Details is { IsRollback: true }),
-            });
-            record = record with { Target = target };
-        }
-
-        Send(record, follow, nodes, () => selection.GoneSince(selected, selection.All()));
-        HasKept = true;
-        KeptStatus? status = AwaitTags(node => node.State is KeptNode.Current or KeptNode.Down, nodes);
-        List<RpcMember> down = selection.All().FindAll(
-            member => selection.Matches(member) && !ClusterSelection.IsAlive(member) && member.IsExpected);
-        string rest = down.Count > 0 ? " Down: " + NameList.Of(down.ConvertAll(static one => one.Name)) : "";
-        if (status?.Nodes.FindAll(static node => node.State == KeptNode.NoHandler) is [_, ..] idle)
-        {
-            rest += " Selected, but without a handler: " + NameList.Of(idle.ConvertAll(static node => node.Name));
-        }
-
-        Print($"Kept {_name} {KeptEntry.LabelOf(version)}. New nodes run it when they join.{rest}");
-        return status;
     }
 
     private void ExplainFailure(Rollout rollout, UserEvent version, NextCommands next)
@@ -311,7 +212,7 @@ internal sealed class KeptRollout
             return;
         }
 
-        if (StatusAfter(rollout, label) is not { } status)
+        if (StatusAfter(rollout) is not { } status)
         {
             ExplainLoss(rollout, version, next);
             return;
@@ -333,13 +234,17 @@ internal sealed class KeptRollout
     }
 
     /// <returns>Null if the agent cannot be asked.</returns>
-    private KeptStatus? StatusAfter(Rollout rollout, string label)
+    private KeptStatus? StatusAfter(Rollout rollout)
     {
+        if (_client.IsInterrupted)
+        {
+            return null;
+        }
+
         try
         {
-            return _client.IsInterrupted ? null : AwaitTags(
-                node => node.State == KeptNode.Down || node.Version.StartsWith(label, StringComparison.Ordinal),
-                rollout.Succeeded);
+            DoSteps(Planner.SurveyFailure(rollout.Planner));
+            return Planner.After;
         }
         catch (RpcClientException)
         {
@@ -357,21 +262,6 @@ internal sealed class KeptRollout
         KeptAftermath aftermath = new(Status, next);
         List<string> lines = [aftermath.LastKnownOf(version, rollout), .. aftermath.AdviceOn(version)];
         lines.ForEach(LastLines is null ? Print : LastLines.Add);
-    }
-
-    private KeptStatus? AwaitTags(Predicate<KeptNode> isShown, List<string> nodes)
-    {
-        for (int count = 1; ; count++)
-        {
-            KeptStatus? status = _client.Kept().Find(one => one.Name == _name);
-            bool lacksTag = status?.Nodes.Exists(node => !isShown(node) && nodes.Contains(node.Name)) == true;
-            if (!lacksTag || count == TagPollCount)
-            {
-                return status;
-            }
-
-            _client.Sleep(_tagPollInterval);
-        }
     }
 
     private void Print(string text) => _context.Error.Write(VisibleText.Of(text) + "\n");

@@ -1,24 +1,16 @@
 using System;
-using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Results;
 using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
+using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Primitives;
+using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Kept;
-
-/// <summary>A version that a client is about to roll out.</summary>
-/// <param name="Payload">The command of a deploy; null for none.</param>
-/// <param name="Target">The filters, the files, and the options of a deploy's command.</param>
-internal sealed record WantedVersion(ByteString Name, byte[]? Payload, EventTarget Target, KeptDetails Details)
-{
-    /// <summary>Null if the nodes have the files already, or there are none.</summary>
-    public FileUpload? Upload { get; init; }
-}
 
 /// <summary>Rolls out one version of a deploy or a kept event, and keeps it.</summary>
 /// <param name="command">The command line, starting with the command name.</param>
@@ -40,40 +32,45 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
     /// <summary>The serial of the last rollout that has begun; 0 for none.</summary>
     public ulong Serial { get; private set; }
 
-    public List<RpcMember> Members => client.MembersOfCluster();
-
+    /// <param name="name">Of the version; null to undo the last deploy.</param>
+    /// <param name="key">Null if nothing is signed.</param>
     /// <returns>The exit code.</returns>
-    public int Run(KeptRollout kept, WantedVersion version)
+    public int RollBack(KeptRollout kept, string? name, SigningKey? key) =>
+        kept.ToRollBack(name, key) is { } version ? Run(kept, version) : kept.ReportStranded(kept.Status, Next);
+
+    /// <param name="version">Its batch and pause are the defaults of the flags.</param>
+    /// <param name="upload">Null if the nodes have the files already, or there are none.</param>
+    /// <returns>The exit code.</returns>
+    public int Run(KeptRollout kept, WantedVersion version, FileUpload? upload = null)
     {
+        flags.Rollout.SetDefaults(version.Details.Batch, version.Details.Pause);
         KeptDetails details = flags.Rollout.AddTo(version.Details) with { IsForced = flags.IsForced.Value };
-        EventTarget target = kept.Mark(version.Target, KeepStep.Batch, details);
+        new ClusterSelection(context, client, version.Target).RequireReadableTarget(client.MembersOfCluster());
+        EventTarget target = kept.Plan(version with { Details = details });
         uint lifetime = target.IsDeploy ? (uint)Math.Ceiling(flags.Expires.Value.TotalSeconds) : 0;
-        EventRequest request = new(version.Name, version.Payload, Coalesce: false, lifetime) { Target = target };
+        EventRequest request = new(kept.Planner.Name, version.Payload, Coalesce: false, lifetime) { Target = target };
         ClusterSelection selection = new(context, client, target) { NeedsHandlers = !target.IsDeploy };
-        selection.RequireReadableTarget(selection.All());
-        kept.Review(request);
-        version.Upload?.Check(target);
+        upload?.Check(target);
         if (flags.IsDryRun.Value)
         {
-            return Preview(request, selection, version);
+            return Preview(request, selection, version, upload);
         }
 
-        kept.Announce(request);
-        version.Upload?.Send(client, target);
+        kept.Begin(upload);
         Serial = target.Keep!.Serial;
         return target.IsDeploy
-            ? RunCommands(kept, request, selection, version)
+            ? RunCommands(kept, request, selection, version, upload)
             : RunEvents(kept, request, selection, version);
     }
 
     private static long NanosecondsOf(TimeSpan time) => time.Ticks * TimeSpan.NanosecondsPerTick;
 
-    private int Preview(EventRequest request, ClusterSelection selection, WantedVersion version)
+    private int Preview(EventRequest request, ClusterSelection selection, WantedVersion version, FileUpload? upload)
     {
         EventBatches batches = new(context, client, request, default, flags.Sign, IsJson);
         return new DryRun(context, IsJson, request, flags.Sign.Size)
         {
-            Files = version.Upload?.Manifest,
+            Files = upload?.Manifest,
             Label = request.Target!.IsDeploy ? ("Command", "command") : null,
             Health = version.Details.Health,
         }.Print(selection, NewRollout(selection, batches, version));
@@ -85,10 +82,11 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         FollowRunsRequest follow = new(
             "", Follow: true, Retry: false, NanosecondsOf(Timeout), ResultPrinter.OutputSizeMax);
         EventBatches batches = new(context, client, request, follow, flags.Sign, IsJson);
-        return kept.Run(NewRollout(selection, batches, version), selection, request, follow, Next);
+        return kept.Run(NewRollout(selection, batches, version), follow, Next);
     }
 
-    private int RunCommands(KeptRollout kept, EventRequest request, ClusterSelection selection, WantedVersion version)
+    private int RunCommands(
+        KeptRollout kept, EventRequest request, ClusterSelection selection, WantedVersion version, FileUpload? upload)
     {
         TimeSpan startTime = flags.Expires.Value + _reserve;
         TimeSpan runTime = TimeSpan.FromSeconds(request.Target!.Command!.TimeoutSeconds);
@@ -101,7 +99,7 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         using CommandSender sender = new(context, client, Connect, flags.Sign) { AllowsLateStarts = true, Next = Next };
         EventBatches batches = new(context, client, request, follow, flags.Sign, IsJson)
         {
-            Upload = version.Upload,
+            Upload = upload,
             Output = output,
             Commands = sender,
         };
@@ -109,8 +107,7 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         try
         {
             FollowRunsRequest ofRecord = follow with { Timeout = NanosecondsOf(Timeout) };
-            int status =
-                output.Conclude(kept.Run(NewRollout(selection, batches, version), selection, request, ofRecord, Next));
+            int status = output.Conclude(kept.Run(NewRollout(selection, batches, version), ofRecord, Next));
             isCutShort = false;
             return client.IsInterrupted ? 1 : status;
         }
@@ -125,7 +122,7 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
     }
 
     private Rollout NewRollout(ClusterSelection selection, EventBatches batches, WantedVersion version) => new(
-        context, client, command, flags.Rollout, ExpectFlag.Parse(flags.Expect) ?? KeptRollout.Expectation, selection,
+        context, client, command, flags.Rollout, ExpectFlag.Parse(flags.Expect) ?? KeptPlanner.Expectation, selection,
         batches)
     {
         Health = version.Details.Health,

@@ -70,7 +70,7 @@ internal sealed class EventBatches(
         switch (step)
         {
             case SpreadStep spread:
-                spread.Failures = Prepare(spread.Members, id => spread.Id = IdIn(id));
+                Spread(spread);
                 break;
             case SendStep send:
                 send.Id = IdIn(Publish(send.Target, send.Members));
@@ -88,29 +88,17 @@ internal sealed class EventBatches(
     }
 
     /// <summary>Has the nodes fetch the files of the event, if it has any.</summary>
-    /// <param name="onSent">Receives the ID of the event that only fetches.</param>
     /// <returns>The reports of the nodes that could not, except those that were down before.</returns>
-    public List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members, Action<string>? onSent = null)
+    public List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members)
     {
         if (request.Target?.Files is null)
         {
             return [];
         }
 
-        HashSet<string> names = [.. members.ConvertAll(MemberSelection.NameOf)];
-        List<KeyValuePair<string, EventReport>> failed = Prefetch.Run(
-            context, client, Upload?.Manifest, request.Target, follow, [.. AliveIn(members)], Announce, Record);
-        _command?.IsOver = true;
-        return failed.FindAll(one => names.Contains(one.Key));
-
-        void Record(string node, EventReport report) => _command?.Record(node, report);
-
-        string Announce(EventTarget target)
-        {
-            string id = Publish(target, members);
-            onSent?.Invoke(id);
-            return id;
-        }
+        SpreadStep spread = new(members);
+        Spread(spread);
+        return spread.Reports.Failures;
     }
 
     /// <summary>Sends one event for all members, and prints its results.</summary>
@@ -135,11 +123,26 @@ internal sealed class EventBatches(
     public void ReportWaiting(RolloutPlanner planner, OutcomeVerdict verdict) => WaitingJobNotices.Report(
         context, client, Commands is null ? planner.Batches.ConvertAll(static id => id.ToString()) : [], verdict);
 
-    private static EventId IdIn(string text) =>
+    public static EventId IdIn(string text) =>
         EventId.TryParse(text, out EventId id) ? id : throw new RpcClientException("invalid response body");
 
     private static List<string> AliveIn(List<RpcMember> members) =>
         members.FindAll(MemberSelection.IsAlive).ConvertAll(MemberSelection.NameOf);
+
+    private void Spread(SpreadStep spread)
+    {
+        Prefetch.Run(context, client, Upload?.Manifest, request.Target!, follow, spread.Reports, Announce, Record);
+        _command?.IsOver = true;
+
+        void Record(string node, EventReport report) => _command?.Record(node, report);
+
+        string Announce(EventTarget target)
+        {
+            string id = Publish(target, spread.Members);
+            spread.Id = IdIn(id);
+            return id;
+        }
+    }
 
     private void Read(ReadStep read, RolloutPlanner planner)
     {

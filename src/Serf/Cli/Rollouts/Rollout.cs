@@ -42,7 +42,7 @@ internal sealed class Rollout(
     /// <inheritdoc cref="RolloutOptions.KeptExpectation"/>
     public Expectation? KeptExpectation { get; init; }
 
-    public List<string> Succeeded => Outcome.Nodes(static outcome => outcome == NodeOutcome.Succeeded);
+    public List<string> Succeeded => _planner.Succeeded;
 
     public List<string> Failed => Outcome.Nodes(static outcome => outcome == NodeOutcome.Failed);
 
@@ -55,8 +55,7 @@ internal sealed class Rollout(
 
     public bool HasSentBatch => _planner.Batches.Count > 0;
 
-    /// <inheritdoc cref="RolloutPlanner.Id"/>
-    public EventId Id => _planner.Id;
+    public RolloutPlanner Planner => _planner;
 
     private EventOutcome Outcome => _planner.Outcome;
 
@@ -143,9 +142,9 @@ internal sealed class Rollout(
         return _planner.Preview();
     }
 
-    void IRolloutReporter.Progress(string text) => Print(text);
+    void IProgressReporter.Progress(string text) => Print(text);
 
-    void IRolloutReporter.Hint(string text) => Hint.Write(context, VisibleText.Of(text));
+    void IProgressReporter.Hint(string text) => Hint.Write(context, VisibleText.Of(text));
 
     void IRolloutReporter.Missing(List<string> nodes, bool hasRemedy)
     {

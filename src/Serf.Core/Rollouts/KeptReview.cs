@@ -1,39 +1,35 @@
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cli.Client;
-using Serf.Cli.Formatting;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
-namespace Serf.Cli.Kept;
+namespace Serf.Rollouts;
 
 /// <summary>Tells the user what a kept rollout will change.</summary>
 /// <param name="status">Null for a new name.</param>
-internal sealed class KeptReview(CliContext context, KeptStatus? status, List<RpcMember> members)
+internal sealed class KeptReview(IProgressReporter reporter, KeptStatus? status, List<RpcMember> members)
 {
-    /// <exception cref="CommandException">A node could not show the version.</exception>
+    /// <exception cref="RolloutRefusedException">A node could not show the version.</exception>
     public static void CheckTagRoom(List<RpcMember> selected, UserEvent version)
     {
         KeyValuePair<ByteString, ByteString> tag = new(
             ByteString.FromText(KeptEntry.TagPrefix + version.Name), ByteString.FromText(KeptEntry.LabelOf(version)));
-        List<RpcMember> full = selected.FindAll(member => ClusterSelection.IsAlive(member)
+        List<RpcMember> full = selected.FindAll(member => MemberSelection.IsAlive(member)
             && !KeptEntry.Fits(Tags.From([.. member.Tags.Entries, tag])));
         if (full.Count > 0)
         {
-            throw new CommandException(VisibleText.Of(
-                $"Error: no room for the tag {tag.Key} on {NameList.Of(full.ConvertAll(static one => one.Name))}: "
-                + $"it needs the tags to be within {KeptEntry.TagsSizeMax} bytes. Nothing was sent"));
+            throw new RolloutRefusedException(
+                $"no room for the tag {tag.Key} on {NameList.Of(full.ConvertAll(static one => one.Name))}: "
+                + $"it needs the tags to be within {KeptEntry.TagsSizeMax} bytes. Nothing was sent");
         }
     }
 
     /// <summary>Says which nodes a changed filter gains and loses.</summary>
-    /// <exception cref="CommandException">It would lose all, which is more likely a second application.</exception>
+    /// <exception cref="RolloutRefusedException">It would lose all, as for a second application.</exception>
     public void CheckFilters(EventTarget target)
     {
         if (status?.Record is not { } kept)
@@ -54,22 +50,26 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
         string change = $"'{status.Name}' is kept for {Describe(before)}";
         if (lost.Count > 0 && lost.Count == had.Count && target.Details is not { IsRollback: true })
         {
-            throw new CommandException(VisibleText.Of(
-                $"Error: {change}, and {Describe(after)} selects none of those nodes. Use another name for other "
-                + "nodes. Nothing was sent"));
+            throw new RolloutRefusedException(
+                $"{change}, and {Describe(after)} selects none of those nodes. Use another name for other "
+                + "nodes. Nothing was sent");
         }
 
         List<string> gained = has.FindAll(node => !had.Contains(node));
         change += $", and will be for {Describe(after)}: it gains {NamesOf(gained)} and loses {NamesOf(lost)}";
-        context.Error.Write(VisibleText.Of(change) + "\n");
+        reporter.Progress(change);
     }
 
     /// <summary>A rollback after a rebuild leads to the first build, which may not be what the user expects.</summary>
     public void MentionRebuild(UserEvent version)
     {
         string label = KeptEntry.LabelOf(version);
-        if (status?.Versions is not [{ } kept, ..] || kept.Label != label
-            || kept.Content == ContentHash.OfVersion(version) || version.Details is { IsRollback: true })
+        if (status?.Versions is not [{ } kept, ..] || version.Details is { IsRollback: true })
+        {
+            return;
+        }
+
+        if (kept.Label != label || kept.Content == ContentHash.OfVersion(version))
         {
             return;
         }
@@ -77,9 +77,9 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
         string other = status.Versions.Find(one => one.Label != label) is { } earlier
             ? $". The last other version is {earlier.Label}"
             : "";
-        Hint.Write(context, VisibleText.Of(
+        reporter.Hint(
             $"{label} is kept with other files or another command, so this build is a version of its own, and a "
-            + $"rollback leads to the earlier build{other}"));
+            + $"rollback leads to the earlier build{other}");
     }
 
     public void MentionDroppedCheck(UserEvent version)
@@ -87,7 +87,7 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
         if (status?.Record?.Details?.Health is { Check.Length: > 0 } earlier
             && version.Details is { IsRollback: false, Health: null or { Check: "" } })
         {
-            Hint.Write(context, VisibleText.Of($"this deploy has no -check. The kept version has: {earlier.Check}"));
+            reporter.Hint($"this deploy has no -check. The kept version has: {earlier.Check}");
         }
     }
 
@@ -102,8 +102,8 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
         List<string> left = status.Stranded.FindAll(node => !selected.Exists(one => one.Name.ToString() == node));
         if (left.Count > 0)
         {
-            context.Error.Write(VisibleText.Of(
-                $"Warning: what the rollback has left on {NameList.Of(left)} stays, and is no longer reported") + "\n");
+            reporter.Progress(
+                $"Warning: what the rollback has left on {NameList.Of(left)} stays, and is no longer reported");
         }
     }
 
@@ -115,7 +115,7 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
             return;
         }
 
-        List<string> alive = selected.FindAll(ClusterSelection.IsAlive).ConvertAll(MemberSelection.NameOf);
+        List<string> alive = selected.FindAll(MemberSelection.IsAlive).ConvertAll(MemberSelection.NameOf);
         List<KeptNode> serving = status.Nodes.FindAll(
             static node => node is { Version.Length: > 0, State: not (KeptNode.Down or KeptNode.Stranded) });
         bool isAllAtOnce = serving.Count > 1 && serving.TrueForAll(node => alive.Contains(node.Name))
@@ -124,9 +124,9 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
             || ContentHash.OfVersion(kept) != ContentHash.OfVersion(version);
         if (isAllAtOnce && mayLoseTag)
         {
-            context.Error.Write(VisibleText.Of(
+            reporter.Progress(
                 $"Warning: all {serving.Count} nodes may lose the tag {KeptEntry.TagPrefix}{status.Name} at once. To "
-                + "keep some in service, use a smaller -batch") + "\n");
+                + "keep some in service, use a smaller -batch");
         }
     }
 
@@ -135,7 +135,7 @@ internal sealed class KeptReview(CliContext context, KeptStatus? status, List<Rp
     private static string Describe(EventTarget filters) => filters.IsEverybody ? "all nodes" : filters.ToString();
 
     private List<string> SelectedBy(EventTarget filters) => members
-        .FindAll(member => ClusterSelection.IsAlive(member) || member.IsExpected)
+        .FindAll(member => MemberSelection.IsAlive(member) || member.IsExpected)
         .FindAll(member => filters.IsEverybody || filters.Selects(member.Name, member.Tags))
         .ConvertAll(MemberSelection.NameOf);
 }

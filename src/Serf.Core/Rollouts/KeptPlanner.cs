@@ -1,0 +1,367 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using static Serf.Rollouts.MemberSelection;
+
+namespace Serf.Rollouts;
+
+/// <summary>What a client knows of itself when it begins a kept rollout.</summary>
+/// <param name="EntryNode">The node of its agent.</param>
+/// <param name="Cluster">The ID of that node's cluster; empty for none.</param>
+/// <param name="WallTime">Its clock, in milliseconds since 1970.</param>
+/// <param name="Random">Any random number.</param>
+internal sealed record ClientFacts(string EntryNode, ByteString Cluster, long WallTime, ulong Random);
+
+/// <summary>
+/// Decides the steps around the batches of a deploy or a kept event (<c>docs/protocol/kept.md#events</c>). A host does
+/// those of <see cref="Plan"/>, of <see cref="Begin"/>, of a <see cref="RolloutPlanner"/>, and of <see cref="Keep"/>.
+/// </summary>
+/// <param name="status">What the agent knows of the name; null for a new one.</param>
+internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgressReporter reporter)
+{
+    // The tags of the nodes travel by gossip, and may come after their results.
+    private const int TagPollCount = 100;
+    private static readonly TimeSpan _tagPollInterval = TimeSpan.FromMilliseconds(50);
+
+    private WantedVersion? _wanted;
+
+    // All members as they were last listed, and the selected ones just before the batches.
+    private List<RpcMember> _members = [];
+    private List<RpcMember> _selected = [];
+
+    /// <summary>The default of <c>-expect</c>. Nodes that are down get the record when they return.</summary>
+    public static Expectation Expectation => Expectation.All with { IsOfLiving = true };
+
+    public ByteString Name => name;
+
+    /// <summary>As it was before this rollout; null for a new name.</summary>
+    public KeptStatus? Status => status;
+
+    /// <summary>The status at the end; null before, or if the name has none.</summary>
+    public KeptStatus? After { get; private set; }
+
+    /// <summary>After <see cref="Plan"/>: the filters, options and marks of the batches.</summary>
+    public EventTarget Target { get; private set; } = EventTarget.Of([], []);
+
+    public UserEvent Version => new(0, Target.AddTo(name), _wanted!.Payload, coalesce: false);
+
+    /// <summary>A batch for named nodes repairs them, and changes nothing in the table.</summary>
+    public bool IsRepair => Target.Nodes.Count > 0;
+
+    /// <summary>The record of this rollout is confirmed.</summary>
+    public bool HasKept { get; private set; }
+
+    /// <summary>Null unless the record or the deletion has failed.</summary>
+    public RolloutStop? Stop { get; private set; }
+
+    private bool RepeatsKept =>
+        status?.Record is { } kept && ContentHash.OfVersion(kept) == ContentHash.OfVersion(Version);
+
+    /// <summary>
+    /// The nodes that are down run the version together when they return, which <c>-batch</c> was to prevent.
+    /// </summary>
+    /// <param name="expectation">Null without <c>-expect</c>.</param>
+    /// <returns>See <see cref="RolloutOptions.KeptExpectation"/>.</returns>
+    public static Expectation? GuardOf(bool hasBatchFlag, Expectation? expectation) =>
+        hasBatchFlag ? expectation ?? Expectation.All : null;
+
+    /// <summary>A forgotten <c>-tag</c> must not install the version on all nodes.</summary>
+    public EventTarget WithKeptFilters(EventTarget given)
+    {
+        UserEvent? last = status?.Record ?? status?.Attempt?.Record;
+        if (given.Filters.Count > 0 || last?.Target is not { } kept)
+        {
+            return given;
+        }
+
+        return EventTarget.Of([.. given.Nodes], kept.Filters);
+    }
+
+    /// <summary>Chooses the serial, and tells what will change. These steps only read.</summary>
+    /// <exception cref="RolloutRefusedException">The rollout must not start.</exception>
+    public IEnumerable<RolloutStep> Plan(WantedVersion wanted, ClientFacts client)
+    {
+        yield return new NestedSteps(Mark(wanted, KeepStep.Batch, client));
+        UserEvent version = Version;
+        if (status?.Record is { } kept && kept.IsDeploy != version.IsDeploy)
+        {
+            string kind = kept.IsDeploy ? "a deploy" : "an event";
+            throw new RolloutRefusedException($"'{name}' is kept as {kind}. Use another name");
+        }
+
+        if (IsRepair && !RepeatsKept)
+        {
+            throw new RolloutRefusedException(
+                "-node only runs the kept version again, and this one has another label, command or files. "
+                + "To install it on all its nodes, leave out -node");
+        }
+
+        TargetSelection selection = new(Target);
+        if (selection.RefusalAmong(_members) is { } refusal)
+        {
+            throw new RolloutRefusedException(refusal);
+        }
+
+        List<RpcMember> selected = _members.FindAll(selection.Matches);
+        KeptReview.CheckTagRoom(selected, version);
+        if (!IsRepair)
+        {
+            KeptReview review = new(reporter, status, _members);
+            review.CheckFilters(Target);
+            review.MentionRebuild(version);
+            review.MentionDroppedCheck(version);
+            review.MentionStranded(version, selected);
+            review.WarnOfOutage(version, selected);
+        }
+    }
+
+    /// <summary>From here on, a rollback restores the kept version, even if no node has begun.</summary>
+    public IEnumerable<RolloutStep> Begin()
+    {
+        Invariant.Holds(_wanted is not null, "a rollout begins after its plan");
+        if (Target.Details is not null && !IsRepair)
+        {
+            yield return new PublishStep(TargetOf(KeepStep.Attempt), _wanted.Payload);
+        }
+
+        if (Target.Files is not null && !_wanted.IsRemembered)
+        {
+            yield return new UploadStep();
+        }
+
+        yield return new NestedSteps(ListMembers());
+        _selected = _members.FindAll(new TargetSelection(Target).Matches);
+    }
+
+    /// <summary>Sends the record, and waits until the nodes that have run the version have it, and show it.</summary>
+    public IEnumerable<RolloutStep> Keep(RolloutPlanner batches)
+    {
+        Invariant.Holds(batches.HasSucceeded, "only a successful rollout is kept");
+        if (IsRepair)
+        {
+            yield break;
+        }
+
+        List<string> nodes = batches.Succeeded;
+        if (nodes.Count == 0)
+        {
+            Stop = new(StopReason.NothingToKeep, "no node has succeeded, so this version is not kept");
+            yield break;
+        }
+
+        yield return new NestedSteps(Confirm(RecordOf(batches), nodes));
+        if (Stop is not null)
+        {
+            yield break;
+        }
+
+        HasKept = true;
+        yield return new NestedSteps(AwaitTags(nodes, static node => node.State == KeptNode.Current));
+        yield return new NestedSteps(ListMembers());
+        ReportKept();
+    }
+
+    /// <summary>Finds out who runs what after the batches have failed.</summary>
+    public IEnumerable<RolloutStep> SurveyFailure(RolloutPlanner batches)
+    {
+        string label = KeptEntry.LabelOf(Version);
+        return AwaitTags(batches.Succeeded, node => node.Version.StartsWith(label, StringComparison.Ordinal));
+    }
+
+    /// <summary>Stops keeping the name, in place of a rollout.</summary>
+    /// <inheritdoc cref="Plan" path="/exception"/>
+    public IEnumerable<RolloutStep> Delete(ClientFacts client)
+    {
+        if (status is null)
+        {
+            throw new RolloutRefusedException($"'{name}' is not kept");
+        }
+
+        if (status.Nodes.Exists(static node => node.Version.Length > 0))
+        {
+            reporter.Progress(
+                $"Warning: all nodes lose the tag {KeptEntry.TagPrefix}{name}. A load balancer or a serf watch "
+                + "that selects by it will have no nodes");
+        }
+
+        WantedVersion nothing = new(null, EventTarget.Of([], []), new());
+        if (status.IsDeploy)
+        {
+            // These marks make the nodes check it against run_signers.
+            EventTarget command = nothing.Target.With(new RemoteCommand(TimeoutSeconds: 1));
+            nothing = new(null, command, new() { Label = status.History[0].Label });
+        }
+
+        yield return new NestedSteps(Mark(nothing, KeepStep.Deletion, client));
+
+        // Earlier releases keep no deploys.
+        List<RpcMember> keepers = status.IsDeploy ? _members.FindAll(FleetSurvey.KeepsRecords) : _members;
+        yield return new NestedSteps(Confirm(Target, keepers.FindAll(IsAlive).ConvertAll(NameOf)));
+        if (Stop is null)
+        {
+            reporter.Progress($"{name} is no longer kept. The nodes stay as they are");
+        }
+    }
+
+    private EventTarget TargetOf(KeepStep step) => Target.With(Target.Keep! with { Step = step });
+
+    private IEnumerable<RolloutStep> ListMembers()
+    {
+        ListMembersStep list = new();
+        yield return list;
+        _members = list.Members;
+    }
+
+    // The serial is later than all that the live nodes have seen for the name.
+    private IEnumerable<RolloutStep> Mark(WantedVersion wanted, KeepStep step, ClientFacts client)
+    {
+        Invariant.Holds(_wanted is null, "a planner is for one rollout");
+        _wanted = wanted;
+        List<RecordAnswer> answers = [];
+        yield return new ReadStep(RecordProbe.For(name), ReadPurpose.Internal, waits: false, (_, report) =>
+        {
+            if (RecordAnswer.In(report.Results) is { } answer)
+            {
+                answers.Add(answer);
+            }
+
+            return false;
+        });
+        yield return new NestedSteps(ListMembers());
+        ulong serial = KeptSerial.Next(status?.Serial ?? 0, answers, client.WallTime, client.Random);
+        Target = wanted.Target.With(new KeepMark(step, serial));
+        if (MayHaveDetails(wanted, client))
+        {
+            Target = Target.With(wanted.Details with
+            {
+                Cluster = client.Cluster,
+                Time = client.WallTime,
+                LamportTime = 0,
+                FirstSerial = status?.Record is { } kept ? KeptEntry.FirstSerialOf(kept) : serial,
+            });
+        }
+    }
+
+    private bool MayHaveDetails(WantedVersion wanted, ClientFacts client)
+    {
+        List<RpcMember> earlier = _members.FindAll(static member => !FleetSurvey.KeepsRecords(member));
+
+        // Release 1.19 takes a deploy for a command to other nodes, so only the client's agent matters.
+        if (wanted.Target.Command is not null)
+        {
+            RefuseBeside(earlier.FindAll(member => NameOf(member) == client.EntryNode), "a deploy");
+            return true;
+        }
+
+        if (wanted.Details.IsForced)
+        {
+            RefuseBeside(earlier.FindAll(IsAlive), "-force");
+        }
+
+        // It would take the details of an event for a filter of its own, and refuse the next rollout.
+        return !earlier.Exists(IsAlive);
+
+        static void RefuseBeside(List<RpcMember> members, string subject)
+        {
+            if (members.Count > 0)
+            {
+                throw new RolloutRefusedException(
+                    $"{subject} needs release 1.20 on {NameList.Of(members.ConvertAll(NameOf))}. Nothing was sent");
+            }
+        }
+    }
+
+    private EventTarget RecordOf(RolloutPlanner batches)
+    {
+        EventTarget record = TargetOf(KeepStep.Record);
+        if (record.Details is not { } details)
+        {
+            return record;
+        }
+
+        // After a repeat, another rollback would otherwise install the version that the first has removed.
+        bool repeatsRollback = RepeatsKept && status!.Record!.Details is { IsRollback: true };
+        return record.With(details with
+        {
+            IsForced = false,
+            LamportTime = batches.Id.Time,
+            IsRollback = details.IsRollback || repeatsRollback,
+        });
+    }
+
+    /// <summary>Sends a record or a deletion, and waits until these nodes have synced it.</summary>
+    private IEnumerable<RolloutStep> Confirm(EventTarget target, List<string> nodes)
+    {
+        PublishStep publish = new(target, _wanted!.Payload);
+        yield return publish;
+        Dictionary<string, EventReport> reports = [];
+        yield return new ReadStep(publish.Id, ReadPurpose.Internal, waits: true, (node, report) =>
+        {
+            reports[node] = report;
+            return false;
+        });
+
+        // A node without an event store keeps nothing.
+        List<string> open = nodes.FindAll(
+            node => reports.GetValueOrDefault(node) is not ({ IsSuccess: true } or { State: RunState.NoHandler }));
+
+        // A node that is gone for good needs no record, but some other node must have it.
+        if (open.Count > 0 && reports.Values.Any(static report => report.IsSuccess))
+        {
+            yield return new NestedSteps(ListMembers());
+            new TargetSelection(Target).GoneSince(_selected, _members).ForEach(member => open.Remove(NameOf(member)));
+        }
+
+        if (open is [{ } first, ..])
+        {
+            string reason =
+                reports.GetValueOrDefault(first) is { Results: [.., { } last] } ? last.Failure : "no answer";
+            Stop = new(
+                StopReason.Unconfirmed,
+                $"{NameList.Of(open)} did not confirm the record ({reason}). Other nodes may have it. "
+                + "See 'serf kept', and repeat the command");
+        }
+    }
+
+    private IEnumerable<RolloutStep> AwaitTags(List<string> nodes, Predicate<KeptNode> isShown)
+    {
+        for (int count = 1; ; count++)
+        {
+            ListKeptStep list = new();
+            yield return list;
+            After = list.Statuses.Find(one => one.Name == name);
+            if (After?.Nodes.Exists(LacksTag) != true || count == TagPollCount)
+            {
+                yield break;
+            }
+
+            yield return new SleepStep(_tagPollInterval);
+        }
+
+        bool LacksTag(KeptNode node) => nodes.Contains(node.Name) && node.State != KeptNode.Down && !isShown(node);
+    }
+
+    private void ReportKept()
+    {
+        string text = $"Kept {name} {KeptEntry.LabelOf(Version)}. New nodes run it when they join.";
+        List<RpcMember> selected = _members.FindAll(new TargetSelection(Target).Matches);
+        if (selected.FindAll(static member => !IsAlive(member) && member.IsExpected) is [_, ..] down)
+        {
+            text += " Down: " + NameList.Of(down.ConvertAll(static one => one.Name));
+        }
+
+        if (After?.Nodes.FindAll(static node => node.State == KeptNode.NoHandler) is [_, ..] idle)
+        {
+            text += " Selected, but without a handler: " + NameList.Of(idle.ConvertAll(static node => node.Name));
+        }
+
+        reporter.Progress(text);
+    }
+}

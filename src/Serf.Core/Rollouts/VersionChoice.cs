@@ -1,0 +1,130 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Kept;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Rollouts;
+
+/// <summary>Finds the remembered version that the user means (<c>docs/commands.md#rollback</c>).</summary>
+/// <remarks>The methods throw <see cref="RolloutRefusedException"/> if there is none that may run.</remarks>
+/// <param name="isOwn">Whether the client's key has signed a record; null if the client signs nothing.</param>
+internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isOwn, IProgressReporter reporter)
+{
+    /// <param name="after">The status after the failure; null for a new name.</param>
+    /// <param name="serial">Of the deploy that has failed.</param>
+    /// <returns>The version that <c>-auto-rollback</c> restores; null for none.</returns>
+    public static string? AfterFailure(KeptStatus? after, ulong serial, IProgressReporter reporter)
+    {
+        if (after?.Versions is not [{ } kept, ..])
+        {
+            reporter.Progress("No rollback: no version is kept yet");
+            return null;
+        }
+
+        if (after.Serial > serial)
+        {
+            reporter.Progress("No rollback: somebody has begun a later rollout");
+            return null;
+        }
+
+        return kept.Label;
+    }
+
+    /// <param name="target">The nodes that are to run it.</param>
+    public WantedVersion ToRepeat(string name, EventTarget target) => Prepare(Named(name), target, isRollback: false);
+
+    /// <param name="name">Of the version; null to undo the last deploy.</param>
+    /// <returns>Null if that is undone already.</returns>
+    public WantedVersion? ToRollBack(string? name, List<RpcMember> members)
+    {
+        if ((name is null ? BeforeLastDeploy() : Named(name)) is not { } version)
+        {
+            reporter.Progress(
+                $"{status.Name} is already rolled back to {status.Versions[0].Label}, so nothing changes. "
+                + "To go further back, name a version");
+            return null;
+        }
+
+        // To name the kept version undoes nothing, unless a later rollout has failed.
+        bool isKept = version.Record == status.Record;
+        EventTarget target = EventTarget.Of([], version.Record.Target?.Filters ?? []);
+        WantedVersion wanted = Prepare(version, target, isRollback: !isKept || version.Serial == status.UndoSerial);
+        reporter.Progress($"Rolling {status.Name} back to {status.NameOf(version)}");
+        MentionStranded(target, members);
+        if (name is null && isKept && status.IsUniform)
+        {
+            reporter.Hint(
+                $"the last deploy has changed no node, so {version.Label} stays. To go further back, name a version");
+        }
+
+        return wanted;
+    }
+
+    private RememberedVersion Named(string version)
+    {
+        if (status.Versions.Find(one => status.NameOf(one) == version) is { } found)
+        {
+            return found;
+        }
+
+        string known =
+            status.Versions.Count == 0 ? "none" : string.Join(", ", status.Versions.ConvertAll(status.NameOf));
+        throw new RolloutRefusedException($"{status.Name} has no version '{version}'. It remembers: {known}");
+    }
+
+    private RememberedVersion? BeforeLastDeploy()
+    {
+        if (status.Versions.Find(one => one.Serial == status.UndoSerial) is { } found)
+        {
+            return found;
+        }
+
+        if (status.Record is { Details.IsRollback: true })
+        {
+            return null;
+        }
+
+        throw new RolloutRefusedException($"no earlier version of '{status.Name}' is kept");
+    }
+
+    private WantedVersion Prepare(RememberedVersion version, EventTarget target, bool isRollback)
+    {
+        // The client's signature would make a forged record valid.
+        UserEvent record = version.Record;
+        if (version.Signer.Length == 0 && isOwn?.Invoke(record) == false)
+        {
+            throw new RolloutRefusedException(
+                $"{version.Label} is signed neither by this key nor by one of the agent's signers. Connect to a "
+                + "node that lists its signer, or send it again with "
+                + (record.IsDeploy ? "its command and files" : "serf event -keep"));
+        }
+
+        if (record.Files is { } files)
+        {
+            target = target.With(files);
+        }
+
+        if (record.IsDeploy)
+        {
+            target = target.With(EventTarget.In(record.WholeTarget).Command!);
+        }
+
+        KeptDetails details = (record.Details ?? new()) with { IsRollback = isRollback };
+        return new(record.Payload is [] ? null : record.Payload, target, details) { IsRemembered = true };
+    }
+
+    private void MentionStranded(EventTarget target, List<RpcMember> members)
+    {
+        List<string> stranded = members
+            .FindAll(member => !target.IsEverybody && !target.Selects(member.Name, member.Tags))
+            .ConvertAll(MemberSelection.NameOf)
+            .FindAll(name => status.Nodes.Exists(node => node.Name == name && node.State != KeptNode.Pending));
+        if (stranded.Count > 0)
+        {
+            reporter.Progress(
+                $"Warning: this version is not for {NameList.Of(stranded)}, so what was installed there stays");
+        }
+    }
+}

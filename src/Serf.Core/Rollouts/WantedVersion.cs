@@ -1,0 +1,12 @@
+using Serf.Cluster;
+
+namespace Serf.Rollouts;
+
+/// <summary>A version that a client is about to roll out.</summary>
+/// <param name="Payload">That of an event, or the command of a deploy; null for none.</param>
+/// <param name="Target">The filters, the files, and the options of a deploy's command.</param>
+internal sealed record WantedVersion(byte[]? Payload, EventTarget Target, KeptDetails Details)
+{
+    /// <summary>The cluster has this version, and its files.</summary>
+    public bool IsRemembered { get; init; }
+}
