@@ -1,0 +1,154 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rollouts;
+
+namespace Serf.Core.Tests.Rollouts;
+
+/// <summary>Runs one command of an example with the production planners, through the agent of the node a.</summary>
+internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRolloutReporter
+{
+    private static readonly ClientFacts _facts = new("a", Cluster: default, WallTime: 0, Random: 0);
+
+    private Expectation? Expected => Expectation.TryParse(line.Value("-expect") ?? "", out Expectation given) ? given : null;
+
+    /// <returns>How the command has ended.</returns>
+    public string Run()
+    {
+        try
+        {
+            return line.Command is "event" or "run" ? RunPlain() : RunKept(new(ExampleFleet.Name, fleet.Status, this));
+        }
+        catch (RolloutRefusedException refusal)
+        {
+            return "refused: " + refusal.Message;
+        }
+    }
+
+    void IProgressReporter.Progress(string text)
+    {
+    }
+
+    void IProgressReporter.Hint(string text)
+    {
+    }
+
+    void IRolloutReporter.Missing(List<string> nodes, bool hasRemedy)
+    {
+    }
+
+    void IRolloutReporter.Returned(string node) => fleet.Output.Add("returned " + node);
+
+    void IRolloutReporter.Checked(string node, bool isCutOff) => fleet.Output.Add("checked " + node);
+
+    private static string EndOf(RolloutStop? stop, bool hasSucceeded = true)
+    {
+        if (stop is not null)
+        {
+            return $"stopped: {stop.Reason}";
+        }
+
+        return hasSucceeded ? "ok" : "failed";
+    }
+
+    private string RunPlain()
+    {
+        WantedVersion version = NewVersion();
+        RolloutPlanner batches = RunBatches(OptionsOf(version, version.Target, Expectation.All));
+        if (batches is { HasSucceeded: false, HasConflict: false } && batches.Place() is { } place)
+        {
+            IEnumerable<string> flags = place.Exceptions.Select(static one => (one.IsIncluded ? " -also=" : " -skip=") + one.Node);
+            fleet.Output.Add($"resume with -after={place.After}{string.Concat(flags)}");
+        }
+
+        return EndOf(batches.Stop, batches.HasSucceeded);
+    }
+
+    private string RunKept(KeptPlanner kept)
+    {
+        if (line.Command == "delete")
+        {
+            DoSteps(kept.Delete(_facts));
+            return EndOf(kept.Stop);
+        }
+
+        WantedVersion? version = line.Command == "deploy"
+            ? NewVersion()
+            : new VersionChoice(fleet.Status, isOwn: null, this).ToRollBack(line.Value("to"), fleet.Members);
+        if (version is null)
+        {
+            return "nothing to do";
+        }
+
+        DoSteps(kept.Plan(version, _facts));
+        DoSteps(kept.Begin());
+        RolloutPlanner batches = RunBatches(OptionsOf(version, kept.Target, KeptPlanner.Expectation) with
+        {
+            KeptExpectation = KeptPlanner.GuardOf(line.Value("-batch") is not null, Expected),
+        });
+        if (batches.HasSucceeded)
+        {
+            DoSteps(kept.Keep(batches));
+        }
+
+        return EndOf(batches.Stop ?? kept.Stop, batches.HasSucceeded);
+    }
+
+    private WantedVersion NewVersion()
+    {
+        EventTarget target = EventTarget.Of(line.Value("-node") is { } node ? [ByteString.FromText(node)] : [], []);
+        if (line.Command != "event")
+        {
+            target = target.With(new RemoteCommand(60));
+        }
+
+        if (line.Has("-file"))
+        {
+            target = target.With(new EventFiles(new ByteString(new byte[32])));
+        }
+
+        return new(ByteText.ToBytes(line.Words[1]), target, new()
+        {
+            Label = line.Words[1],
+            Batch = line.Value("-batch") ?? "100%",
+            Pause = TimeSpan.FromSeconds((long)line.Number("-pause")),
+            IsForced = line.Has("-force"),
+            Health = line.Has("-check") ? new("check", NodeReturn.None, TimeSpan.FromMinutes(1)) : null,
+        });
+    }
+
+    private RolloutOptions OptionsOf(WantedVersion version, EventTarget target, Expectation byDefault) =>
+        new(ExampleFleet.Name, target, version.Payload, NodeCount.Parse(version.Details.Batch)!.Value)
+        {
+            Expectation = Expected ?? byDefault,
+            FailureCountMax = NodeCount.Parse(line.Value("-failures") ?? ""),
+            Pause = version.Details.Pause,
+            Health = version.Details.Health,
+            EntryNode = _facts.EntryNode,
+        };
+
+    private RolloutPlanner RunBatches(RolloutOptions options)
+    {
+        RolloutPlanner planner = new(options, new TargetSelection(options.Target), fleet.Members, number: 1, this);
+        while (planner.Next(fleet.Now) is { } step)
+        {
+            fleet.Do(step, options.Payload);
+            planner.Verify();
+        }
+
+        return planner;
+    }
+
+    private void DoSteps(IEnumerable<RolloutStep> steps)
+    {
+        StepSequence sequence = new(steps);
+        while (sequence.Next() is { } step)
+        {
+            fleet.Do(step, payload: null);
+        }
+    }
+}

@@ -1,0 +1,194 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Rollouts;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
+
+namespace Serf.Core.Tests.Rollouts;
+
+/// <summary>Answers the steps of the planners for the nodes of an example, and notes those that change something.</summary>
+internal sealed class ExampleFleet
+{
+    private readonly SortedDictionary<string, Node> _nodes = new(StringComparer.Ordinal);
+    private readonly Dictionary<EventId, Dictionary<string, EventReport>> _reports = [];
+    private readonly KeptEntry _entry = new(Name);
+    private ulong _lamportTime;
+
+    public static ByteString Name { get; } = ByteString.FromText("app");
+
+    public List<string> Output { get; } = [];
+
+    public Instant Now { get; private set; }
+
+    public List<RpcMember> Members => [.. new RpcMembers(Infos, isDetailed: true)];
+
+    public KeptStatus Status
+    {
+        get
+        {
+            List<KeptNode> nodes = KeptNode.Of(_entry, Infos, static _ => true);
+            List<RememberedVersion> versions = _entry.Versions.ConvertAll(static one => new RememberedVersion(one, ""));
+            return new(Name, _entry.NewestSerial, _entry.IsUnfinished, versions, "", nodes)
+            {
+                UndoSerial = KeptStatus.UndoTargetOf(_entry, nodes)?.Keep!.Serial ?? 0,
+            };
+        }
+    }
+
+    private List<MemberInfo> Infos => [.. _nodes.Values.Select(static node => node.Info)];
+
+    /// <summary>Adds a node, or replaces its traits.</summary>
+    public void Set(string name, ExampleLine traits)
+    {
+        _nodes.TryAdd(name, new Node(name));
+        _nodes[name].Traits = traits;
+    }
+
+    public void Do(RolloutStep step, byte[]? payload)
+    {
+        switch (step)
+        {
+            case ListMembersStep list:
+                list.Members = Members;
+                break;
+            case ListKeptStep list:
+                list.Statuses = [Status];
+                break;
+            case ReadStep read:
+                Read(read);
+                break;
+            case SleepStep sleep:
+                Output.Add($"sleep {sleep.Time.TotalSeconds}s");
+                Now += sleep.Time;
+                break;
+            case UploadStep:
+                Output.Add("upload");
+                break;
+            case SpreadStep spread:
+                Spread(spread);
+                break;
+            case SendStep send:
+                Send(send, payload);
+                break;
+            default:
+                Publish((PublishStep)step);
+                break;
+        }
+    }
+
+    private static HandlerResult ResultOf(string command, string failure) =>
+        new(command, 1, failure, default, 0, [], IsOver: true);
+
+    private static EventReport Ended(string failure = "") => new(RunState.Ended, [ResultOf("install", failure)]);
+
+    private UserEvent NewEvent(EventTarget target, byte[]? payload) =>
+        new(++_lamportTime, target.AddTo(Name), payload ?? [], coalesce: false);
+
+    private void Read(ReadStep read)
+    {
+        foreach ((string name, Node node) in _nodes)
+        {
+            if (RecordProbe.IsProbe(read.Id) && node.IsAlive)
+            {
+                _ = read.Take(name, new(RunState.Ended, [new RecordAnswer(node.Record).ToResult()]));
+            }
+            else if (_reports.GetValueOrDefault(read.Id)?.GetValueOrDefault(name) is { } report)
+            {
+                _ = read.Take(name, report);
+            }
+        }
+    }
+
+    private void Spread(SpreadStep spread)
+    {
+        List<string> names = spread.Members.ConvertAll(MemberSelection.NameOf);
+        Output.Add("fetch " + string.Join(' ', names));
+        spread.Id = new(++_lamportTime, 1);
+        names.ForEach(name => spread.Reports.Take(name, Ended(_nodes[name].Traits.Has("disk-full") ? "no room" : "")));
+    }
+
+    private void Send(SendStep send, byte[]? payload)
+    {
+        List<string> names = send.Members.ConvertAll(MemberSelection.NameOf);
+        Output.Add("batch " + string.Join(' ', names));
+        UserEvent batch = NewEvent(send.Target, payload);
+        send.Id = batch.Id;
+        _reports[batch.Id] = names.ToDictionary(static name => name, name => _nodes[name].Run(batch));
+    }
+
+    private void Publish(PublishStep publish)
+    {
+        UserEvent step = NewEvent(publish.Target, publish.Payload);
+        Output.Add($"{step.Keep!.Step.ToString().ToLowerInvariant()} {KeptEntry.LabelOf(step)}");
+        _entry.Add(step);
+        publish.Id = step.Id;
+        _reports[step.Id] =
+            _nodes.Where(static one => one.Value.IsAlive).ToDictionary(static one => one.Key, static _ => Ended());
+    }
+
+    private sealed class Node(string name)
+    {
+        private string _version = "";
+
+        public ExampleLine Traits { get; set; } = new([]);
+
+        public RunRecord? Record { get; private set; }
+
+        public bool IsAlive => !Traits.Has("down");
+
+        public MemberInfo Info =>
+            new(ByteString.FromText(name), default, Tags, IsAlive ? MemberStatus.Alive : MemberStatus.Failed, default)
+            {
+                Release = ProgramRelease.Current,
+                Lifetime = NodeLifetime.Lasting,
+                IsExpected = !IsAlive,
+            };
+
+        private Tags Tags => Record is { State: RecordState.Failed }
+            ? Tags.From([KeyValuePair.Create(ByteString.FromText(KeptEntry.FailedTag), Name)])
+            : Tags.From([KeyValuePair.Create(ByteString.FromText(KeptEntry.TagPrefix + Name), ByteString.FromText(_version))]);
+
+        public EventReport Run(UserEvent batch)
+        {
+            if (!IsAlive)
+            {
+                return new(RunState.Down, []);
+            }
+
+            _version = KeptEntry.LabelOf(batch);
+            Record = new(RunMark.Of(batch), RecordState.Running);
+            if (Traits.Has("hangs"))
+            {
+                return new(RunState.Waiting, []);
+            }
+
+            bool fails = Traits.Has("fails") || Traits.Value("fails") == _version;
+            Record = Record with { State = fails || Traits.Has("fails-check") ? RecordState.Failed : RecordState.Ok };
+            if (Traits.Has("gets-newer"))
+            {
+                Record = Record with { Mark = Record.Mark with { Rollout = new(batch.LamportTime + 100, 1) } };
+            }
+
+            if (Traits.Has("then-stops"))
+            {
+                Traits = new(["down"]);
+            }
+
+            if (fails || batch.Health is null)
+            {
+                return Ended(fails ? FailureText.Exit(1) : "");
+            }
+
+            Record = Record with { Failure = Record.State == RecordState.Failed ? HealthWait.NotPassed : "" };
+            return new(RunState.Ended, [ResultOf("install", ""), ResultOf(HealthWait.VerdictName, FailureText.Unchecked)]);
+        }
+    }
+}

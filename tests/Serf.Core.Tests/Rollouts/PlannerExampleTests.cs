@@ -1,0 +1,33 @@
+using System;
+using System.Collections.Generic;
+using Xunit;
+
+namespace Serf.Core.Tests.Rollouts;
+
+/// <summary>Shows the steps of the last command of each example. <c>testdata/README.md</c> has the input.</summary>
+public sealed class PlannerExampleTests
+{
+    public static TheoryData<string> Files => ExampleFile.In("planner");
+
+    [Theory]
+    [MemberData(nameof(Files))]
+    public void The_planners_take_the_steps_of_the_examples(string file) => ExampleFile.Check(file, Run);
+
+    private static List<string> Run(List<ExampleLine> lines)
+    {
+        ExampleFleet fleet = new();
+        foreach (ExampleLine line in lines)
+        {
+            if (line.Command == "nodes")
+            {
+                Array.ForEach(line.Words[1].Split(','), name => fleet.Set(name, line));
+                continue;
+            }
+
+            fleet.Output.Clear();
+            fleet.Output.Add(new ExampleClient(fleet, line).Run());
+        }
+
+        return fleet.Output;
+    }
+}
