@@ -27,8 +27,8 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
     // A resumed rollout has compared its nodes with the events up to this Lamport time.
     private ulong _resumedAt = ulong.MaxValue;
 
-    // The nodes that earlier parts have finished, and the Lamport time of the first batch of those parts.
-    private (List<string> Nodes, ulong Since) _finished = ([], 0);
+    // The nodes whose batch is from an earlier part, each with a Lamport time that is no later than that batch.
+    private readonly List<(string Node, ulong Since)> _finished = [];
 
     /// <summary>See <see cref="RolloutMark"/>. Its time is 0 before the first event.</summary>
     public EventId Rollout { get; private set; } = new(0, number);
@@ -40,8 +40,10 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
     /// <summary>Whatever others send after this Lamport time is newer than the rollout.</summary>
     public void Resume(ulong time) => _resumedAt = time;
 
-    /// <summary>These nodes must keep what the earlier parts, which began at this Lamport time, have sent.</summary>
-    public void RecordFinished(List<string> nodes, ulong since) => _finished = (nodes, since);
+    /// <summary>These nodes get no batch, and must keep what earlier parts have sent since this time.</summary>
+    public void RecordFinished(List<string> nodes, ulong since) => nodes.ForEach(node => _finished.Add((node, since)));
+
+    public bool IsFinished(string node) => _finished.Exists(one => one.Node == node);
 
     public void RecordNewerQuery(string node, string sender) => _newerQueries.TryAdd(node, sender);
 
@@ -143,11 +145,10 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
             }
         }
 
-        // A rival that was cut off may reach them only now, with an event from before this part.
-        foreach (string node in _finished.Nodes)
+        // An event from before this part may run there only now, if it was cut off or has waited for a clock.
+        foreach ((string node, ulong since) in _finished)
         {
-            if (survey.LastOf(node)?.Mark is { } last && last.Event.Time >= _finished.Since
-                && last.Content != options.Content)
+            if (survey.LastOf(node)?.Mark is { } last && last.Event.Time >= since && last.Content != options.Content)
             {
                 return _disorder ?? StoppedBy("delayed", last);
             }

@@ -216,6 +216,7 @@ internal sealed partial class RolloutPlanner
 
             List<RpcMember> taken = open.FindAll(member => TryAdopt(member, id, reports[NameOf(member)]));
             _rest.RemoveAll(taken.Contains);
+            _rivals.RecordFinished(taken.ConvertAll(NameOf), id.Time);
             Warn("these members have had their batch, and its result counts", taken.ConvertAll(NameOf));
         }
     }

@@ -162,6 +162,9 @@ internal sealed partial class RolloutPlanner
         Invariant.Holds(rest.IsSubsetOf(_nodes), "conflicts are looked for on every node that gets a batch");
         Invariant.Holds(!rest.Overlaps(_done), "a node that is left out gets no batch");
         Invariant.Holds(rest.IsSupersetOf(_open.ConvertAll(NameOf)), "a node keeps its place during its batch");
+        Invariant.Holds(
+            _options.IsQuery || Succeeded.TrueForAll(node => _sent.ContainsKey(node) || _rivals.IsFinished(node)),
+            "a success of an earlier part counts only while the node has that content");
     }
 
     private static NestedSteps Do(IEnumerable<RolloutStep> steps) => new(steps);
