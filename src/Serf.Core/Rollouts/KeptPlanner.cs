@@ -313,7 +313,8 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
             node => reports.GetValueOrDefault(node) is not ({ IsSuccess: true } or { State: RunState.NoHandler }));
 
         // A node that is gone for good needs no record, but some other node must have it.
-        if (open.Count > 0 && reports.Values.Any(static report => report.IsSuccess))
+        bool isRecord = target.Keep!.Step == KeepStep.Record;
+        if (isRecord && open.Count > 0 && reports.Values.Any(static report => report.IsSuccess))
         {
             yield return new NestedSteps(ListMembers());
             new TargetSelection(Target).GoneSince(_selected, _members).ForEach(member => open.Remove(NameOf(member)));

@@ -88,8 +88,7 @@ public sealed class TidyTests
         string[] exempt =
             File.ReadAllLines(Path.Combine(SourceFile.RepositoryRoot, "tests/Serf.Core.Tests/Tidy/hidden-decisions.txt"));
 
-        AssertTidy(_sources.Where(file => !exempt.Contains(Path.GetDirectoryName(file.Path)))
-            .SelectMany(Rules.HiddenDecisions));
+        AssertTidy(_sources.Where(file => !exempt.Contains(file.Path)).SelectMany(Rules.HiddenDecisions));
     }
 
     [Theory]

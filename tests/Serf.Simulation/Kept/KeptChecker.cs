@@ -25,9 +25,12 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
         nameof(KeptRunFailed), "docs/protocol/kept.md",
         "It does not repeat a failed batch, nor a handler that has `no-repeat` or was cut off.", KeptNames, 0.06);
 
-    /// <summary>A machine that has confirmed a record has it, or a later one, on its disk.</summary>
-    public void CheckConfirmed(KeptRelease release) => release.Confirmed.ForEach(machine => Scenarios.Require(
-        subject.SerialOn(machine) < release.Serial ? $"{machine} confirms {release} too early" : null));
+    /// <summary>A machine that confirms a record or a deletion has it, or a later one, on its disk.</summary>
+    public void Confirm(Machine machine, ulong serial)
+    {
+        subject.Confirmations.Add((machine, serial));
+        Scenarios.Require(subject.SerialOn(machine) < serial ? $"{machine} confirms {subject} {serial} too early" : null);
+    }
 
     /// <param name="counts">The excuses go into the report.</param>
     /// <returns>Null if all nodes have the same record, and their versions, tags and files are up to date.</returns>
@@ -40,9 +43,9 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
             return $"{behind} lacks the record of {subject} with serial {serial}";
         }
 
-        if (subject.Releases.Find(one => one.Serial > serial && one.Confirmed.Exists(machines.Contains)) is { } lost)
+        if (subject.Confirmations.Find(one => one.Serial > serial && machines.Contains(one.Machine)) is { Serial: > 0 } lost)
         {
-            return $"{lost} was confirmed, and is lost";
+            return $"the serial {lost.Serial} of {subject} was confirmed, and is lost";
         }
 
         KeptRelease? kept = subject.Find(serial);

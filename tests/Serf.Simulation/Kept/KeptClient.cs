@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Diagnostics;
-using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
@@ -208,10 +207,9 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
     private void Take(ReadStep read, string node, EventReport report)
     {
         _ = read.Take(node, report);
-        if (read.Waits && report.IsSuccess && _release is { HasSucceeded: true })
+        if (read.Waits && report.IsSuccess && cluster.Machines.Find(one => one.Name == node) is { } machine)
         {
-            _release.Confirmed.AddRange(cluster.Machines.Where(machine => machine.Name == node));
-            checker.CheckConfirmed(_release);
+            checker.Confirm(machine, Planner.Target.Keep!.Serial);
         }
     }
 

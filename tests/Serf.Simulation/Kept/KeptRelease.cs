@@ -37,9 +37,6 @@ internal sealed record KeptRelease(int Version, SentFiles? Files, SentRollout Ro
     /// <summary>Its client has given the files to its agent.</summary>
     public bool HasUpload { get; set; }
 
-    /// <summary>The machines that have confirmed the record.</summary>
-    public List<Machine> Confirmed { get; } = [];
-
     public static string LabelOf(int version) => $"v{version}";
 
     public static bool Selects(Tags tags) => tags[Tag.Key.Span] == Tag.Value;

@@ -189,7 +189,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             serial = Math.Max(serial, ReleaseOf(last).Serial);
         }
 
-        if (subject.IsDeletedSince(serial))
+        if (subject.DeletionOn(run.Agent) > serial)
         {
             return null;
         }
@@ -259,7 +259,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
 
     private KeptRelease? AwaitedOn(SimRun run)
     {
-        if (!subject.IsDeploy || _floors[run.Agent] == 0 || subject.IsDeletedSince(_floors[run.Agent]))
+        if (!subject.IsDeploy || subject.Find(_floors[run.Agent]) is null || subject.DeletionOn(run.Agent) > _floors[run.Agent])
         {
             return null;
         }
@@ -278,7 +278,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             return null;
         }
 
-        if (cluster.Observers.OfType<KeptRunChecker>().Any(checker => checker.IsDeleted(other)))
+        if (cluster.Observers.OfType<KeptRunChecker>().Any(checker => checker.HasForgotten(run.Agent, other)))
         {
             return null;
         }
@@ -291,7 +291,8 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         return isRunning || awaitsCheck ? $"while it still catches up with {other.Event.Name}" : null;
     }
 
-    private bool IsDeleted(SimRun run) => run.Event.Name == subject.Name && subject.IsDeletedSince(run.Event.Keep!.Serial);
+    private bool HasForgotten(SimAgent agent, SimRun run) =>
+        run.Event.Name == subject.Name && subject.DeletionOn(agent) > run.Event.Keep!.Serial;
 
     private static string? ExamineFiles(SimRun run, KeptRelease release)
     {
@@ -318,7 +319,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         }
 
         // A node forgets which version it has run before a deletion.
-        if (subject.Deletions.Exists(deletion => deletion > before.Serial && deletion < release.Serial))
+        if (before != release && HasForgotten(run.Agent, last))
         {
             cluster.See("kept: ran after a deletion");
             return null;

@@ -30,6 +30,9 @@ internal sealed class KeptSubject(string name, bool isDeploy)
     /// <summary>The serials of the deletions that users have sent.</summary>
     public List<ulong> Deletions { get; } = [];
 
+    /// <summary>The records and deletions that machines have confirmed.</summary>
+    public List<(Machine Machine, ulong Serial)> Confirmations { get; } = [];
+
     /// <summary>What <c>serf kept</c> gets from an agent.</summary>
     public static List<KeptStatus> StatusesOn(SimAgent agent)
     {
@@ -41,8 +44,9 @@ internal sealed class KeptSubject(string name, bool isDeploy)
         return agent.Host.Serf.KeptStatusesOf(members);
     }
 
-    /// <summary>Nodes may have forgotten this rollout.</summary>
-    public bool IsDeletedSince(ulong serial) => Deletions.Exists(deletion => deletion >= serial);
+    /// <returns>The serial of the last deletion by a user that has reached the agent; 0 for none.</returns>
+    public ulong DeletionOn(SimAgent agent) =>
+        Deletions.Find(serial => serial == agent.Host.Serf.Kept.Table.Find(Name)?.Deletion?.Keep!.Serial);
 
     /// <summary>A step for the table in wire format. Its signature has expired before a new node sees it.</summary>
     /// <param name="node">The only node that is to run a record; empty for the record itself.</param>

@@ -64,6 +64,8 @@ internal readonly record struct VersionOffer(UserEvent Event)
 /// A node that joins late gets no batch. It fetches the table, and asks here about each kept record. If that is to run,
 /// the node fetches its files, and sends it to itself as a <i>catch-up</i>. It asks again about that event just before
 /// the start, because a later rollout may have come meanwhile. Versions before the kept one are never offered.
+/// A node is <i>behind</i> until it has had its run for the kept serial. A failed catch-up leaves it behind, so it asks
+/// again after a growing delay.
 /// </para>
 /// </summary>
 internal static class VersionRules
@@ -84,7 +86,7 @@ internal static class VersionRules
             return VersionDecision.SkipReplaced;
         }
 
-        // The retries of a bad version must not hold up its rollback.
+        // The retries of a bad version must not hold up a rollout that has begun since, such as its rollback.
         if (offer.IsFurtherAttempt && serial < name.Newest)
         {
             return VersionDecision.SkipReplaced;
@@ -92,6 +94,7 @@ internal static class VersionRules
 
         VersionDecision? obstacle = offer.Event.Role switch
         {
+            // Of the table's steps, only the kept record is offered.
             EventRole.TableStep => AgainstRecord(have, serial, offer),
             EventRole.DeployCatchUp => AgainstDeployCatchUp(have, serial, name),
             EventRole.KeptCatchUp => AgainstHandlerCatchUp(have, serial, offer),
@@ -118,7 +121,7 @@ internal static class VersionRules
             return VersionDecision.SkipRunBefore;
         }
 
-        // The node was away during a deploy and its rollback. A handler skips only the catch-up, to note its serial.
+        // The node was away during a deploy and its rollback. For a kept event, each handler finds that out below.
         if (offer.Event.IsDeploy && have.Has(offer.Event))
         {
             return VersionDecision.SkipUnchanged;
@@ -135,7 +138,7 @@ internal static class VersionRules
 
     private static VersionDecision? AgainstDeployCatchUp(NodeVersion have, ulong serial, KeptName name)
     {
-        // Only the record that is kept now may start a command.
+        // Only the record that is kept now may start a command. Any other request is left over from before.
         if (serial != name.Latest || name.IsDeleted)
         {
             return VersionDecision.SkipRunBefore;

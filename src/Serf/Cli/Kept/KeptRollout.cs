@@ -194,7 +194,9 @@ internal sealed class KeptRollout : IProgressReporter
         {
             step.Id = EventBatches.IdIn(_client.Publish(_sign.Sign(request)));
         }
-        catch (RpcClientException exception) when (step.Target.IsDeploy && exception.Kind == RpcErrorKind.TooLarge)
+        catch (RpcClientException exception)
+            when (step.Target is { IsDeploy: true, Keep.Step: KeepStep.Attempt }
+                && exception.Kind == RpcErrorKind.TooLarge)
         {
             throw new CommandException(
                 $"Error: the command is too long ({exception.Message}). Put it into a script, and send that along: "
