@@ -24,6 +24,9 @@ internal sealed class FileDisk(SimRandom random)
     /// <summary>When it has stopped doing that.</summary>
     public Instant GarbledUntil { get; set; } = Instant.LongAgo;
 
+    /// <summary>Reading a file of this name fails; null for none.</summary>
+    public string? UnreadableName { get; set; }
+
     /// <summary>The agent dies in the middle of the write, sync or removal that takes this to 0.</summary>
     public int StepsLeft { get; set; } = int.MaxValue;
 
@@ -55,7 +58,7 @@ internal sealed class FileDisk(SimRandom random)
 
     public int Read(ByteString id, string name, long offset, Span<byte> destination)
     {
-        byte[] bytes = Find(id, name)?.Bytes ?? [];
+        byte[] bytes = name == UnreadableName ? [] : Find(id, name)?.Bytes ?? [];
         int count = (int)Math.Clamp(bytes.Length - offset, 0, destination.Length);
         bytes.AsSpan((int)Math.Min(offset, bytes.Length), count).CopyTo(destination);
         if (Garbles && count > 0 && random.Below(2) == 0)

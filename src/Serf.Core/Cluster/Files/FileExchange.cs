@@ -52,7 +52,7 @@ internal sealed class FileExchange : NodePart
     public void Start(ulong storeEnd, Instant now) => _store?.Start(storeEnd, now);
 
     /// <returns>Null unless this node has, or is fetching, these files.</returns>
-    public FileManifest? ManifestOf(ByteString id) => _store?.Find(id)?.Manifest;
+    public FileManifest? ManifestOf(ByteString id) => _store?.Find(id)?.OfferedManifest;
 
     /// <summary>This node has all of these files, and has verified them since its start.</summary>
     public bool Has(ByteString id) => _store?.Find(id) is { IsComplete: true };
@@ -91,6 +91,7 @@ internal sealed class FileExchange : NodePart
             (set.IsInherited, set.IsChecked) = (false, false);
         }
 
+        _store.CheckIfDue(set, now);
         set.Claims.Add(claim);
         _claimed.AddRange(set.Claims.Count == 1 ? [set] : []);
         Continue(set, now);
@@ -110,7 +111,16 @@ internal sealed class FileExchange : NodePart
         set.IsChecked &= claim.Path is null || !claim.IsForProgram;
         _ = set.Claims.Count == 0 && _claimed.Remove(set);
         StopIfUnwanted(set, now);
-        if (set.PresentSize == 0 && !set.IsComplete)
+        if (set.PresentSize > 0 || set.IsComplete)
+        {
+            return;
+        }
+
+        if (set.MayBeIntact)
+        {
+            set.IsUnreadable = true;
+        }
+        else
         {
             _store.DropIfSpare(set, now);
         }

@@ -48,6 +48,23 @@ internal sealed class FileSet(ByteString id)
     /// <summary>The files are complete and synced.</summary>
     public bool IsSealed { get; set; }
 
+    /// <summary>
+    /// The files were on the disk at the start, or have been sealed. If a piece is missing, a read may have failed.
+    /// </summary>
+    public bool MayBeIntact { get; set; }
+
+    /// <summary>Neither the disk nor a member has yielded a piece, so the manifest is no sign of a source.</summary>
+    public bool IsUnreadable { get => field && PresentSize == 0 && !IsComplete; set; }
+
+    /// <summary>The manifest for those who look for a source of the files; null if this node is none.</summary>
+    public FileManifest? OfferedManifest => IsUnreadable ? null : Manifest;
+
+    /// <summary>The checks in a row that have missed something.</summary>
+    public int FailedCheckCount { get; set; }
+
+    /// <summary>Until then the last of them is not repeated.</summary>
+    public Instant RecheckAt { get; set; } = Instant.LongAgo;
+
     /// <summary>Milliseconds since 1970.</summary>
     public long UsedAt { get; set; }
 

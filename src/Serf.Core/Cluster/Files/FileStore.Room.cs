@@ -90,10 +90,18 @@ internal sealed partial class FileStore
     /// <summary>Drops the files at once unless they are needed. For those that have filled the disk.</summary>
     public void DropIfSpare(FileSet set, Instant now)
     {
-        if (Find(set.Id) == set && set.Claims.Count == 0 && set.Checking is null && now >= set.UploadEnd)
+        if (Find(set.Id) != set || set.Claims.Count > 0 || set.Checking is not null || now < set.UploadEnd)
         {
-            Drop(set);
+            return;
         }
+
+        // This may be the only copy.
+        if (set.MayBeIntact && jobFiles().Contains(set.Id))
+        {
+            return;
+        }
+
+        Drop([set]);
     }
 
     public override void Advance(Instant now)
@@ -102,7 +110,7 @@ internal sealed partial class FileStore
             _sets.Values.Where(static set => set.Purpose == FilePurpose.Commands).ToList();
         if (ofCommands.Exists(set => IsCommandOver(set, now)))
         {
-            Unused(now).FindAll(set => IsCommandOver(set, now)).ForEach(Drop);
+            Drop(Unused(now).FindAll(set => IsCommandOver(set, now)));
         }
 
         if (now >= _expiryAt)
@@ -159,8 +167,8 @@ internal sealed partial class FileStore
         long oldest = Node.WallTime - (long)host.AgeMax.TotalMilliseconds;
 
         // The monotonic clock must agree, because the wall clock may have been set ahead.
-        Spare(isForRun: false, now).FindAll(set => set.UsedAt < oldest && set.TouchedAt + host.AgeMax <= now)
-            .FindAll(set => !IsRemembered(set.Id)).ForEach(Drop);
+        Drop(Spare(isForRun: false, now).FindAll(set => set.UsedAt < oldest && set.TouchedAt + host.AgeMax <= now)
+            .FindAll(set => !IsRemembered(set.Id)));
         _expiryAt = _sets.Count == 0 ? Instant.Never : now + _expiryInterval;
 
         // Other programs fill the disk too. The newest files stay for members that are down, and for the next batch.
@@ -209,7 +217,7 @@ internal sealed partial class FileStore
                 : NoRoom(diskNeed, copy, diskRoom, "on the disk");
         }
 
-        spare[..count].ForEach(Drop);
+        Drop(spare[..count]);
 
         // On most disks even all files are within the share, and listing the jobs would be wasted.
         long left = freed - diskLack;
@@ -230,11 +238,13 @@ internal sealed partial class FileStore
     {
         long size = RoomOf(unused);
         long share = (size + diskRoom) / UnusedShare;
-        for (int index = 0; index < unused.Count && size > share; index++)
+        int count = 0;
+        for (; count < unused.Count && size > share; count++)
         {
-            size -= RoomOf(unused[index]);
-            Drop(unused[index]);
+            size -= RoomOf(unused[count]);
         }
+
+        Drop(unused[..count]);
     }
 
     private List<FileSet> Unused(Instant now) => Spare(isForRun: false, now).FindAll(set => !_held.Contains(set.Id));
@@ -256,13 +266,23 @@ internal sealed partial class FileStore
         bool IsLikely(FileSet set) => set.LikelyEnd > firstNeeded;
     }
 
-    private void Drop(FileSet set)
+    private void Drop(List<FileSet> sets)
     {
-        _sets.Remove(set.Id);
-        host.Run(() =>
+        HashSet<ByteString>? needed = null;
+        foreach (FileSet set in sets)
         {
-            host.Remove(set.Id);
-            return static _ => { };
-        });
+            if (set.MayBeIntact)
+            {
+                needed ??= jobFiles();
+                Invariant.Holds(!needed.Contains(set.Id), "needed files that may be intact are never dropped");
+            }
+
+            _sets.Remove(set.Id);
+            host.Run(() =>
+            {
+                host.Remove(set.Id);
+                return static _ => { };
+            });
+        }
     }
 }

@@ -28,11 +28,7 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
             return;
         }
 
-        if (set.Manifest is null)
-        {
-            store.Check(set, static _ => { }, now);
-        }
-
+        store.CheckIfDue(set, now);
         if (now > set.ServedAt + _pause)
         {
             Array.Clear(set.SentCounts);
@@ -40,7 +36,7 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
         }
 
         bool isForManifest = request.Wanted.Length == 0;
-        int piece = set.Manifest is null ? -1 : isForManifest ? 0 : Choose(set, request);
+        int piece = set.OfferedManifest is null ? -1 : isForManifest ? 0 : Choose(set, request);
         if (piece < 0 || (!isForManifest && request.Start >= set.Manifest!.PieceAt(piece).Size))
         {
             Respond(call, IsGrowing(set) ? PieceStatus.NothingYet : PieceStatus.NotFetching);
@@ -70,7 +66,7 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
 
     // Nodes that all search for the lost files of a kept version must not wait for each other.
     private static bool IsGrowing(FileSet set) => set.Checking is not null
-        || set.Claims.Exists(claim => claim.IsWaiting && (set.Manifest is not null || claim.Event.Keep is null));
+        || set.Claims.Exists(one => one.IsWaiting && (set.OfferedManifest is not null || one.Event.Keep is null));
 
     private static bool HasSentItsShare(FileSet set, int piece) =>
         set.IsOrigin && set.SentCounts[piece] > 0 && set.SentSize >= (set.Size * 3 / 2) + OriginAllowance;
