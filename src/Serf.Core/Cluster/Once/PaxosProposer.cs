@@ -48,8 +48,9 @@ internal sealed class PaxosProposer(
     }
 
     /// <summary>Proposes to add or remove a voter. The voters may choose another node's proposal.</summary>
-    /// <param name="onCompleted">Runs when the set has changed, or after a timeout.</param>
-    public void Propose(Voter change, Action<Instant> onCompleted, Instant now)
+    /// <param name="isWanted">False withdraws the proposal. If a voter has accepted it, it may still be chosen.</param>
+    /// <param name="onCompleted">Runs when the set has changed, or after a withdrawal or a timeout.</param>
+    public void Propose(Voter change, Func<bool> isWanted, Action<Instant> onCompleted, Instant now)
     {
         Invariant.Holds(!IsChanging, "a node proposes one change at a time");
         VoterSet set = store.Set!;
@@ -57,7 +58,7 @@ internal sealed class PaxosProposer(
         // This vote is dropped with its set, and must not expire before.
         OnceParameters parameters =
             new(default, 0, TimeSpan.FromSeconds(OnceCoordinator.KeepSecondsMax), _changeTimeout + TravelTime);
-        OnceClient client = new(() => store.Set == set, _ => Node.Later(onCompleted));
+        OnceClient client = new(() => store.Set == set && isWanted(), _ => Node.Later(onCompleted));
         Begin(new PaxosProposal(new Winner(change.Id, change.Name), parameters, client, now) { Decided = Apply }, now);
 
         void Apply(Winner winner, Instant at)

@@ -89,7 +89,11 @@ internal sealed class VoterReconfiguration(
         else if (Choose(set, candidates, improvements, turnAt, now) is { } change)
         {
             _isProposing = true;
-            proposer.Propose(change, EndProposal, now);
+
+            // A proposal may wait seconds for a majority, and further voters may retire meanwhile.
+            bool isOptional = improvements.Contains(change) && OutlastsDepartures(set.Next(change), now);
+            proposer.Propose(
+                change, () => !isOptional || OutlastsDepartures(set.Next(change), Node.Swim.Now), EndProposal, now);
         }
     }
 
@@ -170,9 +174,7 @@ internal sealed class VoterReconfiguration(
             return failed;
         }
 
-        // A leaving voter may be gone before the next change. The others must then be a majority once they are back.
-        improvements = improvements.FindAll(
-            change => VoterRoster.HasMajority(set.Next(change), voter => !departing.Contains(voter)));
+        improvements = improvements.FindAll(change => OutlastsDepartures(set.Next(change), now));
         int index = improvements.FindIndex(
             change => VoterRoster.HasMajority(set.Next(change), voter => roster.Answers(voter, now)));
         if (index >= 0)
@@ -191,6 +193,13 @@ internal sealed class VoterReconfiguration(
         }
 
         return departing.Count > 0 ? RemovalFor(departing[0], set, now) : null;
+    }
+
+    // A leaving voter may be gone before the next change. The others must then be a majority once they are back.
+    private bool OutlastsDepartures(VoterSet next, Instant now)
+    {
+        List<Voter> departing = roster.Departing(now);
+        return VoterRoster.HasMajority(next, voter => !departing.Contains(voter));
     }
 
     // Voters may be dead without having failed yet. If the others would be no majority without the departing

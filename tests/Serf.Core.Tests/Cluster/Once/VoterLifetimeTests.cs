@@ -98,6 +98,26 @@ public sealed class VoterLifetimeTests
     }
 
     [Fact]
+    public void A_replacement_in_progress_is_withdrawn_when_a_second_voter_retires()
+    {
+        Machine[] servers = Form(7);
+        VoterSet first = servers[0].Set!;
+        Machine[] voters = [.. servers.Where(server => first.Voters.Any(voter => $"{voter.Name}" == server.Name))];
+        voters[4].Leave();
+        voters[3].Retire();
+        _cluster.RunUntil(
+            () => voters[0].Agent!.Votes!.Find(default) == default ? "no change is proposed" : null, step: 0.0001);
+
+        // The promises of the others arrive after the proposer has begun to retire.
+        Array.ForEach(voters[1..], static voter => voter.Agent?.Freeze(0.05));
+        voters[0].Retire();
+        _cluster.RunUntil(() => voters[1].Set!.Epoch > first.Epoch ? null : "the set is the same", step: 0.001);
+
+        Assert.Equal(4, voters[1].Set!.Voters.Length);
+        Assert.Contains(voters[1].Set!.Voters, voter => $"{voter.Name}" == voters[4].Name);
+    }
+
+    [Fact]
     public void A_call_that_only_its_own_node_has_accepted_does_not_release_the_winner()
     {
         Machine[] servers = Form(3);
