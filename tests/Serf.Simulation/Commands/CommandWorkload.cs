@@ -7,6 +7,7 @@ using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
 using Serf.Simulation.Stores;
+using Serf.Simulation.Verdicts;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Commands;
@@ -173,6 +174,11 @@ internal sealed class CommandWorkload : Workload
         Send(agent, send, id =>
         {
             Follow(agent, id, AnySpeed());
+            if (files is not null)
+            {
+                HoldWhileWaiting(agent, files);
+            }
+
             if (!isFetchOnly)
             {
                 Accepted?.Invoke(agent, send, id);
@@ -183,6 +189,13 @@ internal sealed class CommandWorkload : Workload
                 StopAnyhow(agent, send);
             }
         });
+    }
+
+    // The RPC session does this for its client. A node with other fetches in progress asks for the files late.
+    private void HoldWhileWaiting(SimAgent agent, SentFiles files)
+    {
+        agent.Host.Serf.Files.Uploads.Hold(default, files.Id);
+        Cluster.After(Wait.Limit.TotalSeconds, () => agent.Enter(node => node.Files.Uploads.Hold(files.Id, default)));
     }
 
     private void Replay(SimAgent agent, SentCommand send)

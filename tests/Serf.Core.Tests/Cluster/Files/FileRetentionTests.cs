@@ -37,6 +37,22 @@ public sealed class FileRetentionTests
     }
 
     [Fact]
+    public void The_files_of_a_command_stay_for_slow_nodes_until_its_client_has_gone()
+    {
+        SentFiles files = new(_cluster.World.Random, 1000);
+        SimAgent agent = _machine.Agent!;
+        agent.Enter(node => node.Files.Uploads.Hold(default, files.Id));
+        files.Upload(agent, isForCommand: true, Assert.Null);
+        _cluster.Run(120);
+        Assert.True(_machine.Files.HasWhole(files));
+
+        agent.Enter(node => node.Files.Uploads.Hold(files.Id, default));
+
+        _cluster.Run(5);
+        Assert.False(_machine.Files.Has(files.Id));
+    }
+
+    [Fact]
     public void Old_files_give_way_when_other_programs_fill_the_disk_and_the_newest_stay()
     {
         SentFiles[] sent = [Deploy(), Deploy(), Deploy(), Deploy()];
