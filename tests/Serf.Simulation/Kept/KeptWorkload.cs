@@ -83,7 +83,7 @@ internal sealed class KeptWorkload : Workload
     {
         if (_subject.IsDeploy && Random.Below(4) == 0)
         {
-            client.OnFailed = () => RollBackAfter(client);
+            client.OnFailed = () => RollBackAfter(client, client.Agent);
         }
 
         List<KeptRelease> earlier = _subject.Releases;
@@ -137,7 +137,15 @@ internal sealed class KeptWorkload : Workload
         _rollouts.IsCalm = true;
         KeptRelease? target = _subject.UndoTargetOn(entry.Agent!);
         Scenarios.Require(target == kept ? null : $"after a failure, a rollback leads to '{target}', and not to {kept}");
-        RollBack(entry.Agent!);
+        if (_subject.IsDeploy && Random.Below(2) == 0)
+        {
+            RollBackAfter(_clients[^1], entry.Agent!);
+        }
+        else
+        {
+            RollBack(entry.Agent!);
+        }
+
         finish();
         Cluster.See($"rollback in calm: {kept.Rollout.Kind}");
         foreach (SimAgent agent in Cluster.Agents)
@@ -190,7 +198,7 @@ internal sealed class KeptWorkload : Workload
 
     private void RollBack(SimAgent agent) => Start(agent, client => RollBack(client, name: null));
 
-    private void RollBackAfter(KeptClient failed) => Start(failed.Agent, client =>
+    private void RollBackAfter(KeptClient failed, SimAgent agent) => Start(agent, client =>
     {
         if (VersionChoice.AfterFailure(client.Planner.Status, failed.Planner.Target.Keep!.Serial, client) is { } name)
         {

@@ -4,7 +4,6 @@ using System.IO;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
