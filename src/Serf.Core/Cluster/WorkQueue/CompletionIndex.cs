@@ -35,7 +35,7 @@ internal sealed class CompletionIndex(long countMax)
 
     // The first completion of each job, and all those of the few jobs that have several. An array for each job would
     // keep the garbage collector busy.
-    private readonly Dictionary<EventId, Ending> _completions = new(JobIdComparer.Instance);
+    private readonly Dictionary<EventId, Ending> _completions = [];
     private readonly Dictionary<EventId, JobCompletion[]> _several = [];
     private readonly Queue<EventId> _completionOrder = new();
 

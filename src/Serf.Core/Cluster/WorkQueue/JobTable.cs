@@ -14,7 +14,7 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="room">The bytes of jobs beyond which senders are refused.</param>
 internal sealed partial class JobTable(long room)
 {
-    private readonly Dictionary<EventId, Job> _jobs = new(JobIdComparer.Instance);
+    private readonly Dictionary<EventId, Job> _jobs = [];
     private readonly Dictionary<ByteString, JobQueue> _byName = new(ByteString.Comparer);
 
     /// <summary>Null without an event store, and while the journal is being read.</summary>
