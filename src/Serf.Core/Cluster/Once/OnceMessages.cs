@@ -153,6 +153,12 @@ internal enum VoterTraits
 /// <param name="ReadyEpoch">See <see cref="VoteStore.ReadyEpoch"/>.</param>
 internal sealed record VoterStatus(ulong Id, ulong ReadyEpoch, VoterTraits Traits, VoterSet? Set) : OnceMessage
 {
+    // The age shares the number of the traits, because earlier releases drop a message with another field.
+    private const int TraitBitCount = 12;
+
+    /// <summary>The lineage of the set is at least this many milliseconds old; 0 if the node cannot tell.</summary>
+    public int Age { get; init; }
+
     private protected override byte Kind => 2;
 
     public bool Has(VoterTraits trait) => (Traits & trait) != 0;
@@ -160,15 +166,19 @@ internal sealed record VoterStatus(ulong Id, ulong ReadyEpoch, VoterTraits Trait
     /// <summary>The node knows this set as the latest, and has fetched the votes for it.</summary>
     public bool IsReadyIn(VoterSet set) => Set?.Stamp == set.Stamp && ReadyEpoch == set.Epoch;
 
-    internal static VoterStatus Read(ref VarintReader parts) =>
-        new(parts.Number(), parts.Number(), (VoterTraits)parts.Number(int.MaxValue),
-            VoterSet.Read(ref parts));
+    internal static VoterStatus Read(ref VarintReader parts)
+    {
+        ulong id = parts.Number();
+        ulong readyEpoch = parts.Number();
+        (int age, int traits) = Math.DivRem((int)parts.Number(int.MaxValue), 1 << TraitBitCount);
+        return new(id, readyEpoch, (VoterTraits)traits, VoterSet.Read(ref parts)) { Age = age };
+    }
 
     internal void WriteFields(ByteBuffer output) => WriteBody(output);
 
     private protected override void WriteBody(ByteBuffer output)
     {
-        WriteNumbers(output, Id, ReadyEpoch, (ulong)Traits);
+        WriteNumbers(output, Id, ReadyEpoch, ((ulong)Age << TraitBitCount) + (ulong)Traits);
         VoterSet.Write(Set, output);
     }
 }

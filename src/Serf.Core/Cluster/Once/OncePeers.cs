@@ -104,12 +104,13 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
     public void Ask(ByteString name, VoterStatus own, Instant now)
     {
         StatusRequest? last = _requests.GetValueOrDefault(name);
-        if (last?.Own == own && now < last.SentAt + RetryDelay(name, Math.Max(last.SendCount - 1, 0)))
+        bool isSame = last is not null && last.Own with { Age = own.Age } == own;
+        if (isSame && now < last!.SentAt + RetryDelay(name, Math.Max(last.SendCount - 1, 0)))
         {
             return;
         }
 
-        int attempt = last?.Own == own && now < last.SentAt + StatusLifetimeOf(name) + AskInterval ? last.SendCount : 0;
+        int attempt = isSame && now < last!.SentAt + StatusLifetimeOf(name) + AskInterval ? last.SendCount : 0;
         if (TryRequest(name, own, attempt, now))
         {
             _requests[name] = new StatusRequest(own, attempt == 0 ? now : last!.Since, now) { SendCount = attempt + 1 };

@@ -17,17 +17,20 @@ internal sealed class VoterGossip(
     private const int SampleCount = 3;
     private const int SmallClusterSize = 32;
     private const int StatusRequestCountMax = 8;
+    private const int EstablishedMilliseconds = 60_000;
 
     /// <summary>How long a node offers the voters the keys that were decided without them.</summary>
     public static readonly TimeSpan ForeignTime = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan _establishedTime = TimeSpan.FromMinutes(1);
 
     // Members that are asked for their status until they answer.
     private readonly List<(ByteString Name, Instant Since, int SendCount, Instant RepeatAt)> _statusRequests = [];
     private Instant _sampleAt = Instant.Never;
     private Instant _foreignUntil = Instant.LongAgo;
+
+    // Nodes that disagree on the age of a lineage can each adopt the other's, so it is not left to their wall clocks.
+    private (ulong Lineage, Instant At)? _founding;
 
     public Voter Self => new(Node.Name, store.Id);
 
@@ -65,7 +68,10 @@ internal sealed class VoterGossip(
             | (store.IsInherited ? VoterTraits.Inherited : 0)
             | (store.IsNew ? VoterTraits.New : 0)
             | (now < _foreignUntil ? VoterTraits.HasForeignVotes : 0),
-        store.Set);
+        store.Set)
+    {
+        Age = AgeOf(store.Set, now),
+    };
 
     /// <summary>A member has come or returned.</summary>
     public void RecordAlive(ByteString name, Instant now)
@@ -100,16 +106,20 @@ internal sealed class VoterGossip(
     public void Sample(Instant now) => Ask(peers.Some(peers.Live, SampleCount), now);
 
     /// <summary>Not so a set that new nodes may have made just before they met the minority of their cluster.</summary>
-    public bool IsEstablished(VoterSet set) => set.Voters.Length > 1
-        && (ulong)Math.Max(Node.Effects.WallTime - _establishedTime.TotalMilliseconds, 0) > set.FoundedAt;
+    public bool IsEstablished(VoterSet set) => IsEstablished(set, AgeOf(set, Node.Swim.Now));
 
     public void HandleStatus(VoterStatus status, ClusterMember from, Instant now)
     {
         peers.Record(from.Name, status, now);
         store.IsInherited |= store.Set is null && status.Has(VoterTraits.Inherited);
-        if (status.Set is { } set && IsPreferred(set))
+        if (status.Set is { } set && IsPreferred(set, status.Age))
         {
+            RecordAge(set, status.Age, now);
             Adopt(set, isAnnounced: false, now);
+        }
+        else if (store.Set is { } own && own.Lineage == status.Set?.Lineage)
+        {
+            RecordAge(own, status.Age, now);
         }
 
         if (IsLasting(from.Name) && IsSmall && from.Name.Length <= VoterBootstrap.WinnerSizeMax
@@ -148,6 +158,11 @@ internal sealed class VoterGossip(
         if (before?.Lineage != set.Lineage && store.Count > 0)
         {
             _foreignUntil = now + ForeignTime;
+        }
+
+        if (isAnnounced && set.Epoch == 1)
+        {
+            _founding = (set.Lineage, now);
         }
 
         store.Adopt(set, freshId: Node.Random.NextUInt64() | 1);
@@ -231,7 +246,36 @@ internal sealed class VoterGossip(
         return own.Supersedes(status.Set);
     }
 
-    private bool IsPreferred(VoterSet other)
+    /// <returns>See <see cref="VoterStatus.Age"/>.</returns>
+    private int AgeOf(VoterSet? set, Instant now) => _founding is { } founding && founding.Lineage == set?.Lineage
+        ? (int)Math.Clamp((now - founding.At).TotalMilliseconds, 1, EstablishedMilliseconds)
+        : 0;
+
+    private void RecordAge(VoterSet set, int age, Instant now)
+    {
+        if (age > AgeOf(set, now))
+        {
+            _founding = (set.Lineage, now + TimeSpan.FromMilliseconds(-age));
+        }
+    }
+
+    private bool IsEstablished(VoterSet set, int age)
+    {
+        if (set.Voters.Length == 1)
+        {
+            return false;
+        }
+
+        // Nobody tells the age after a restart of all nodes, or if an earlier release has begun the lineage.
+        if (age == 0)
+        {
+            return (ulong)Math.Max(Node.Effects.WallTime - EstablishedMilliseconds, 0) > set.FoundedAt;
+        }
+
+        return age >= EstablishedMilliseconds;
+    }
+
+    private bool IsPreferred(VoterSet other, int age)
     {
         if (store.Set is not { } own || own.Lineage == other.Lineage)
         {
@@ -240,7 +284,7 @@ internal sealed class VoterGossip(
 
         // A machine from a cluster that is long gone must not take a working cluster's voters away.
         bool isOtherAlive = HasLiveMajority(other);
-        if (isOtherAlive != HasLiveMajority(own) && IsEstablished(isOtherAlive ? other : own))
+        if (isOtherAlive != HasLiveMajority(own) && (isOtherAlive ? IsEstablished(other, age) : IsEstablished(own)))
         {
             return isOtherAlive;
         }

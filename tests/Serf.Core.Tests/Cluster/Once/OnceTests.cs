@@ -224,6 +224,32 @@ public sealed class OnceTests
         Assert.Equal(OnceOutcome.Taken, Call(working[2], "old").Outcome);
     }
 
+    [Theory]
+    [InlineData(5, 1, 0, false)]
+    [InlineData(5, 0, 1, false)]
+    [InlineData(70, -1, 0, true)]
+    [InlineData(70, 0, -1, true)]
+    public void Wrong_clocks_do_not_decide_whether_new_voters_replace_a_minority(
+        int ageSeconds, int oldClockHours, int newClockHours, bool isReplaced)
+    {
+        Machine[] old = Form(3);
+        Array.ForEach(old[1..], machine => machine.Kill());
+        _cluster.Run(30);
+        Machine[] fresh = [_cluster.Add(), _cluster.Add()];
+        Array.ForEach(fresh, machine => machine.Start());
+        fresh[0].Join(fresh);
+        _cluster.Run(ageSeconds);
+        ulong expected = (isReplaced ? fresh[0] : old[0]).Set!.Lineage;
+
+        old[0].ClockError = oldClockHours * TimeSpan.MillisecondsPerHour;
+        Array.ForEach(fresh, machine => machine.ClockError = newClockHours * TimeSpan.MillisecondsPerHour);
+        old[0].Join(fresh);
+        _cluster.Run(5);
+
+        Assert.All([old[0], .. fresh], machine => Assert.Equal(expected, machine.Set!.Lineage));
+        Assert.Equal(isReplaced ? OnceOutcome.Won : OnceOutcome.NoMajority, Call(fresh[0], "key").Outcome);
+    }
+
     [Fact]
     public void A_node_that_was_told_to_join_does_not_vote_alone_after_the_loss_of_its_disk()
     {
