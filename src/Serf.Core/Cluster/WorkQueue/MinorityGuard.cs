@@ -22,8 +22,10 @@ internal sealed class MinorityGuard(
     // Counting takes time in a large cluster.
     private static readonly TimeSpan _countLifetime = TimeSpan.FromMilliseconds(100);
 
-    // The workers that were alive when this node stopped, and have not been seen since.
-    private List<uint> _absent = [];
+    // The workers that were alive when this node stopped, and have not been seen since. They are read before
+    // the start, because the node's own join comes first and rewrites the journal's list.
+    private readonly List<uint> _absent = [.. table.Journal?.Progress.Workers ?? []];
+    private Instant _absentUntil = Instant.Never;
     private Instant _startedAt;
     private Instant _aloneAt = Instant.Never;
     private Instant _minoritySince = Instant.Never;
@@ -45,7 +47,7 @@ internal sealed class MinorityGuard(
     {
         _startedAt = now;
         _aloneAt = expectsPeers ? now + _waitTime : now;
-        _absent = [.. table.Journal?.Progress.Workers ?? []];
+        _absentUntil = now + _waitTime;
     }
 
     /// <summary>The node still expects to meet its cluster.</summary>
@@ -60,13 +62,11 @@ internal sealed class MinorityGuard(
     {
         _countedUntil = Instant.LongAgo;
         HasCurrentPeer |= hello?.Has(HelloTraits.Current) == true;
-        _absent.RemoveAll(hash => HasCurrentPeer || now >= _startedAt + _waitTime
+        _absent.RemoveAll(hash => HasCurrentPeer || now >= _absentUntil
             || peers.Find(hash) is { IsAlive: true });
         if (table.Journal is { } journal && table.HasQueues)
         {
-            List<QueuePeer> workers = peers.Others.FindAll(peer => peer.Hello is { } known
-                ? known.Queues.Count > 0
-                : journal.Progress.Workers.Contains(peer.Hash));
+            List<QueuePeer> workers = peers.Others.FindAll(MayBeWorker);
             List<uint> hashes = [.. _absent, .. workers.ConvertAll(static peer => peer.Hash)];
             if (!new HashSet<uint>(hashes).SetEquals(journal.Progress.Workers))
             {
@@ -158,6 +158,9 @@ internal sealed class MinorityGuard(
         return (_minoritySince, "for earlier jobs, because most members are gone (up to 1 minute)");
     }
 
+    // A member whose hello has not arrived may run jobs behind a broken link.
+    private static bool MayBeWorker(QueuePeer peer) => peer.Hello is not { Queues.Count: 0 };
+
     private static bool IsLost(QueuePeer peer, Instant now)
     {
         if (peer.IsAlive)
@@ -177,7 +180,7 @@ internal sealed class MinorityGuard(
 
     private bool IsMinority(List<QueuePeer> lost)
     {
-        if (!lost.Exists(static peer => peer.Hello is not { Queues.Count: 0 }))
+        if (!lost.Exists(MayBeWorker))
         {
             return false;
         }

@@ -1,0 +1,37 @@
+using Serf.Simulation.Jobs;
+using Serf.Simulation.Once;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+/// <summary>A restarted node that misses no worker tells the others that they need not wait either.</summary>
+public sealed class AbsentWorkerTests
+{
+    [Theory]
+    [InlineData(true, true, "for earlier jobs until all workers are back (up to 1 minute)")]
+    [InlineData(true, false, "for earlier jobs until all workers are back (up to 1 minute)")]
+    [InlineData(false, false, "")]
+    public void A_member_counts_as_a_worker_until_its_hello_arrives(bool isWorker, bool isHelloLost, string pause)
+    {
+        JobScript script =
+            new JobScript([JobRole.Worker, JobRole.Store, isWorker ? JobRole.Worker : JobRole.Store]).Found(2);
+        if (isHelloLost)
+        {
+            script.Machine(1).Cluster.Cut(1, 2);
+        }
+
+        script.Start(2, joins: false);
+        script.Machine(2).Join([script.Machine(0)]);
+        script.Run(4);
+        script.Agent(0).Kill(isPowerLost: false);
+        script.Agent(1).Kill(isPowerLost: false);
+        script.Isolate(seconds: 30, 2);
+
+        script.Start(0);
+        script.Start(1);
+        script.Machine(1).Join([script.Machine(0)]);
+        script.Run(5);
+
+        Assert.Equal(pause, script.Host(0).Serf.Jobs.PauseOf(script.World.Now));
+    }
+}
