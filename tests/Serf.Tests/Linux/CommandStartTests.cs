@@ -49,6 +49,10 @@ public sealed unsafe class CommandStartTests : IDisposable
         Assert.Equal($"{Environment.ProcessId}\n", Run(command, isWorker: isWorker).Output);
 
     [Fact]
+    public void A_script_does_not_take_the_place_of_a_shell_that_leads_a_group() =>
+        Assert.Equal(new Result(HasShell: true, 3, "why\n"), Run("./fails", leadsGroup: true));
+
+    [Fact]
     public void A_worker_needs_no_first_line() => Assert.Equal("bare\n", Run("./bare", isWorker: true).Output);
 
     [Theory]
@@ -97,7 +101,12 @@ public sealed unsafe class CommandStartTests : IDisposable
     private static string UmaskOfThisThread() =>
         File.ReadLines("/proc/thread-self/status").Single(line => line.StartsWith("Umask:", StringComparison.Ordinal));
 
-    private Result Run(string command, string? umask = null, string variable = "OTHER=1", bool isWorker = false)
+    private Result Run(
+        string command,
+        string? umask = null,
+        string variable = "OTHER=1",
+        bool isWorker = false,
+        bool leadsGroup = false)
     {
         Spawn.KeepExitStatuses();
         string path = Path.Combine(_folder, ".output");
@@ -114,6 +123,7 @@ public sealed unsafe class CommandStartTests : IDisposable
                 Directory = _folder,
                 Umask = umask,
                 IsWorker = isWorker,
+                LeadsGroup = leadsGroup,
             };
             Assert.Equal(0, start.Start(Encoding.UTF8.GetBytes(command + "\0"), out int process, out bool hasShell));
             return new Result(hasShell, new ExitStatus(Spawn.Wait(process)).ExitCode ?? -1, File.ReadAllText(path));

@@ -42,7 +42,7 @@ internal readonly unsafe struct CommandStart
     {
         using ThreadUmask umask = new(Umask);
         hasShell = false;
-        if (umask.IsInEffect && IsPlain(command)
+        if (umask.IsInEffect && !NeedsShell(command)
             && DirectoryVariable.EntryFor(Directory ?? ".", Environment) is { } directoryEntry)
         {
             int error = StartProgram(command, directoryEntry, out process);
@@ -75,9 +75,27 @@ internal readonly unsafe struct CommandStart
         return command[..command.IndexOfAny((byte)' ', (byte)0)];
     }
 
-    // Only the shell knows whether a name without a slash is one of its builtins.
-    private bool IsPlain(ReadOnlySpan<byte> command) =>
-        !command.ContainsAny(_shellCharacters) && (IsWorker || FirstWordOf(command).Contains((byte)'/'));
+    private bool NeedsShell(ReadOnlySpan<byte> command)
+    {
+        if (command.ContainsAny(_shellCharacters))
+        {
+            return true;
+        }
+
+        if (IsWorker)
+        {
+            return false;
+        }
+
+        // The leader of a group cannot start a session. The program "setsid" would fork, and exit with 0 at once.
+        if (LeadsGroup)
+        {
+            return true;
+        }
+
+        // Only the shell knows whether a name without a slash is one of its builtins.
+        return !FirstWordOf(command).Contains((byte)'/');
+    }
 
     private int StartProgram(ReadOnlySpan<byte> command, byte[] directoryEntry, out int process)
     {
