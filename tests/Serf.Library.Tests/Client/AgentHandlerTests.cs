@@ -122,6 +122,20 @@ public sealed class AgentHandlerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_age_limit_of_the_agent_does_not_apply()
+    {
+        await File.WriteAllTextAsync(_agent.Folder + "/serf.json", """{"handler_max_age": "1ms"}""");
+        await StartAgentAsync($"-config-file={_agent.Folder}/serf.json");
+        await (await StartHostAsync(_handler)).DisposeAsync();
+        await SendAsync("1", "2");
+
+        await using TestHost host = await StartHostAsync(_handler);
+
+        await TestHost.UntilAsync(() => _handler.Texts.Contains("2"), "the backlog");
+        Assert.Equal(["1", "2"], _handler.Texts);
+    }
+
+    [Fact]
     public async Task A_slow_event_does_not_hold_back_the_result_of_an_earlier_one()
     {
         await StartAgentAsync();

@@ -62,6 +62,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>Its events wait for an application that is not connected.</summary>
     public bool IsAbsent => Application is { Client: null };
 
+    /// <summary>The agent's settings do not apply. The packages of 1.20 name no options, and rely on them.</summary>
+    public bool HasOwnOptions => Application is { Defaults.Retries: not null };
+
     /// <summary>The outcome of the last run, <c>ok</c> or the reason of its failure; empty before the
     /// first.</summary>
     public string LastStatus { get; set; } = "";

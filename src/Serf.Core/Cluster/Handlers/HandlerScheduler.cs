@@ -419,6 +419,8 @@ internal sealed class HandlerScheduler(
         return RunOutcome.Refused(reason) with { IsFinal = true };
     }
 
+    protected override TimeSpan AgeMaxOf(HandlerQueue script) => script.HasOwnOptions ? TimeSpan.Zero : AgeMax;
+
     protected override bool TryHold(HandlerQueue script, HandlerInvocation invocation)
     {
         if (invocation is not { Event: UserEvent userEvent, Source: { } source, IsInterrupted: false })
@@ -426,7 +428,7 @@ internal sealed class HandlerScheduler(
             return false;
         }
 
-        ClockHold hold = new(AgeMax, Host.WallTime, Gate?.IsClockOutvoted == true);
+        ClockHold hold = new(AgeMaxOf(script), Host.WallTime, Gate?.IsClockOutvoted == true);
         if (source is StoredEventQueue stored)
         {
             bool wasHolding = stored.IsInDoubt;
@@ -519,7 +521,7 @@ internal sealed class HandlerScheduler(
 
     // Any other job gets its own turn, in which it waits, or ends with the reason.
     private bool MayStartAtOnce(HandlerInvocation job) =>
-        job.Event is UserEvent { Files: null } userEvent && IsInTime(userEvent)
+        job.Event is UserEvent { Files: null } userEvent && IsInTime(userEvent, AgeMax)
         && Gate?.RejectionOf(job, Host.WallTime) is null && Gate?.IsUnsaved(job) != true;
 
     // A method of its own, so that other runs allocate no closure.
@@ -629,7 +631,7 @@ internal sealed class HandlerScheduler(
         }
 
         HandlerRetryPolicy retries = Retries with { Count = invocation.Options.Retries ?? Retries.Count };
-        if (queue.Application is { Defaults.Retries: not null })
+        if (queue.HasOwnOptions)
         {
             retries = retries with { KeepsOrder = true };
         }

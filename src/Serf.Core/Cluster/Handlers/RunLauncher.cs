@@ -219,17 +219,20 @@ internal abstract partial class RunLauncher<TScript>(
         });
     }
 
-    protected bool IsInTime(UserEvent userEvent)
+    /// <inheritdoc cref="AgeMax"/>
+    protected virtual TimeSpan AgeMaxOf(TScript script) => AgeMax;
+
+    protected bool IsInTime(UserEvent userEvent, TimeSpan ageMax)
     {
         long now = host.WallTime;
-        double ageMax = AgeMax.TotalMilliseconds;
         return userEvent.SentAt == 0
-            || (now <= userEvent.ExpiresAt && (ageMax <= 0 || now - userEvent.SentAt <= ageMax));
+            || (now <= userEvent.ExpiresAt
+                && (ageMax <= TimeSpan.Zero || now - userEvent.SentAt <= ageMax.TotalMilliseconds));
     }
 
     private bool IsExpired(TScript script, HandlerInvocation invocation)
     {
-        if (invocation.Event is not UserEvent userEvent || IsInTime(userEvent))
+        if (invocation.Event is not UserEvent userEvent || IsInTime(userEvent, AgeMaxOf(script)))
         {
             return false;
         }
