@@ -272,7 +272,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
             Environment = environment.Block,
             Input = input,
             Output = output,
-            LeadsGroup = IsLimited,
+            LeadsGroup = IsLimited || Invocation.Directory is not null,
             Directory = Invocation.Directory,
             Umask = Invocation.Directory is null ? environment.Umask : CommandUmask,
         };
