@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
@@ -15,10 +16,23 @@ internal sealed partial class SerfNode
     /// <summary>Tells the members of the gate's present signers. The host may call this before the start.</summary>
     public void AnnounceSigners(Instant now) => _operations.Tags.SetSigners(OwnSigners.Summary, now);
 
-    /// <summary>Counts the members that need a signature for every name; 0 if this node is one of them.</summary>
-    public int CountStricterMembers() => OwnSigners.CoversAll
-        ? 0
-        : _members.FindOthers(static member => member.Signers.CoversAll && IsCounted(member.Info)).Count;
+    /// <summary>The entries of the members whose signers may cover more names than this node's.</summary>
+    public SortedSet<string> SignedNamesOfMembers()
+    {
+        SortedSet<string> names = new(StringComparer.Ordinal);
+        if (OwnSigners.CoversAll)
+        {
+            return names;
+        }
+
+        uint own = OwnSigners.Summary.Digest;
+        foreach (ClusterMember member in _members.FindOthers(one => one.Signers.Digest != own && IsCounted(one.Info)))
+        {
+            names.UnionWith(member.Signers.Names());
+        }
+
+        return names;
+    }
 
     /// <summary>
     /// Finds out whether an event or a query would be refused wherever it arrives. A node that does not refuse it may

@@ -97,6 +97,21 @@ public sealed class KeyAtHandTests : MixedTest
     }
 
     [Fact]
+    public void A_sender_without_signers_signs_only_the_names_that_a_member_protects()
+    {
+        string key = CliResult.Of(Binaries.Ours, "keygen", "-sign", PathOf("bob")).Output.Trim();
+        string some = Write("some.json", $$"""{"signers": {"backup": [], "dep*": ["bob:{{key}}"]} }""");
+        Agent open = Node("open", Node("strict", null, "-config-file=" + some));
+        open.AwaitStatuses("open=alive strict=alive", Patience);
+
+        Assert.Equal(0, Shell(open, "SERF_SIGN=bob serf event -wait deploy v1").ExitCode);
+
+        Assert.Equal(["open v1", "strict v1 bob"], AwaitRecorded("runs", 2).Order(StringComparer.Ordinal));
+        Assert.Contains("-sign=KEY", open.Cli("event", "backup").Error, StringComparison.Ordinal);
+        Assert.Empty(Shell(open, "SERF_SIGN=missing serf event other").Error);
+    }
+
+    [Fact]
     public void A_reload_tells_the_members()
     {
         Agent strict = Node("strict", null, _strict);

@@ -34,7 +34,11 @@ internal static class KeyHints
     }
 
     /// <returns>Signers whose keys are only the hints; null if the text is missing or damaged.</returns>
-    public static Signers? Read(string? text)
+    public static Signers? Read(string? text) => EntriesIn(text) is { } entries ? Signers.OfMember(entries) : null;
+
+    public static List<string> NamesIn(string? text) => EntriesIn(text)?.ConvertAll(static entry => entry.Key) ?? [];
+
+    private static List<Entry>? EntriesIn(string? text)
     {
         if (text is not [';', ..])
         {
@@ -62,7 +66,7 @@ internal static class KeyHints
             entries.Add(new Entry(entry[..equals], signers));
         }
 
-        return Signers.OfMember(entries);
+        return entries;
     }
 
     private static string HintOf(Signer signer) => Convert.ToHexString(signer.Key.Span[..Signature.HintSize]);

@@ -40,6 +40,9 @@ internal readonly record struct SignerSummary(uint Digest, bool CoversAll, strin
         return new(digest, coversAll, whole.Length > value.Length ? ByteText.FromBytes(whole[value.Length..]) : null);
     }
 
+    /// <summary>The entries that the node is known to have. None contains a space.</summary>
+    public List<string> Names() => CoversAll ? [Signers.Widest] : KeyHints.NamesIn(Hints);
+
     public Tags AddTo(Tags tags)
     {
         if (this == default)

@@ -56,7 +56,7 @@ internal static class RpcNames
     /// <summary>The section of the statistics that names the members that cannot write.</summary>
     public const string DiskErrors = "disk_errors";
 
-    /// <summary>The section of the statistics that counts the members with stricter signers.</summary>
+    /// <summary>The section of the statistics with the names that members want signed.</summary>
     public const string MemberSigners = "member_signers";
 
     /// <summary>The reason why a node that has joined is no longer ready.</summary>

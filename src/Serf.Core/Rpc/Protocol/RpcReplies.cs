@@ -76,7 +76,7 @@ internal record struct RpcMember(
             HasUnknownTags = member.HasUnknownTags;
             Lifetime = member.Lifetime;
             _isExpected = member.IsExpected;
-            NeedsSignatures = member.Signers.CoversAll;
+            NeedsSignatures = string.Join(' ', member.Signers.Names());
         }
     }
 
@@ -95,8 +95,8 @@ internal record struct RpcMember(
     /// <inheritdoc cref="MemberInfo.HasUnknownTags"/>
     public bool HasUnknownTags { get; set; }
 
-    /// <summary>It has said that every name needs a signature there.</summary>
-    public bool NeedsSignatures { get; set; }
+    /// <summary>The entries of its <c>signers</c>, as far as it has said, separated by spaces.</summary>
+    public string NeedsSignatures { get; set; } = "";
 
     /// <summary>Earlier releases and the original report none.</summary>
     public NodeLifetime Lifetime { get; set; }
@@ -135,7 +135,11 @@ internal record struct RpcMember(
         }
 
         Name = fields.Text(0, "Name"u8, Name);
-        NeedsSignatures = fields.Flag(17, "NeedsSignatures"u8, NeedsSignatures, isOptional: true);
+        if (fields.Includes(!string.IsNullOrEmpty(NeedsSignatures)))
+        {
+            NeedsSignatures = fields.Text(17, "NeedsSignatures"u8, NeedsSignatures);
+        }
+
         ushort port = fields.Number(2, "Port"u8, (ushort)Address.Port);
         byte protocolCur = fields.Number(7, "ProtocolCur"u8, versions.ProtocolCur);
         byte protocolMax = fields.Number(6, "ProtocolMax"u8, versions.ProtocolMax);

@@ -47,8 +47,8 @@ internal sealed class AgentStats(
         new("event_handlers", HandlerStats()),
         .. hasStore ? [new("event_store", AgentOptions.ToTags(node.StoreStats()))] : (Section[])[],
         .. LossStats(),
-        .. node.CountStricterMembers() is > 0 and int count
-            ? [new(RpcNames.MemberSigners, AgentOptions.ToTags([new("all_names", $"{count}")]))]
+        .. node.SignedNamesOfMembers() is { Count: > 0 } signed
+            ? [new(RpcNames.MemberSigners, AgentOptions.ToTags([new("names", string.Join(' ', signed))]))]
             : (Section[])[],
         .. node.OnceStats() is { Count: > 0 } once
             ? [new("once", AgentOptions.ToTags(once))]

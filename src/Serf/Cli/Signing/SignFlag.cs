@@ -79,7 +79,7 @@ internal sealed class SignFlag(FlagSet flags)
 
         List<Signer>? listed = NeedOf(client).OwnSignersOf(name);
         List<RpcMember> selected = client.MembersOfCluster().FindAll(member => IsSelected(member, target));
-        if (listed is null && !selected.Exists(static member => member.NeedsSignatures))
+        if (listed is null && !selected.Exists(member => SignatureNeed.IsAmong(name, member.NeedsSignatures)))
         {
             return null;
         }

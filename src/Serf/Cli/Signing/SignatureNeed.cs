@@ -13,7 +13,7 @@ internal sealed class SignatureNeed
 {
     private readonly Signers _own;
     private readonly List<Signer> _allOwn;
-    private readonly bool _isNeededByMembers;
+    private readonly string? _namesOfMembers;
 
     public SignatureNeed(RpcClient client)
     {
@@ -27,12 +27,31 @@ internal sealed class SignatureNeed
 
         _own = new Signers(entries);
         _allOwn = [.. entries.SelectMany(static entry => entry.Value).Select(Signer.Of)];
-        _isNeededByMembers = stats.Exists(static section => section.Key == RpcNames.MemberSigners);
+        Tags? members = stats.Find(static section => section.Key == RpcNames.MemberSigners).Value;
+        _namesOfMembers = members?["names"u8].ToString();
+    }
+
+    /// <param name="name">Null for any name.</param>
+    /// <param name="entries">As in <see cref="RpcMember.NeedsSignatures"/>.</param>
+    public static bool IsAmong(ByteString? name, string? entries)
+    {
+        if (string.IsNullOrEmpty(entries))
+        {
+            return false;
+        }
+
+        List<KeyValuePair<string, List<Signer>>> keyless = [];
+        foreach (string entry in entries.Split(' '))
+        {
+            keyless.Add(new(entry, []));
+        }
+
+        return name is not { } known || Signers.OfMember(keyless).Of(known) is not null;
     }
 
     /// <summary>Whether some node is known to run no handler for the name without a signature.</summary>
     /// <param name="name">Null for any name.</param>
-    public bool Covers(ByteString? name) => _isNeededByMembers || OwnSignersOf(name) is not null;
+    public bool Covers(ByteString? name) => IsAmong(name, _namesOfMembers) || OwnSignersOf(name) is not null;
 
     /// <param name="name">Null for any name.</param>
     /// <returns>Null if the agent itself needs no signature.</returns>
