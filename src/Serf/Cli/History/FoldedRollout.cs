@@ -4,7 +4,6 @@ using System.Linq;
 using Serf.Agent.Results;
 using Serf.Cli.Results;
 using Serf.Cluster;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Primitives.Text;
 
