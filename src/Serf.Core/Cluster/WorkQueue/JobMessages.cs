@@ -135,7 +135,7 @@ internal sealed record JobHello(
 
     /// <summary>
     /// The node has these handlers from this Lamport time on, so they may have missed earlier events. 0 if the node
-    /// does not tell.
+    /// does not tell, and the highest value if it does not know the clock of the cluster yet.
     /// </summary>
     public ulong HandledFrom { get; init; }
 

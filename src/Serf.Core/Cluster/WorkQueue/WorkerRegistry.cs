@@ -34,6 +34,9 @@ internal sealed class WorkerRegistry(
 
     // The event clock when the node last gained a handler.
     private ulong _gainedAt;
+
+    // When a hello could not tell from which time the handlers receive events. Another follows the first contact.
+    private Instant _toldNoTimeAt = Instant.Never;
     private List<ByteString> _silent = [];
     private ulong _session;
     private ulong _version;
@@ -48,6 +51,9 @@ internal sealed class WorkerRegistry(
 
     // The members in it that are down. No report comes when one of them is no longer expected back.
     private readonly List<ClusterMember> _coveredAbsent = [];
+
+    // The names for which the members in it have a `one:` handler.
+    private readonly HashSet<ByteString> _workedNames = new(ByteString.Comparer);
     private long? _storeRoom;
 
     /// <summary>The traits of this node. Call <see cref="OnChanged"/> after setting them.</summary>
@@ -65,7 +71,9 @@ internal sealed class WorkerRegistry(
     /// <summary>Another live member has an event store.</summary>
     public bool HasLiveStore => (_storeRoom ??= FindStoreRoom()) > 0;
 
-    public override Instant Deadline => Instant.Min(DueAt, _compareAt);
+    public override Instant Deadline => OwesTime ? _toldNoTimeAt : Instant.Min(DueAt, _compareAt);
+
+    private bool OwesTime => _toldNoTimeAt != Instant.Never && eventState.IsContacted;
 
     public void Activate(Instant now)
     {
@@ -176,6 +184,18 @@ internal sealed class WorkerRegistry(
         return names.Count > 0 && names.Contains(queue?.Hash ?? EventOrigin.HashOf(name.Span));
     }
 
+    /// <summary>Whether the next event of a name that is no queue has to wait for a worker.</summary>
+    public bool LacksHandler(ByteString name, JobQueue? queue)
+    {
+        if (!IsHandled(name, queue))
+        {
+            return true;
+        }
+
+        // The search costs time for each member, and can have another result only if one of them is a worker.
+        return queue is not null && _workedNames.Contains(name) && HandledFrom(queue) is null;
+    }
+
     /// <returns>The Lamport time from which a present handler has received the name's events; null for none.</returns>
     public ulong? HandledFrom(JobQueue queue)
     {
@@ -203,11 +223,17 @@ internal sealed class WorkerRegistry(
             }
             else if (peers.Existing(member) is { Hello: { } hello } peer && hello.Handles(queue.Hash))
             {
+                // A worker is about to declare the queue, whatever other handlers it has.
+                if (hello.Find(queue.Name) is not null)
+                {
+                    continue;
+                }
+
                 first = Math.Min(first, peer.HandledFrom);
             }
         }
 
-        return first;
+        return first == ulong.MaxValue ? null : first;
     }
 
     /// <summary>Whether this node has a <c>user:NAME</c> handler for this name, or a member announces one.</summary>
@@ -301,6 +327,14 @@ internal sealed class WorkerRegistry(
             further |= HelloTraits.HasHandledFrom;
         }
 
+        // Packets can overtake the state of a join. Until that arrives, the clock is before all the cluster's events.
+        ulong handledFrom = Math.Max(_gainedAt, eventState.ContactedAt);
+        if (!eventState.IsContacted && _named.Count > 0 && peer != peers.Self)
+        {
+            handledFrom = ulong.MaxValue;
+            _toldNoTimeAt = now;
+        }
+
         return new JobHello(
             _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, UnhandledSum: 0,
             _handled, OwnQueues(peer == peers.Self || peer.Member.Release.KnowsSilentClients, now))
@@ -310,12 +344,18 @@ internal sealed class WorkerRegistry(
             Withdrawn = _changed
                 .FindAll(queue => queue.Withdrawn is not null && peer.Member.Release.SharesWaitingEvents)
                 .ConvertAll(static queue => (queue.Name, queue.Withdrawn!)),
-            HandledFrom = Math.Max(_gainedAt, eventState.ContactedAt),
+            HandledFrom = handledFrom,
         };
     }
 
     public override void Advance(Instant now)
     {
+        if (OwesTime)
+        {
+            _toldNoTimeAt = Instant.Never;
+            OnChanged(now, isForced: true);
+        }
+
         List<QueuePeer> others = peers.Others;
         if (_compareAt <= now)
         {
@@ -428,6 +468,7 @@ internal sealed class WorkerRegistry(
     private (HashSet<uint>, bool) FindCoverage()
     {
         _coveredAbsent.Clear();
+        _workedNames.Clear();
         HashSet<uint> names = [.. _handled];
         bool isAll = (Traits & HelloTraits.HandlesAll) != 0;
         foreach (ClusterMember member in IsActive ? members.All : [])
@@ -437,6 +478,7 @@ internal sealed class WorkerRegistry(
                 JobHello? hello = peers.Existing(member)?.Hello;
                 isAll |= !member.SharesWork || hello?.Has(HelloTraits.HandlesAll) == true;
                 names.UnionWith(hello?.Handled ?? []);
+                hello?.Queues.ForEach(worker => _workedNames.Add(worker.Queue.Name));
                 if (member.Status != MemberStatus.Alive)
                 {
                     _coveredAbsent.Add(member);

@@ -223,6 +223,53 @@ public sealed class UnhandledEventsTests
         Assert.Equal(["early", "before"], Listed().Select(static job => ByteString.Copy(job.Event.Payload).ToString()));
     }
 
+    [Theory]
+    [InlineData("user=log")]
+    [InlineData("user=log one:item=work")]
+    public void A_handler_on_a_node_whose_join_is_slow_withdraws_no_earlier_event(string handlers)
+    {
+        Send(3);
+        _world.Run(2);
+        SerfHost other = AddWith(handlers);
+
+        // Packets overtake the answer to the join.
+        _world.Net.Latency = TimeSpan.FromSeconds(1);
+        other.Join([_host], ignoreOld: true);
+        while (_host.StatusOf("n1") is null)
+        {
+            _world.Run(0.001);
+        }
+
+        _world.Net.Latency = TimeSpan.FromMilliseconds(1);
+        _host.SetTags(("role", "sender"));
+        _world.Run(20);
+
+        Assert.Equal(3, WaitingCount(_host));
+    }
+
+    [Theory]
+    [InlineData(0.05, 0)]
+    [InlineData(5, 0)]
+    [InlineData(0.05, 5)]
+    [InlineData(5, 20)]
+    public void Events_during_the_join_of_a_first_worker_that_also_logs_them_are_jobs(double sendMs, double receiveMs)
+    {
+        _world.Run(2);
+        SerfHost worker = AddWith("user=log one:item=work");
+        _host.DiskTime = TimeSpan.FromMilliseconds(sendMs);
+        worker.DiskTime = TimeSpan.FromMilliseconds(receiveMs);
+
+        worker.Join([_host], ignoreOld: true);
+        for (int number = 0; number < 100; number++)
+        {
+            _host.BeginEvent("item", $"{number}");
+            _world.Run(0.0005);
+        }
+
+        _world.Run(20);
+        Assert.Equal((100, 100), (JobCount(_host), JobCount(worker)));
+    }
+
     [Fact]
     public void The_newest_are_listed_after_a_restart_and_can_be_cancelled()
     {
@@ -553,6 +600,13 @@ public sealed class UnhandledEventsTests
         _world.Run(6);
         return (other, folder);
     }
+
+    private SerfHost AddWith(string handlers) => _world.Add(
+        "n1",
+        ClusterWorld.Plain with { ExpectsPeers = true },
+        store: Folder(),
+        prepare: node => node.ConfigureJobs(
+            [.. handlers.Split(' ').SelectMany(static one => HandlerRule.Parse(one))], 1, _world.Now));
 
     private void Send(string payload)
     {
