@@ -13,7 +13,7 @@ public sealed class JobWorldTests
     [Trait("Category", "Long")]
     public void The_first_worlds_keep_the_promises_through_all_kinds_of_trouble()
     {
-        Campaign campaign = new(JobWorldOptions.FirstSeed, JobWorldOptions.FirstSeed + 29);
+        Campaign campaign = new(JobWorldOptions.FirstSeed, JobWorldOptions.FirstSeed + 49);
 
         campaign.Run(jobs: 1, static _ => { });
 

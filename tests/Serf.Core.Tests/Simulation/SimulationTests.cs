@@ -40,7 +40,8 @@ public sealed class SimulationTests
     [Trait("Category", "Long")]
     public void Worlds_with_event_stores_lose_and_repeat_nothing()
     {
-        Campaign campaign = new(1_000_001, 1_000_016);
+        // One power failure can repeat hundreds of runs here, so fewer worlds say little about the rate of repeats.
+        Campaign campaign = new(1_000_001, 1_000_032);
 
         campaign.Run(Math.Min(2, Environment.ProcessorCount), _ => { });
 
