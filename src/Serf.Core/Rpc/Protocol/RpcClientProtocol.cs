@@ -14,7 +14,7 @@ internal sealed record RpcResponse(ulong Sequence, string Error, bool IsRecord, 
 
 /// <summary>
 /// The client's side of one connection. It numbers requests from 1, writes them, and matches each answer to
-/// its request (<c>docs/protocol/rpc.md#common-mistakes</c>). The caller sends and receives the bytes.
+/// its request (<c>docs/protocol/rpc.md#order-of-replies</c>). The caller sends and receives the bytes.
 /// A query or <c>runs</c> is forgotten at its last record, and a stream at the reply to <c>stop</c>. Later records
 /// are skipped.
 /// </summary>
