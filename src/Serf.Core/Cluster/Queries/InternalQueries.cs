@@ -32,6 +32,8 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Que
     // The size of the shortest key in an answer. It determines how many keys the first attempt includes.
     private const int ListedKeySizeMin = 25;
 
+    private readonly KeyRemovals _removals = new();
+
     /// <summary>
     /// Whether the query is about keys, and this node's encryption is partial. The node then neither obeys
     /// nor forwards it. The sender may have no key: it could read the answer, or install a key of its own
@@ -183,6 +185,8 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Que
         {
             "install-key" when keyring.Count >= KeyCountMax && !keyring.Has(key) =>
                 ("install key", $"keyring exceeds limit of {KeyCountMax} keys"),
+            "install-key" when !keyring.Has(key) && _removals.IsRemovedAfter(key, query.LamportTime) =>
+                ("install key", "a later request has removed this key"),
             "install-key" =>
                 ("install key", keyring.Add(key) ? null : "key size must be 16, 24 or 32 bytes"),
             "use-key" =>
@@ -193,6 +197,11 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Que
         {
             node.Log.Write(LogLevel.Err, $"serf: Failed to {purpose}: {rejection}");
             return rejection;
+        }
+
+        if (change == "remove-key")
+        {
+            _removals.Add(key, query.LamportTime);
         }
 
         node.Effects.Audit(new HistoryEntry(

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Keys;
@@ -61,6 +62,29 @@ public sealed class KeyProtectionTests
         _world.Run(5);
 
         Assert.Equal(verifiesIncoming, strict.Serf.Swim.Options.Encryption!.Keyring.Has(_new));
+    }
+
+    [Theory]
+    [InlineData(49, false)]
+    [InlineData(51, true)]
+    public void Only_a_later_installation_undoes_a_removal(ulong installedAt, bool hasKey)
+    {
+        SerfHost host = Add("a");
+        KeyRequest request = new() { Key = _new };
+        byte[] payload = new byte[WireCodec.SizeOf(request)];
+        WireCodec.Write(request, payload);
+
+        Hear("_serf_remove-key"u8, 50);
+        Hear("_serf_install-key"u8, installedAt);
+        _world.Run(1);
+
+        Assert.Equal(hasKey, host.Serf.Swim.Options.Encryption!.Keyring.Has(_new));
+
+        void Hear(ReadOnlySpan<byte> name, ulong time) => host.Hear(ClusterQueryTests.Message(new()
+        {
+            LamportTime = time, Id = 1, Address = [10, 0, 0, 0xFA], Port = 7946, SourceNode = "b"u8,
+            Timeout = 5_000_000_000, Name = name, Payload = payload,
+        }));
     }
 
     [Fact]
