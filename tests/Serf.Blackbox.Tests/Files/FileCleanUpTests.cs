@@ -112,6 +112,27 @@ public sealed class FileCleanUpTests : CommandCluster
         Assert.Equal(["web v2 1 app.tar"], Recorded("runs"));
     }
 
+    [Theory]
+    [InlineData("app.tar")]
+    [InlineData(".manifest")]
+    public void A_kept_file_stays_when_a_later_sync_of_it_fails(string name)
+    {
+        Require.Tool("strace");
+        string file = Archive();
+        Agent web = Node("web", null, Handler());
+        web.Run("event", "-keep", file, "deploy", "v1");
+        web.Process.Send(Signal.Terminate);
+        web.Process.WaitForExit(Patience);
+        string path = Path.Combine(Directory.GetDirectories(PathOf("web.store/files")).Single(), name);
+        string[] fails = ["strace", "-D", "-f", "-o", "/dev/null", "-P", path, "-e", "trace=fsync", "-e", "inject=fsync:error=EIO"];
+        web = Joined(
+            new Agent(Binaries.Ours, "web", web.Address, [$"-event-store={PathOf("web.store")}", Handler()], null, fails), null);
+
+        AssertEnds(1, $"cannot write {name}: input/output error", Deploy(web, file, "deploy", "v2"));
+
+        Assert.True(Keeps("web", name));
+    }
+
     private static int TracerOf(Agent agent)
     {
         string line = File.ReadLines($"/proc/{agent.Process.Id}/status")

@@ -39,7 +39,9 @@ internal interface IFileHost
     /// <summary>Creates the directory and the file if necessary.</summary>
     string? Write(ByteString id, string name, long offset, ReadOnlySpan<byte> bytes);
 
-    /// <summary>Gives a file exactly this size and mode, and syncs it. If that fails, the file is removed.</summary>
+    /// <summary>
+    /// Gives a file exactly this size and mode, and syncs it. If that fails, a file with new pieces is removed.
+    /// </summary>
     string? Seal(ByteString id, string name, long size, uint mode);
 
     /// <summary>Keeps <see cref="StoredFiles.IsForCommands"/> for the next start, if it can.</summary>

@@ -30,6 +30,9 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
 
     // The files that were sealed last stay open, because a handler may move or delete the cluster's only copy.
     private readonly List<(ByteString Id, string Name, int File)> _held = [];
+
+    // The files that have got pieces since their last sync.
+    private readonly HashSet<string> _unsynced = [];
     private DiskWorker? _disk;
 
     public long SizeMax { get; } = options.Get(Settings.FileStoreSize);
@@ -91,6 +94,13 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
     public string? Write(ByteString id, string name, long offset, ReadOnlySpan<byte> bytes)
     {
         int file = Open(id, name);
+
+        // The whole manifest is written again before each sync.
+        if (file >= 0 && name != FileStore.ManifestName)
+        {
+            _unsynced.Add(PathOf(id, name));
+        }
+
         int error = file < 0 ? -file : Libc.WriteAt(file, offset, bytes);
         Descriptors.Close(ref file);
         return ErrorOf(name, error);
@@ -108,13 +118,15 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
 
         Descriptors.Close(ref file);
 
+        bool hasNewPieces = _unsynced.Remove(PathOf(id, name));
         if (error == 0)
         {
             Hold(id, name);
         }
-        else
+        else if (hasNewPieces)
         {
             // After a failed sync, Linux may count the pages as written, and the next sync would succeed without them.
+            // Any other file stays, because it may be the only copy.
             ReleaseHeld(id, name);
             Libc.RemoveFile(PathOf(id, name));
         }
@@ -147,7 +159,9 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
     public void Remove(ByteString id)
     {
         _held.FindAll(held => held.Id == id).ForEach(Release);
-        DirectoryTree.Remove(DirectoryOf(id));
+        string directory = DirectoryOf(id);
+        _unsynced.RemoveWhere(path => path.StartsWith(directory, StringComparison.Ordinal));
+        DirectoryTree.Remove(directory);
         Mark(id, isForCommands: false);
     }
 
