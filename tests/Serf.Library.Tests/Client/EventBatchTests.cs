@@ -65,6 +65,10 @@ public sealed class EventBatchTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_age_limit_of_the_agent_does_not_split_a_batch() =>
+        Assert.Equal("12345", await StartAsync(settings: """{"handler_max_age": "1us"}"""));
+
+    [Fact]
     public async Task A_skip_during_a_batch_is_followed_by_a_gap()
     {
         await StartAsync();
@@ -107,9 +111,10 @@ public sealed class EventBatchTests : IAsyncDisposable
         _agent.StartAsync($"-event-store={_agent.Folder}/store", $"-config-file={_agent.Folder}/serf.json");
 
     /// <returns>The first record after five events have waited.</returns>
-    private async Task<string> StartAsync(int version = WorkRequest.Version2)
+    private async Task<string> StartAsync(
+        int version = WorkRequest.Version2, string settings = """{"handler_retries": 1}""")
     {
-        await File.WriteAllTextAsync(_agent.Folder + "/serf.json", """{"handler_retries": 1}""");
+        await File.WriteAllTextAsync(_agent.Folder + "/serf.json", settings);
         await StartAgentAsync();
         await ConnectAsync(version);
         ISerfCluster sender = await _fixture.ConnectAsync(new() { Address = _agent.RpcAddress });

@@ -247,7 +247,7 @@ internal sealed class HandlerScheduler(
     /// <returns>Null for none.</returns>
     public List<HandlerInvocation>? Prefetch(HandlerQueue queue, HandlerInvocation invocation) =>
         invocation is { Options.Prefetch: int count, IsPrefetched: false, Source: JobSlot slot } && queue.Slot == slot
-            ? slot.Prefetch(count - 1, MayStartAtOnce)
+            ? slot.Prefetch(count - 1, job => MayStartAtOnce(job, AgeMax))
             : null;
 
     /// <summary>The events that an application gets with the one that starts now. They go on waiting.</summary>
@@ -256,8 +256,8 @@ internal sealed class HandlerScheduler(
         return first.Source is StoredEventQueue stored && IsPlain(first) ? stored.Peek(countMax, IsPlain) : [];
 
         // The steps of a rollout, and the versions of a kept name, are on the disk before each run.
-        bool IsPlain(HandlerInvocation one) => ((UserEvent)one.Event).Rollout == default && MayStartAtOnce(one)
-            && !Kept.Concerns(queue, one) && Kept.Check(queue, one) is null;
+        bool IsPlain(HandlerInvocation one) => ((UserEvent)one.Event).Rollout == default
+            && MayStartAtOnce(one, AgeMaxOf(queue)) && !Kept.Concerns(queue, one) && Kept.Check(queue, one) is null;
     }
 
     /// <summary>An application has begun the next result of <see cref="Peek"/>.</summary>
@@ -520,8 +520,8 @@ internal sealed class HandlerScheduler(
     }
 
     // Any other job gets its own turn, in which it waits, or ends with the reason.
-    private bool MayStartAtOnce(HandlerInvocation job) =>
-        job.Event is UserEvent { Files: null } userEvent && IsInTime(userEvent, AgeMax)
+    private bool MayStartAtOnce(HandlerInvocation job, TimeSpan ageMax) =>
+        job.Event is UserEvent { Files: null } userEvent && IsInTime(userEvent, ageMax)
         && Gate?.RejectionOf(job, Host.WallTime) is null && Gate?.IsUnsaved(job) != true;
 
     // A method of its own, so that other runs allocate no closure.
