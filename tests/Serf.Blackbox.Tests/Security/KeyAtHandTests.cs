@@ -112,6 +112,15 @@ public sealed class KeyAtHandTests : MixedTest
     }
 
     [Fact]
+    public void A_dry_run_says_that_a_key_is_missing()
+    {
+        Agent web = Node("web", null, _strict);
+
+        Assert.Contains("-sign=KEY", web.Cli("event", "-dry-run", "deploy").Error, StringComparison.Ordinal);
+        Assert.Equal("Dry run: nothing was sent\n", Shell(web, "SERF_SIGN=anna serf event -dry-run deploy").Error);
+    }
+
+    [Fact]
     public void A_reload_tells_the_members()
     {
         Agent strict = Node("strict", null, _strict);

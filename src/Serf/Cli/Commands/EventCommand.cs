@@ -378,6 +378,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             Health = _health.Wait,
             IsJob = () => IsQueue(client, request.Name),
         };
+        _sign.WarnIfNoKeyAtHand(context, client, request.Name);
         return dryRun.Print(selection, rollout);
     }
 

@@ -114,6 +114,15 @@ internal sealed class SignFlag(FlagSet flags)
         }
     }
 
+    /// <summary>For a dry run, which opens no key.</summary>
+    public void WarnIfNoKeyAtHand(CliContext context, RpcClient client, ByteString name)
+    {
+        if (SourceAtHand(context) is null)
+        {
+            WarnIfUnsigned(context, client, name);
+        }
+    }
+
     public byte[] SignStop(EventId id) => Sign(SignatureGate.StopOf(id), Signature.RequestLimit)!.Bytes.ToArray();
 
     /// <summary>
