@@ -128,6 +128,9 @@ internal sealed class ClusterMember(ByteString name)
     /// <summary>When it came back from its last failure; <see cref="Instant.Never"/> until then.</summary>
     public Instant FailedUntil { get; set; } = Instant.LongAgo;
 
+    /// <summary>When this node heard of the join with the status time; never if that time is not of a join.</summary>
+    public Instant JoinHeardAt { get; set; } = Instant.Never;
+
     /// <summary>When it last joined or came back.</summary>
     public Instant JoinedAt { get; set; } = Instant.LongAgo;
 

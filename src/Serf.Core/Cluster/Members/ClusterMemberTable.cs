@@ -112,6 +112,7 @@ internal sealed class ClusterMemberTable : IMemberView
         Invariant.Holds(time >= member.StatusTime, "a status time never falls");
         Sums.Remove(member.Name, member.Status, member.StatusTime);
         member.StatusTime = time;
+        member.JoinHeardAt = Instant.Never;
         Sums.Add(member.Name, member.Status, time);
     }
 

@@ -74,6 +74,7 @@ internal sealed class IntentTracker(
         }
 
         members.SetStatusTime(record, intent.LamportTime);
+        record.JoinHeardAt = now;
         membership.ApplyJoin(record, now);
         return true;
     }

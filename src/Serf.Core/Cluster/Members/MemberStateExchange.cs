@@ -188,7 +188,7 @@ internal sealed class MemberStateExchange(
         {
             LeaveIntent intent = new()
             {
-                LamportTime = removal.Time,
+                LamportTime = TimeOf(removal),
                 Node = removal.Name.Span,
                 Prune = removal.IsPruned,
                 Retires = true,
@@ -200,6 +200,17 @@ internal sealed class MemberStateExchange(
                 intents.VerifyLeave(record);
             }
         }
+    }
+
+    // A join from before a removal does not end it, although a partition may have given the join the higher time.
+    private ulong TimeOf(Removal removal)
+    {
+        if (removal.Name == node.Name || members.Find(removal.Name.Span) is not { } member)
+        {
+            return removal.Time;
+        }
+
+        return member.JoinHeardAt < removal.At ? Math.Max(removal.Time, member.StatusTime + 1) : removal.Time;
     }
 
     private void CollectLeft(in SerfPushPullView view)

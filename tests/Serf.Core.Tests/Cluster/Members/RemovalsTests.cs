@@ -84,17 +84,33 @@ public sealed class RemovalsTests
         AssertOldIs(MemberStatus.None);
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(100, true)]
+    public void A_join_with_a_higher_time_ends_a_removal_only_if_it_came_after_it(byte ageOfRemoval, bool isEnded)
+    {
+        FormAndLoseOld();
+        Start(Old);
+        Join(Old, through: 0);
+        Kill(Old);
+        Run(30);
+
+        // From the other side of a partition, whose clock has stayed at 1.
+        SerfPushPull state = new() { LamportTime = 2, Removed = [2, (byte)'n', (byte)'3', 1, ageOfRemoval, 1] };
+        MergeOnFirst(state);
+        Run(120);
+
+        AssertOldIs(isEnded ? MemberStatus.Failed : MemberStatus.None);
+    }
+
     [Fact]
     public void A_node_that_has_only_missed_the_gossip_learns_of_a_prune_in_a_regular_exchange()
     {
         FormAndLoseOld();
         SerfPushPull state = new() { LamportTime = 51, Removed = [2, (byte)'n', (byte)'3', 50, 0, 1] };
-        byte[] bytes = new byte[WireCodec.SizeOf(state)];
-        _ = WireCodec.Write(state, bytes);
 
         // A removal from a state is not gossiped, and nobody joins, so only digests can reveal it.
-        SimHost first = _world.Hosts[0]!;
-        first.Enter(() => ((ISwimObserver)first.Serf).MergeRemoteState(bytes, join: false, StreamId.None, _world.Now));
+        SimHost first = MergeOnFirst(state);
         Assert.Equal((MemberStatus.None, MemberStatus.Failed), (StatusOfOld(first), StatusOfOld(_world.Hosts[Absent]!)));
         Run(120);
 
@@ -266,6 +282,15 @@ public sealed class RemovalsTests
         Kill(Old);
         Run(30);
         AssertOldIs(MemberStatus.Failed);
+    }
+
+    private SimHost MergeOnFirst(SerfPushPull state)
+    {
+        byte[] bytes = new byte[WireCodec.SizeOf(state)];
+        _ = WireCodec.Write(state, bytes);
+        SimHost first = _world.Hosts[0]!;
+        first.Enter(() => ((ISwimObserver)first.Serf).MergeRemoteState(bytes, join: false, StreamId.None, _world.Now));
+        return first;
     }
 
     private void Prune()
