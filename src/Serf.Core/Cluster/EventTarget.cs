@@ -283,7 +283,9 @@ internal sealed class EventTarget
                 + $"members, and '{old.Name}' runs {old.Release}";
         }
 
-        lacksMember = Error is null && others.Count == 0 && !known.Exists(member => (IsEverybody && HasOptions)
+        // A deploy may have changed the very tags by which it has selected its nodes.
+        bool suitsAny = (IsEverybody && HasOptions) || Keep is { Step: KeepStep.Record };
+        lacksMember = Error is null && others.Count == 0 && !known.Exists(member => suitsAny
             || Selects(member.Name, member.Tags) || (member.HasUnknownTags && Names(member.Name)));
         string more = others.Count > 1 ? $" and {others.Count - 1} more do" : " does";
         return Error ?? (others.Count > 0
@@ -329,6 +331,8 @@ internal sealed class EventTarget
 
     private bool IsRecentEnough(ProgramRelease release) => this switch
     {
+        // Such a member takes these for events to other nodes, and must not keep them from those.
+        { Details.IsRollback: true } or { Details: not null, Keep.Step: KeepStep.Record } => true,
         { IsDeploy: true } => release.RunsDeploys,
         { Keep: not null } => release.KeepsRollouts,
         _ => release.IsSupported,

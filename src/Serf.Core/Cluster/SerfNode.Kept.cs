@@ -1,9 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
+using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Replication;
+using Serf.Cluster.Turns;
 using Serf.Primitives;
 
 namespace Serf.Cluster;
@@ -12,6 +15,20 @@ namespace Serf.Cluster;
 internal sealed partial class SerfNode
 {
     public KeptEvents Kept { get; }
+
+    public ClientClaims Claims => field ??= new(_node);
+
+    public TurnAnswer AnswerTurns(Instant now)
+    {
+        TurnAnswer answer = Kept.Requests.AnswerTurns();
+        answer.Claims.AddRange(Claims.At(now));
+        return answer;
+    }
+
+    /// <inheritdoc cref="CatchUpTurn.Asker"/>
+    public string? AskTurns(TurnSurvey survey, Action<Instant> onEnded, Instant now) => BeginRunWatch(
+        RecordProbe.Turns, follows: false, retry: default, Limits.RunOutputSizeMax, TurnRound.Timeout,
+        new TurnRound(_node, survey, onEnded), now);
 
     /// <summary>The kept names, with the deleted ones, and the version that each member has.</summary>
     public List<KeptStatus> KeptStatuses(Instant now) => KeptStatusesOf(MembersOfCluster(now));
@@ -51,6 +68,7 @@ internal sealed partial class SerfNode
         {
             Attempt = entry.NeverKept is { } attempt ? Remembered(attempt) : null,
             Undone = entry.Undone,
+            IsSynced = Kept.IsSynced,
             UndoSerial = KeptStatus.UndoTargetOf(entry, nodes)?.Keep!.Serial ?? 0,
             LacksFiles = entry.Record?.Files is { } files && !Kept.Copies.HasSource(files.Id)
                 && !nodes.Exists(static node => node.State == KeptNode.Current),

@@ -21,6 +21,8 @@ internal sealed class FleetSurvey(RolloutOptions options, List<RpcMember> member
 
     public static bool KeepsRecords(RpcMember member) => ProgramRelease.Parse(member.Release ?? "").RecordsRollouts;
 
+    public static bool TakesTurns(RpcMember member) => ProgramRelease.Parse(member.Release ?? "").TakesTurns;
+
     public RpcMember? Find(string node) => _byName.TryGetValue(node, out RpcMember member) ? member : null;
 
     public bool IsAlive(string node) => Error is null && Find(node) is { } member && MemberSelection.IsAlive(member);

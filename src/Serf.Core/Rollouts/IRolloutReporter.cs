@@ -17,6 +17,9 @@ internal interface IRolloutReporter : IProgressReporter
     /// <param name="hasRemedy">Another <c>-expect</c> would allow it.</param>
     void Missing(List<string> nodes, bool hasRemedy);
 
+    /// <summary>The node has the version of a rollback, and gets no batch. The outcome has its success.</summary>
+    void Unchanged(string node);
+
     /// <summary>The node has started anew. Output that went with its earlier agent is no loss.</summary>
     void Returned(string node);
 

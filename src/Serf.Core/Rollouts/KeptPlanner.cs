@@ -31,10 +31,11 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
     private static readonly TimeSpan _tagPollInterval = TimeSpan.FromMilliseconds(50);
 
     private WantedVersion? _wanted;
+    private EventId _attempt;
+    private string _entryNode = "";
 
-    // All members as they were last listed, and the selected ones just before the batches.
+    // All members as they were last listed.
     private List<RpcMember> _members = [];
-    private List<RpcMember> _selected = [];
 
     /// <summary>The default of <c>-expect</c>. Nodes that are down get the record when they return.</summary>
     public static Expectation Expectation => Expectation.All with { IsOfLiving = true };
@@ -58,8 +59,15 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
     /// <summary>The record of this rollout is confirmed.</summary>
     public bool HasKept { get; private set; }
 
+    /// <summary>And as many nodes have the version as the user expects.</summary>
+    public bool HasSucceeded { get; private set; }
+
     /// <summary>Null unless the record or the deletion has failed.</summary>
     public RolloutStop? Stop { get; private set; }
+
+    /// <summary>A rollback without a version would now go back to the version before the kept one.</summary>
+    public bool NeedsFailureReport => status is { IsDeploy: true, IsUnfinished: false, Versions: [_, { } before, ..] }
+        && status.UndoSerial == before.Serial;
 
     private bool RepeatsKept =>
         status?.Record is { } kept && ContentHash.OfVersion(kept) == ContentHash.OfVersion(Version);
@@ -110,7 +118,11 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         }
 
         List<RpcMember> selected = _members.FindAll(selection.Matches);
-        KeptReview.CheckTagRoom(selected, version);
+        if (!wanted.Details.IsRollback)
+        {
+            KeptReview.CheckTagRoom(selected, version);
+        }
+
         if (!IsRepair)
         {
             KeptReview review = new(reporter, status, _members);
@@ -128,22 +140,37 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         Invariant.Holds(_wanted is not null, "a rollout begins after its plan");
         if (Target.Details is not null && !IsRepair)
         {
-            yield return new PublishStep(TargetOf(KeepStep.Attempt), _wanted.Payload);
+            PublishStep attempt = new(TargetOf(KeepStep.Attempt), _wanted.Payload);
+            yield return attempt;
+            _attempt = attempt.Id;
         }
 
         if (Target.Files is not null && !_wanted.IsRemembered)
         {
             yield return new UploadStep();
         }
+    }
 
-        yield return new NestedSteps(ListMembers());
-        _selected = _members.FindAll(new TargetSelection(Target).Matches);
+    /// <summary>
+    /// In place of a deploy that has failed before its attempt. A rollback would otherwise undo the deploy before.
+    /// </summary>
+    /// <param name="label">The version that the user has meant.</param>
+    public IEnumerable<RolloutStep> ReportFailure(string label, ClientFacts client)
+    {
+        if (!NeedsFailureReport)
+        {
+            yield break;
+        }
+
+        EventTarget target = WithKeptFilters(EventTarget.Of([], [])).With(new RemoteCommand(TimeoutSeconds: 1));
+        yield return new NestedSteps(Mark(new(null, target, new() { Label = label }), KeepStep.Batch, client));
+        yield return new NestedSteps(Begin());
     }
 
     /// <summary>Sends the record, and waits until the nodes that have run the version have it, and show it.</summary>
     public IEnumerable<RolloutStep> Keep(RolloutPlanner batches)
     {
-        Invariant.Holds(batches.HasSucceeded, "only a successful rollout is kept");
+        Invariant.Holds(batches.MayKeep, "only a successful rollout is kept");
         if (IsRepair)
         {
             yield break;
@@ -163,8 +190,14 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         }
 
         HasKept = true;
+        HasSucceeded = batches.HasSucceeded;
         yield return new NestedSteps(AwaitTags(nodes, static node => node.State == KeptNode.Current));
         yield return new NestedSteps(ListMembers());
+        if (_wanted!.AlsoSigns is { } before)
+        {
+            yield return new NestedSteps(SignAgain(before));
+        }
+
         ReportKept();
     }
 
@@ -224,6 +257,7 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
     {
         Invariant.Holds(_wanted is null, "a planner is for one rollout");
         _wanted = wanted;
+        _entryNode = client.EntryNode;
         List<RecordAnswer> answers = [];
         yield return new ReadStep(RecordProbe.For(name), ReadPurpose.Internal, waits: false, (_, report) =>
         {
@@ -291,7 +325,7 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         return record.With(details with
         {
             IsForced = false,
-            LamportTime = batches.Id.Time,
+            LamportTime = Math.Max(batches.Id.Time, _attempt.Time),
             IsRollback = details.IsRollback || repeatsRollback,
         });
     }
@@ -312,41 +346,62 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         List<string> open = nodes.FindAll(
             node => reports.GetValueOrDefault(node) is not ({ IsSuccess: true } or { State: RunState.NoHandler }));
 
-        // A node that is gone for good needs no record, but some other node must have it.
-        bool isRecord = target.Keep!.Step == KeepStep.Record;
-        if (isRecord && open.Count > 0 && reports.Values.Any(static report => report.IsSuccess))
+        if (open is not [{ } first, ..])
         {
-            yield return new NestedSteps(ListMembers());
-            new TargetSelection(Target).GoneSince(_selected, _members).ForEach(member => open.Remove(NameOf(member)));
+            yield break;
         }
 
-        if (open is [{ } first, ..])
+        string reason = reports.GetValueOrDefault(first) is { Results: [.., { } last] } ? last.Failure : "no answer";
+        string text = $"{NameList.Of(open)} did not confirm the record ({reason})";
+        if (target.Keep!.Step == KeepStep.Record)
         {
-            string reason =
-                reports.GetValueOrDefault(first) is { Results: [.., { } last] } ? last.Failure : "no answer";
-            Stop = new(
-                StopReason.Unconfirmed,
-                $"{NameList.Of(open)} did not confirm the record ({reason}). Other nodes may have it. "
-                + "See 'serf kept', and repeat the command");
+            // One disk is enough, because nodes fetch each other's tables.
+            bool isOnDisk = reports.Values.Any(static report => report.IsSuccess);
+            yield return new NestedSteps(AwaitStatus(after => isOnDisk || after.IsSynced));
+            if (After?.Record?.Keep == target.Keep && (isOnDisk || After.IsSynced))
+            {
+                reporter.Progress($"Warning: {text}. Other nodes have it, and pass it on");
+                yield break;
+            }
         }
+
+        Stop = new(StopReason.Unconfirmed, text + ". Other nodes may have it. See 'serf kept', and repeat the command");
     }
 
-    private IEnumerable<RolloutStep> AwaitTags(List<string> nodes, Predicate<KeptNode> isShown)
+    // The serial rises just enough to replace the old record, so no node takes this version for the kept one.
+    private IEnumerable<RolloutStep> SignAgain(RememberedVersion before)
+    {
+        KeepMark mark = new(KeepStep.Record, before.Serial + 1);
+        bool isTaken = _members.Exists(member => NameOf(member) == _entryNode && FleetSurvey.TakesTurns(member));
+        if (isTaken && mark.Serial < status!.Versions[0].Serial && After?.Before?.Keep!.Serial == before.Serial)
+        {
+            yield return new PublishStep(EventTarget.In(before.Record.WholeTarget).With(mark), before.Record.Payload);
+            yield return new NestedSteps(AwaitStatus(after => after.Before?.Keep == mark && after.IsSynced));
+        }
+
+        reporter.Progress(After?.Before?.Keep == mark
+            ? $"Signed {name} {before.Label} too, so a rollback no longer needs the key of {before.Signer}"
+            : $"Warning: a rollback to {before.Label} still needs the key of {before.Signer}. Repeat this command "
+                + "through an agent of release 1.21 or later");
+    }
+
+    private IEnumerable<RolloutStep> AwaitTags(List<string> nodes, Predicate<KeptNode> isShown) => AwaitStatus(after =>
+        after.Nodes.TrueForAll(node => !nodes.Contains(node.Name) || node.State == KeptNode.Down || isShown(node)));
+
+    private IEnumerable<RolloutStep> AwaitStatus(Predicate<KeptStatus> isAwaited)
     {
         for (int count = 1; ; count++)
         {
             ListKeptStep list = new();
             yield return list;
             After = list.Statuses.Find(one => one.Name == name);
-            if (After?.Nodes.Exists(LacksTag) != true || count == TagPollCount)
+            if (After is null || isAwaited(After) || count == TagPollCount)
             {
                 yield break;
             }
 
             yield return new SleepStep(_tagPollInterval);
         }
-
-        bool LacksTag(KeptNode node) => nodes.Contains(node.Name) && node.State != KeptNode.Down && !isShown(node);
     }
 
     private void ReportKept()
@@ -356,6 +411,11 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         if (selected.FindAll(static member => !IsAlive(member) && member.IsExpected) is [_, ..] down)
         {
             text += " Down: " + NameList.Of(down.ConvertAll(static one => one.Name));
+        }
+
+        if (After?.Nodes.FindAll(static node => node.State is KeptNode.Pending or KeptNode.Failed) is [_, ..] late)
+        {
+            text += " Still to install it: " + NameList.Of(late.ConvertAll(static node => node.Name));
         }
 
         if (After?.Nodes.FindAll(static node => node.State == KeptNode.NoHandler) is [_, ..] idle)

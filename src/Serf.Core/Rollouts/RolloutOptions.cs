@@ -54,6 +54,14 @@ internal sealed record RolloutOptions(ByteString Name, EventTarget Target, byte[
     /// <summary>The rollout ends when it has its plan.</summary>
     public bool IsDryRun { get; init; }
 
+    /// <summary>A deploy does not wait for other names.</summary>
+    public bool Overlaps { get; init; }
+
+    public bool IsRollback => Target.Details is { IsRollback: true };
+
+    /// <summary>What the batches send, whichever nodes they name.</summary>
+    public UserEvent Version => new(0, Target.AddTo(Name), Payload, coalesce: false);
+
     /// <summary>No node runs a command when it is back.</summary>
     public bool IsCommand => Target.Command is not null;
 

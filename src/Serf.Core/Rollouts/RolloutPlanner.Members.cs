@@ -54,8 +54,8 @@ internal sealed partial class RolloutPlanner
             return false;
         }
 
-        // It runs the record when it is back.
-        if (_options.Keeps && !IsAlive(member))
+        // It runs the record when it is back, or has had the earlier names.
+        if (_options.Keeps && (!IsAlive(member) || _turn.IsUnprepared(member)))
         {
             return false;
         }
@@ -83,6 +83,42 @@ internal sealed partial class RolloutPlanner
         {
             PostponeDown();
         }
+    }
+
+    // A rollback sends no batch that is of no use.
+    private void SpareRest()
+    {
+        foreach (RpcMember member in _rollback.Unchanged.FindAll(_rollback.HasLostVersion))
+        {
+            _rollback.Unchanged.Remove(member);
+            Outcome.Remove(NameOf(member));
+            _rest.Add(member);
+        }
+
+        foreach (RpcMember member in _rest.FindAll(_rollback.HasVersion))
+        {
+            _rest.Remove(member);
+            _rollback.Unchanged.Add(member);
+            Outcome.Add(NameOf(member), _rollback.UnchangedReport);
+            _reporter.Unchanged(NameOf(member));
+        }
+
+        foreach (RpcMember member in _rest.FindAll(one => _options.IsRollback && IsTooOld(one)))
+        {
+            LeaveOutSick(NameOf(member), $"it runs Serf.Native {member.Release}, and this needs 1.20 or later");
+        }
+
+        Order();
+
+        bool IsTooOld(RpcMember member) => _options.IsCommand && IsAlive(member) && !FleetSurvey.KeepsRecords(member);
+    }
+
+    private void LeaveOutSick(string node, string failure)
+    {
+        _rest.RemoveAll(member => NameOf(member) == node);
+        _rollback.MarkSick(node);
+        Outcome.Add(node, EventReport.FailureOfCommand(failure));
+        _reporter.Checked(node, isCutOff: false);
     }
 
     /// <returns>The member as it is listed now; null if it is gone, or no longer matches.</returns>

@@ -50,7 +50,7 @@ internal sealed partial class RolloutPlanner
     private IEnumerable<RolloutStep> Plan()
     {
         List<RpcMember> selected = _survey.Members.FindAll(_selection.Matches);
-        List<RpcMember> members = _options.Keeps ? selected.FindAll(IsAlive) : selected;
+        List<RpcMember> members = _options.Keeps ? Prepared(selected.FindAll(IsAlive)) : selected;
         _size = Math.Max(_options.BatchSize.Of(members.Count(CanRun)), 1);
         CheckPlace(members);
         members = members.FindAll(member => !_selection.IsGoneForGood(member) || IsNamed(member));
@@ -71,9 +71,24 @@ internal sealed partial class RolloutPlanner
         Order();
         List<RpcMember> down = _rest.FindAll(static member => !IsAlive(member));
         Enroll(down, selected);
+        SpareRest();
         yield return Do(TakeLateResults());
         down.RemoveAll(member => Outcome.Reports.ContainsKey(NameOf(member)));
         Announce(down);
+    }
+
+    private List<RpcMember> Prepared(List<RpcMember> alive)
+    {
+        // Only a rollout that never waits gets here with no other.
+        if (alive.TrueForAll(_turn.IsUnprepared))
+        {
+            return alive;
+        }
+
+        Warn(
+            "these members still install earlier deploys, and take this version after those",
+            alive.FindAll(_turn.IsUnprepared).ConvertAll(NameOf));
+        return alive.FindAll(member => !_turn.IsUnprepared(member));
     }
 
     private void Enroll(List<RpcMember> down, List<RpcMember> selected)
@@ -141,7 +156,8 @@ internal sealed partial class RolloutPlanner
 
     private void CheckReleases()
     {
-        if (_options.IsQuery)
+        // The rollback of a deploy leaves earlier releases out.
+        if (_options.IsQuery || _options is { IsRollback: true, IsCommand: true })
         {
             return;
         }
@@ -254,6 +270,16 @@ internal sealed partial class RolloutPlanner
             return Rank.Down;
         }
 
+        if (_postponed.Contains(NameOf(member)))
+        {
+            return Rank.Postponed;
+        }
+
+        if (IsInstalling(NameOf(member)))
+        {
+            return Rank.Installing;
+        }
+
         if (_unhealthy.Contains(NameOf(member)))
         {
             return IsEntry(member) ? Rank.UnhealthyEntry : Rank.Unhealthy;
@@ -330,10 +356,12 @@ internal sealed partial class RolloutPlanner
     // The order in which nodes get their batches.
     private enum Rank
     {
+        Installing,
         Unhealthy,
         UnhealthyEntry,
         Healthy,
         HealthyEntry,
+        Postponed,
         Down,
     }
 }

@@ -26,6 +26,8 @@ internal sealed partial class RolloutPlanner
     private readonly IRolloutReporter _reporter;
     private readonly FleetSurvey _survey;
     private readonly Rivals _rivals;
+    private readonly ClientTurn _turn;
+    private readonly RollbackNodes _rollback;
     private readonly HeldNodes? _held;
     private readonly StepSequence _steps;
 
@@ -38,9 +40,13 @@ internal sealed partial class RolloutPlanner
     // The nodes that have refused their batch because the command of an older rollout still runs.
     private readonly HashSet<string> _blocked = [];
 
+    // Those for which a rollback has waited long enough. They go last.
+    private readonly HashSet<string> _postponed = [];
+
     // The batch that is being sent or followed.
     private List<RpcMember> _open = [];
     private bool _isSending;
+    private int _begunBatchCount;
     private Instant _now;
 
     /// <param name="selection">It has the answers to the probe for handlers.</param>
@@ -54,6 +60,8 @@ internal sealed partial class RolloutPlanner
         Outcome = new EventOutcome(options.Expectation);
         _survey = new FleetSurvey(options, members);
         _rivals = new Rivals(options, _survey, number);
+        _turn = new ClientTurn(options, selection, _survey, number, () => _now, reporter);
+        _rollback = new RollbackNodes(options, _survey);
         _held = options.Health is { } health ? new HeldNodes(options, health, _survey, Outcome, reporter) : null;
         _after = options.After;
         _steps = new StepSequence(Run());
@@ -77,6 +85,23 @@ internal sealed partial class RolloutPlanner
     public bool HasSucceeded => Stop is null && Outcome.Verdict == OutcomeVerdict.Success;
 
     public List<string> Succeeded => Outcome.Nodes(static outcome => outcome == NodeOutcome.Succeeded);
+
+    /// <summary>The nodes that have failed a rollback without stopping it; see <see cref="RollbackNodes"/>.</summary>
+    public List<string> Sick => Unsuccessful().FindAll(IsSick);
+
+    /// <summary>After the last step: the rollout has succeeded, or is a rollback that lacks only sick nodes.</summary>
+    public bool MayKeep
+    {
+        get
+        {
+            if (Stop is not null || Sick.Count == 0 || Outcome.SucceededCount == 0)
+            {
+                return HasSucceeded;
+            }
+
+            return Outcome.SucceededCount + Sick.Count >= _options.Expectation.NeededOf(Outcome.CountedCount);
+        }
+    }
 
     /// <summary>The batches that were sent, in their order.</summary>
     public List<EventId> Batches { get; } = [];
@@ -162,8 +187,9 @@ internal sealed partial class RolloutPlanner
         Invariant.Holds(rest.IsSubsetOf(_nodes), "conflicts are looked for on every node that gets a batch");
         Invariant.Holds(!rest.Overlaps(_done), "a node that is left out gets no batch");
         Invariant.Holds(rest.IsSupersetOf(_open.ConvertAll(NameOf)), "a node keeps its place during its batch");
+        List<string> changed = [.. Succeeded.Except(_rollback.Unchanged.ConvertAll(NameOf))];
         Invariant.Holds(
-            _options.IsQuery || Succeeded.TrueForAll(node => _sent.ContainsKey(node) || _rivals.IsFinished(node)),
+            _options.IsQuery || changed.TrueForAll(node => _sent.ContainsKey(node) || _rivals.IsFinished(node)),
             "a success of an earlier part counts only while the node has that content");
     }
 
@@ -177,6 +203,7 @@ internal sealed partial class RolloutPlanner
 
     private IEnumerable<RolloutStep> Run()
     {
+        yield return Do(_turn.Take());
         yield return Do(Plan());
         IsPlanned = true;
         if (_options.IsDryRun)
@@ -196,9 +223,9 @@ internal sealed partial class RolloutPlanner
 
         // A command excludes the members that are down at its signing, which a transfer may have delayed.
         yield return Do(Review(updates: !_options.IsQuery));
-        for (int number = 1; _rest.Count > 0; number++)
+        while (_rest.Count > 0)
         {
-            yield return Do(RunNextBatch(number));
+            yield return Do(RunNextBatch(_begunBatchCount + 1));
         }
 
         // A node that was slow or down in its batch may have finished since.
@@ -242,6 +269,8 @@ internal sealed partial class RolloutPlanner
             return;
         }
 
+        _rollback.MarkSick(node);
+
         // No batch has named the node, so it cannot be among those that still run.
         Outcome.Add(node, report.IsFinal ? report : new(RunState.NotRun, []));
 
@@ -263,6 +292,7 @@ internal sealed partial class RolloutPlanner
         if (!HasTooManyFailures)
         {
             yield return Do(AwaitTurn(number));
+            yield return Do(AwaitOthers());
         }
 
         // The last nodes have gone meanwhile.
@@ -278,7 +308,7 @@ internal sealed partial class RolloutPlanner
         }
 
         // A node of an earlier batch is back, and still runs. The next round waits for it.
-        int room = _size - Busy().Count;
+        int room = Room();
         if (room <= 0)
         {
             yield break;
@@ -305,27 +335,6 @@ internal sealed partial class RolloutPlanner
         yield return Do(Review(updates: !HasTooManyFailures));
     }
 
-    private IEnumerable<RolloutStep> AwaitTurn(int number)
-    {
-        List<string> busy = Busy();
-        if (busy.Count >= _size)
-        {
-            StopFor(
-                StopReason.BatchFull,
-                $"the batch size allows no more nodes while these may still run: {NameList.Of(busy)}");
-        }
-        else if (_blocked.Count > 0)
-        {
-            yield return Do(AwaitOlderCommand());
-        }
-        else if (number > 1 && _options.Pause > TimeSpan.Zero)
-        {
-            _reporter.Progress($"Pausing for {GoDuration.ToText(_options.Pause)} before the next batch");
-            yield return new SleepStep(_options.Pause);
-            yield return Do(Review(updates: true));
-        }
-    }
-
     private IEnumerable<RolloutStep> RunBatch(List<RpcMember> batch)
     {
         Invariant.Holds(IsPlanned && !_options.IsDryRun);
@@ -334,6 +343,7 @@ internal sealed partial class RolloutPlanner
         Invariant.Holds(batch.Count(IsAlive) + Busy().Count <= _size, "a live node keeps its place until its result");
         Invariant.Holds(_held is not { Count: > 0 }, "no batch starts while a node awaits its check");
         SendStep send = new(batch, TargetOf(batch));
+        batch.ForEach(member => _rollback.RecordBatch(member, _unhealthy.Contains(NameOf(member))));
         _open = batch;
         _isSending = true;
         yield return send;
@@ -357,6 +367,11 @@ internal sealed partial class RolloutPlanner
         if (follow.AgentError is not null && !hasEntryEnded)
         {
             _ = Take(_options.EntryNode, new(RunState.Down, []));
+        }
+
+        if (!batch.ConvertAll(NameOf).TrueForAll(_blocked.Contains))
+        {
+            _begunBatchCount++;
         }
 
         CloseBatch();
@@ -464,39 +479,6 @@ internal sealed partial class RolloutPlanner
         }
     }
 
-    // The refused batch has told the older rollout of this one, so that one starts no further command.
-    private IEnumerable<RolloutStep> AwaitOlderCommand()
-    {
-        Instant end = _now + _options.BatchTimeout;
-        EventId awaited = default;
-        for (int round = 0; round == 0 || _blocked.Any(IsRunning); round++)
-        {
-            if (_blocked.Where(IsRunning).Order(StringComparer.Ordinal).ToList() is [{ } first, ..] nodes)
-            {
-                EventId older = _survey.LastOf(first)!.Mark.Event;
-                string what = $"an older rollout's command on {NameList.Of(nodes)}; to end it: serf run -stop={older}";
-                if (_now > end)
-                {
-                    StopFor(StopReason.OlderCommandRuns, "timed out waiting for " + what);
-                    yield break;
-                }
-
-                if (older != awaited)
-                {
-                    awaited = older;
-                    _reporter.Progress("Waiting for " + what);
-                }
-            }
-
-            yield return new SleepStep(PollDelay(round));
-            yield return Do(Review(updates: true));
-        }
-
-        _blocked.Clear();
-
-        bool IsRunning(string node) => _survey.LastOf(node) is { State: RecordState.Running };
-    }
-
     // Each survey asks all members.
     private TimeSpan PollDelay(int round) =>
         _pollBackoff.DelayAfter(round) + TimeSpan.FromMilliseconds(_survey.Members.Count);
@@ -505,6 +487,7 @@ internal sealed partial class RolloutPlanner
     private IEnumerable<RolloutStep> Survey()
     {
         yield return Do(_survey.Renew());
+        yield return Do(_turn.Claim());
         List<string> nodes = [.. _nodes.Concat(_finished).Order(StringComparer.Ordinal)];
         yield return Do(_rivals.AskAbout(nodes, _rivals.IsNewer));
         if (_rivals.Find(nodes) is { } conflict)
@@ -517,25 +500,29 @@ internal sealed partial class RolloutPlanner
     private IEnumerable<RolloutStep> Review(bool updates)
     {
         yield return Do(Survey());
+        yield return Do(_turn.Read());
         DropGoneAndAddJoined();
         if (updates)
         {
             UpdateRest();
+            SpareRest();
         }
     }
 
     /// <returns>The live nodes whose handlers may still run. They count toward the batch size.</returns>
     private List<string> Busy() =>
     [
-        .. Outcome.Reports.Keys.Where(node => _survey.IsAlive(node)
+        .. Outcome.Reports.Keys.Where(node => _survey.IsAlive(node) && !IsSick(node)
             && Outcome.Reports[node].State is RunState.Waiting or RunState.Taken or RunState.Silent),
     ];
+
+    private bool IsSick(string node) => _rollback.IsSick(node, Outcome.Reports[node]);
 
     private int FailureCount() => Unsuccessful().Count(StopsRollout);
 
     private bool StopsRollout(string unsuccessful)
     {
-        if (_skipped.Contains(unsuccessful))
+        if (_skipped.Contains(unsuccessful) || IsSick(unsuccessful))
         {
             return false;
         }

@@ -7,4 +7,7 @@ namespace Serf.Rollouts;
 internal sealed class RolloutRefusedException(string text, bool isOutdated = false) : Exception(text)
 {
     public bool IsOutdated => isOutdated;
+
+    /// <summary>The version that the user of a rollback may have meant; null for none.</summary>
+    public string? EarlierVersion { get; init; }
 }

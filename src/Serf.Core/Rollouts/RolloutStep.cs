@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
+using Serf.Cluster.Turns;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Rollouts;
@@ -49,6 +50,15 @@ internal sealed class PublishStep(EventTarget target, byte[]? payload) : Rollout
     public byte[]? Payload => payload;
 
     public EventId Id { get; set; }
+}
+
+/// <summary>
+/// Has the client's agent hold this claim in place of any other. The host renews it until the client ends, or loses
+/// its connection.
+/// </summary>
+internal sealed class ClaimStep(TurnClaim claim) : RolloutStep
+{
+    public TurnClaim Claim => claim;
 }
 
 /// <summary>Gives the user's files to the client's agent.</summary>

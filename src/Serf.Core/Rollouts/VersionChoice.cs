@@ -33,7 +33,20 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
     }
 
     /// <param name="target">The nodes that are to run it.</param>
-    public WantedVersion ToRepeat(string name, EventTarget target) => Prepare(Named(name), target, isRollback: false);
+    public WantedVersion ToRepeat(string name, EventTarget target)
+    {
+        RememberedVersion version = Named(name);
+        WantedVersion wanted = Prepare(version, target, isRollback: false);
+
+        // This is how a key is replaced, and a rollback must work without the old one.
+        if (version.Record == status.Record && status.Versions is [_, { Signer.Length: > 0 } before, ..]
+            && isOwn?.Invoke(before.Record) == false)
+        {
+            return wanted with { AlsoSigns = before };
+        }
+
+        return wanted;
+    }
 
     /// <param name="name">Of the version; null to undo the last deploy.</param>
     /// <returns>Null if that is undone already.</returns>
@@ -49,7 +62,12 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
 
         // To name the kept version undoes nothing, unless a later rollout has failed.
         bool isKept = version.Record == status.Record;
-        EventTarget target = EventTarget.Of([], version.Record.Target?.Filters ?? []);
+        if (name is null && isKept)
+        {
+            RefuseGuess();
+        }
+
+        EventTarget target = FiltersOf(version, members);
         WantedVersion wanted = Prepare(version, target, isRollback: !isKept || version.Serial == status.UndoSerial);
         reporter.Progress($"Rolling {status.Name} back to {status.NameOf(version)}");
         MentionStranded(target, members);
@@ -60,6 +78,45 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
         }
 
         return wanted;
+    }
+
+    // One user wants to stay after the failure. Another has failed to mend a bad version, and wants it gone.
+    private void RefuseGuess()
+    {
+        // After a rollback, the version before is the one that it has removed.
+        if (status.Versions is not [{ Record.Details: not { IsRollback: true } } kept, { } before, ..])
+        {
+            return;
+        }
+
+        bool hasChanged = status.IsUnfinished
+            || status.Nodes.Exists(static node => node.State is KeptNode.Differs or KeptNode.Failed);
+        if (status.Serial > kept.Serial && !hasChanged)
+        {
+            throw new RolloutRefusedException($"the last deploy has changed no node, so {kept.Label} stays")
+            {
+                EarlierVersion = status.NameOf(before),
+            };
+        }
+    }
+
+    private EventTarget FiltersOf(RememberedVersion version, List<RpcMember> members)
+    {
+        EventTarget own = EventTarget.Of([], version.Record.Target?.Filters ?? []);
+        EventTarget current = EventTarget.Of([], status.Record!.Target?.Filters ?? []);
+        if (own.IsEverybody || own.Bytes == current.Bytes)
+        {
+            return own;
+        }
+
+        if (members.Exists(one => (MemberSelection.IsAlive(one) || one.IsExpected) && own.Selects(one.Name, one.Tags)))
+        {
+            return own;
+        }
+
+        // As after a role was renamed.
+        reporter.Hint($"{version.Label} was for {own}, which selects no node. The current filter applies");
+        return current;
     }
 
     private RememberedVersion Named(string version)

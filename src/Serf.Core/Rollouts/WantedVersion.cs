@@ -1,4 +1,5 @@
 using Serf.Cluster;
+using Serf.Cluster.Kept;
 
 namespace Serf.Rollouts;
 
@@ -9,4 +10,7 @@ internal sealed record WantedVersion(byte[]? Payload, EventTarget Target, KeptDe
 {
     /// <summary>The cluster has this version, and its files.</summary>
     public bool IsRemembered { get; init; }
+
+    /// <summary>The version before, if the client signs the kept one again and takes that over too.</summary>
+    public RememberedVersion? AlsoSigns { get; init; }
 }

@@ -12,7 +12,7 @@ namespace Serf.Core.Tests.Rollouts;
 /// <summary>Runs one command of an example with the production planners, through the agent of the node a.</summary>
 internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRolloutReporter
 {
-    private static readonly ClientFacts _facts = new("a", Cluster: default, WallTime: 0, Random: 0);
+    private static readonly ClientFacts _facts = new("a", Cluster: default, WallTime: 10, Random: 5);
 
     private Expectation? Expected => Expectation.TryParse(line.Value("-expect") ?? "", out Expectation given) ? given : null;
 
@@ -40,6 +40,8 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
     void IRolloutReporter.Missing(List<string> nodes, bool hasRemedy)
     {
     }
+
+    void IRolloutReporter.Unchanged(string node) => fleet.Output.Add("unchanged " + node);
 
     void IRolloutReporter.Returned(string node) => fleet.Output.Add("returned " + node);
 
@@ -76,9 +78,19 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
             return EndOf(kept.Stop);
         }
 
-        WantedVersion? version = line.Command == "deploy"
-            ? NewVersion()
-            : new VersionChoice(fleet.Status, isOwn: null, this).ToRollBack(line.Value("to"), fleet.Members);
+        if (line.Has("missing-file"))
+        {
+            DoSteps(kept.ReportFailure(line.Words[1], _facts));
+            return "failed";
+        }
+
+        VersionChoice choice = new(fleet.Status, isOwn: static _ => false, this);
+        WantedVersion? version = line.Command switch
+        {
+            "deploy" => NewVersion(),
+            "sign" => choice.ToRepeat(line.Words[1], EventTarget.Of([], [])),
+            _ => choice.ToRollBack(line.Value("to"), fleet.Members),
+        };
         if (version is null)
         {
             return "nothing to do";
@@ -90,7 +102,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         {
             KeptExpectation = KeptPlanner.GuardOf(line.Value("-batch") is not null, Expected),
         });
-        if (batches.HasSucceeded)
+        if (batches.MayKeep)
         {
             DoSteps(kept.Keep(batches));
         }
@@ -100,7 +112,9 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
 
     private WantedVersion NewVersion()
     {
-        EventTarget target = EventTarget.Of(line.Value("-node") is { } node ? [ByteString.FromText(node)] : [], []);
+        EventTarget target = EventTarget.Of(
+            line.Value("-node") is { } node ? [ByteString.FromText(node)] : [],
+            line.Value("-tag") is { } role ? [ExampleFleet.Tag("role", role)] : []);
         if (line.Command != "event")
         {
             target = target.With(new RemoteCommand(60));
@@ -128,6 +142,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
             FailureCountMax = NodeCount.Parse(line.Value("-failures") ?? ""),
             Pause = version.Details.Pause,
             Health = version.Details.Health,
+            Overlaps = line.Has("-overlap"),
             EntryNode = _facts.EntryNode,
         };
 

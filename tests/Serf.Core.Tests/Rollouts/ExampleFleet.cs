@@ -7,6 +7,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Rpc.Protocol;
@@ -35,15 +36,19 @@ internal sealed class ExampleFleet
         get
         {
             List<KeptNode> nodes = KeptNode.Of(_entry, Infos, static _ => true);
-            List<RememberedVersion> versions = _entry.Versions.ConvertAll(static one => new RememberedVersion(one, ""));
+            List<RememberedVersion> versions = _entry.Versions.ConvertAll(static one => new RememberedVersion(one, "anna"));
             return new(Name, _entry.NewestSerial, _entry.IsUnfinished, versions, "", nodes)
             {
+                IsSynced = true,
                 UndoSerial = KeptStatus.UndoTargetOf(_entry, nodes)?.Keep!.Serial ?? 0,
             };
         }
     }
 
     private List<MemberInfo> Infos => [.. _nodes.Values.Select(static node => node.Info)];
+
+    public static KeyValuePair<ByteString, ByteString> Tag(string key, string value) =>
+        new(ByteString.FromText(key), ByteString.FromText(value));
 
     /// <summary>Adds a node, or replaces its traits.</summary>
     public void Set(string name, ExampleLine traits)
@@ -66,8 +71,15 @@ internal sealed class ExampleFleet
                 Read(read);
                 break;
             case SleepStep sleep:
-                Output.Add($"sleep {sleep.Time.TotalSeconds}s");
+                Output.Add($"sleep {Math.Round(sleep.Time.TotalSeconds, 1)}s");
                 Now += sleep.Time;
+                break;
+            case ClaimStep { Claim.WaitsFor: { } subject }:
+                if (subject.Length > 0 && !Output.Contains("wait for " + subject))
+                {
+                    Output.Add("wait for " + subject);
+                }
+
                 break;
             case UploadStep:
                 Output.Add("upload");
@@ -96,7 +108,11 @@ internal sealed class ExampleFleet
     {
         foreach ((string name, Node node) in _nodes)
         {
-            if (RecordProbe.IsProbe(read.Id) && node.IsAlive)
+            if (read.Id == RecordProbe.Turns && node.IsAlive)
+            {
+                _ = read.Take(name, new(RunState.Ended, [node.AnswerTurns(Now).ToResult()]));
+            }
+            else if (RecordProbe.IsProbe(read.Id) && node.IsAlive)
             {
                 _ = read.Take(name, new(RunState.Ended, [new RecordAnswer(node.Record).ToResult()]));
             }
@@ -147,20 +163,41 @@ internal sealed class ExampleFleet
         public MemberInfo Info =>
             new(ByteString.FromText(name), default, Tags, IsAlive ? MemberStatus.Alive : MemberStatus.Failed, default)
             {
-                Release = ProgramRelease.Current,
+                Release = Traits.Has("1.19") ? new(1, 19, 0) : ProgramRelease.Current,
                 Lifetime = NodeLifetime.Lasting,
                 IsExpected = !IsAlive,
             };
 
-        private Tags Tags => Record is { State: RecordState.Failed }
-            ? Tags.From([KeyValuePair.Create(ByteString.FromText(KeptEntry.FailedTag), Name)])
-            : Tags.From([KeyValuePair.Create(ByteString.FromText(KeptEntry.TagPrefix + Name), ByteString.FromText(_version))]);
+        private Tags Tags => Tags.From(
+        [
+            Tag("role", Traits.Value("role") ?? "web"),
+            Record is { State: RecordState.Failed } ? Tag(KeptEntry.FailedTag, $"{Name}") : Tag(KeptEntry.TagPrefix + Name, _version),
+        ]);
+
+        // What others do ends after a second.
+        public TurnAnswer AnswerTurns(Instant now)
+        {
+            if (now >= default(Instant) + TimeSpan.FromSeconds(1))
+            {
+                return new([]);
+            }
+
+            return new(Traits.Value("claim") is { } claim ? [TurnExampleTests.ClaimOf(claim.Split(','))] : [])
+            {
+                FirstUntried = Traits.Has("untried") ? 1UL : 0,
+            };
+        }
 
         public EventReport Run(UserEvent batch)
         {
             if (!IsAlive)
             {
                 return new(RunState.Down, []);
+            }
+
+            if (Traits.Has("wrong-clock"))
+            {
+                return Ended(FailureText.Refusal("expired"));
             }
 
             _version = KeptEntry.LabelOf(batch);

@@ -12,6 +12,7 @@ namespace Serf.Core.Tests.Rollouts;
 public sealed class VersionExampleTests
 {
     private static readonly ByteString _name = ByteString.FromText("app");
+    private static readonly HealthWait _check = new("check", NodeReturn.None, TimeSpan.FromMinutes(1));
 
     public static TheoryData<string> Files => ExampleFile.In("versions");
 
@@ -48,6 +49,7 @@ public sealed class VersionExampleTests
             {
                 have = have.Begin(serial);
                 have = line.Has("fails") ? have.Fail(offered, mayRepeat: !line.Has("no-repeat")) : have.Succeed(offered);
+                have = have with { HasFailedCheck = line.Has("check") };
                 have.Verify();
             }
         }
@@ -75,7 +77,7 @@ public sealed class VersionExampleTests
 
         EventTarget target = EventTarget.Of(line.Command == "record" ? [] : [ByteString.FromText("web1")], [])
             .With(new KeepMark(line.Command == "batch" ? KeepStep.Batch : KeepStep.Record, line.Number("serial")))
-            .With(new KeptDetails { Label = isDeploy ? line.Words[1] : "", IsForced = line.Has("-force") });
+            .With(new KeptDetails { Label = isDeploy ? line.Words[1] : "", IsForced = line.Has("-force"), Health = _check });
         if (isDeploy)
         {
             target = target.With(new RemoteCommand(60));

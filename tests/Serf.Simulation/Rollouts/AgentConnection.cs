@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Results;
+using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
@@ -13,13 +14,34 @@ namespace Serf.Simulation.Rollouts;
 internal sealed class AgentConnection(SimAgent agent, Action onLost)
 {
     private bool _isClosed;
+    private TurnClaim? _claim;
 
     public SimAgent Agent => agent;
 
     private SimCluster Cluster => agent.Machine.Cluster;
 
     /// <summary>No reply and no report arrives any more. The agent may still do the call.</summary>
-    public void Close() => _isClosed = true;
+    public void Close()
+    {
+        _isClosed = true;
+        agent.Enter(node => node.Claims.Release(this));
+    }
+
+    /// <summary>Has the agent hold the claim, and renews it until the connection is closed.</summary>
+    public void Claim(TurnClaim claim, Action held)
+    {
+        if (_claim is null)
+        {
+            Cluster.World.Schedule(TurnClaim.RenewalInterval, Renew);
+        }
+
+        _claim = claim;
+        Call((node, reply) =>
+        {
+            Hold(node);
+            reply(held);
+        });
+    }
 
     /// <param name="call">Gets a way to reply, with what the client does then.</param>
     public void Call(Action<SerfNode, Action<Action>> call)
@@ -85,6 +107,17 @@ internal sealed class AgentConnection(SimAgent agent, Action onLost)
                 reply(() => ended(refusal));
             }
         });
+
+    private void Hold(SerfNode node) => Scenarios.Require(node.Claims.Hold(this, _claim!.ToBytes(), key: default, agent.Now));
+
+    private void Renew()
+    {
+        if (!_isClosed && !agent.Host.IsStopped)
+        {
+            agent.Enter(Hold);
+            Cluster.World.Schedule(TurnClaim.RenewalInterval, Renew);
+        }
+    }
 
     private sealed class Reports(AgentConnection connection, Action<string, EventReport> take, Action ended)
         : IResultSink

@@ -65,6 +65,8 @@ internal sealed class RolloutClient : IRolloutReporter
 
     void IRolloutReporter.Missing(List<string> nodes, bool hasRemedy) => Note($"misses {string.Join(", ", nodes)}");
 
+    void IRolloutReporter.Unchanged(string node) => Note($"leaves {node} as it is");
+
     void IRolloutReporter.Returned(string node) => Cluster.See($"rollout: return after a {_options.Health!.Return}");
 
     void IRolloutReporter.Checked(string node, bool isCutOff)
@@ -129,6 +131,9 @@ internal sealed class RolloutClient : IRolloutReporter
         {
             case SleepStep sleep:
                 Cluster.World.Schedule(sleep.Time, Advance);
+                break;
+            case ClaimStep claim:
+                _connection.Claim(claim.Claim, Advance);
                 break;
             case ListMembersStep list:
                 List(list);

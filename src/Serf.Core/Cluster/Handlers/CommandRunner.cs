@@ -101,10 +101,7 @@ internal sealed class CommandRunner(
             return outdated;
         }
 
-        // Commands have no queue, and the one that ends last would have the last word.
-        ByteString key = RecordProbe.KeyOf(script.Event);
-        if (RecordProbe.Counts(script.Event)
-            && _runs.Exists(other => other != script && other.IsRecorded && RecordProbe.KeyOf(other.Event) == key))
+        if (RecordProbe.Counts(script.Event) && _runs.Exists(other => Excludes(other, script)))
         {
             return RunOutcome.Refused(FailureText.OlderRolloutRuns) with { IsFinal = true };
         }
@@ -155,6 +152,11 @@ internal sealed class CommandRunner(
         Drop(script, invocation, FailureText.ShuttingDown);
         Remove(script);
     }
+
+    // Commands have no queue, and the one that ends last would have the last word. Deploys of different names often
+    // restart the same service.
+    private static bool Excludes(CommandRun running, CommandRun next) =>
+        running != next && running.IsRecorded && running.Event.IsDeploy == next.Event.IsDeploy;
 
     private void Drop(CommandRun run, HandlerInvocation invocation, string reason)
     {

@@ -37,6 +37,12 @@ internal sealed record KeptState(KeptName Asked, NodeVersion Version)
 
     /// <summary>The deploy or the batch in the node's record, which outlives the agent; null for none.</summary>
     public UserEvent? Recorded { get; init; }
+
+    /// <summary>The version whose run or check is in progress; null for none.</summary>
+    public UserEvent? Installing { get; init; }
+
+    /// <summary>For a deploy: see <see cref="Records.RecordedRun.HoldsNode"/>.</summary>
+    public bool HoldsNode { get; init; }
 }
 
 /// <summary>A run for a kept name has ended.</summary>

@@ -93,6 +93,9 @@ internal sealed class KeptProgress
         /// <summary>What stands if the run in progress is skipped after all; null without such a run.</summary>
         public NodeVersion? Before { get; set; }
 
+        /// <summary>The event of that run.</summary>
+        public UserEvent? Running { get; set; }
+
         /// <summary>The released format has no flag for a retry. Any reader finds an earlier serial behind.</summary>
         public ulong StoredSerial => Version.AwaitsRetry ? Version.Serial - 1 : Version.Serial;
     }

@@ -29,8 +29,14 @@ internal sealed record NodeVersion(VersionState State, ulong Serial, ulong? Cont
 {
     public static NodeVersion None { get; } = new(VersionState.None, 0);
 
-    /// <summary>The node has failed to catch up with that rollout, and will try again.</summary>
+    /// <summary>The run for that rollout has failed. The node tries again if that version is kept.</summary>
     public bool AwaitsRetry { get; init; }
+
+    /// <summary>The content of a deploy that has failed; otherwise null.</summary>
+    public ulong? FailedContent { get; init; }
+
+    /// <inheritdoc cref="RunRecord.HasFailedCheck"/>
+    public bool HasFailedCheck { get; init; }
 
     public bool IsInstalling => State is VersionState.Running or VersionState.Unchecked;
 
@@ -41,15 +47,16 @@ internal sealed record NodeVersion(VersionState State, ulong Serial, ulong? Cont
         UserEvent deploy = run.Batch!;
         Invariant.Holds(deploy.Keep is not null, "only the run of a kept name has a version");
         NodeVersion begun = new(VersionState.Running, deploy.Keep.Serial);
-        if (run.State == RecordState.Failed)
-        {
-            return begun.Fail(deploy, mayRepeat: true);
-        }
 
-        // A node that had the version already stays in service during its check.
+        // A node that had the version already stays in service, whatever its check says.
         if (run.State == RecordState.Ok || !run.HasStarted)
         {
             return begun.Succeed(deploy);
+        }
+
+        if (run.State == RecordState.Failed)
+        {
+            return begun.Fail(deploy, mayRepeat: true) with { HasFailedCheck = run.HasFailedCheck };
         }
 
         return run.State == RecordState.Unchecked ? begun.In(VersionState.Unchecked) : begun;
@@ -105,13 +112,15 @@ internal sealed record NodeVersion(VersionState State, ulong Serial, ulong? Cont
         return this with { State = VersionState.Ok, Content = ContentHash.OfVersion(version) };
     }
 
-    /// <summary>Only a catch-up is tried again. A person has seen the failure of a batch, and decides.</summary>
     /// <param name="mayRepeat">False if the program must not run a second time.</param>
     public NodeVersion Fail(UserEvent version, bool mayRepeat)
     {
         Invariant.Holds(State == VersionState.Running, "only a run that has begun fails");
-        NodeVersion failed = In(VersionState.Failed);
-        return version.Role.IsCatchUp && mayRepeat ? failed with { AwaitsRetry = true } : failed;
+        return In(VersionState.Failed) with
+        {
+            AwaitsRetry = AwaitsRetry || (mayRepeat && version.Keep is not null),
+            FailedContent = version.IsDeploy ? ContentHash.OfVersion(version) : null,
+        };
     }
 
     public void Verify()
@@ -120,5 +129,5 @@ internal sealed record NodeVersion(VersionState State, ulong Serial, ulong? Cont
         Invariant.Holds(Serial > 0 || !AwaitsRetry, "a retry is for a rollout");
     }
 
-    private NodeVersion In(VersionState state) => this with { State = state, Content = null };
+    private NodeVersion In(VersionState state) => new(state, Serial) { AwaitsRetry = AwaitsRetry };
 }

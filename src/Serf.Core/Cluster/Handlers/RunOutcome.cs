@@ -17,6 +17,13 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
     /// <summary>The files of a prefetch are here. No program ran for it.</summary>
     public static RunOutcome Fetched => new(null) { IsFetched = true };
 
+    /// <inheritdoc cref="IsUnchanged"/>
+    public static RunOutcome Unchanged => new(null)
+    {
+        Output = "already has this version; -force runs it again"u8.ToArray(),
+        IsUnchanged = true,
+    };
+
     /// <summary>The event was too old. No program ran for it.</summary>
     public static RunOutcome Expired => new("expired") { IsFinal = true, IsExpired = true };
 
@@ -45,6 +52,9 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
 
     /// <summary>The handler has this kept version already. No program ran for it.</summary>
     public bool IsUnchanged { get; init; }
+
+    /// <summary>The program of this version has succeeded before, and only its check is tried again.</summary>
+    public bool IsRecheck { get; init; }
 
     /// <summary>A later version of the kept name has come first. No program ran for it.</summary>
     public bool IsReplaced { get; init; }

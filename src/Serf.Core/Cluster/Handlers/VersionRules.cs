@@ -8,8 +8,11 @@ internal enum VersionDecision : byte
 {
     Run,
 
-    /// <summary>It runs after a failed catch-up.</summary>
+    /// <summary>It runs again after a failure.</summary>
     Retry,
+
+    /// <summary>Only the check has failed, perhaps during an outage elsewhere. It tries that first.</summary>
+    Recheck,
 
     /// <summary>The node has this content. That counts as a success.</summary>
     SkipUnchanged,
@@ -64,8 +67,8 @@ internal readonly record struct VersionOffer(UserEvent Event)
 /// A node that joins late gets no batch. It fetches the table, and asks here about each kept record. If that is to run,
 /// the node fetches its files, and sends it to itself as a <i>catch-up</i>. It asks again about that event just before
 /// the start, because a later rollout may have come meanwhile. Versions before the kept one are never offered.
-/// A node is <i>behind</i> until it has had its run for the kept serial. A failed catch-up leaves it behind, so it asks
-/// again after a growing delay.
+/// A node is <i>behind</i> until it has had its run for the kept serial. A failed run leaves it behind, so it asks
+/// again after a growing delay. A node that is in service also waits for its turn; see <see cref="Turns.TurnRules"/>.
 /// </para>
 /// </summary>
 internal static class VersionRules
@@ -78,6 +81,14 @@ internal static class VersionRules
         if (offer.Event.Keep is not { Serial: ulong serial })
         {
             return OfPlainEvent(name, offer);
+        }
+
+        // A repair or a rollback has failed with the very version that is kept. To try that again undoes nothing.
+        bool retriesKept = offer.Event.Role is EventRole.TableStep or EventRole.DeployCatchUp
+            && have.FailedContent == ContentHash.OfVersion(offer.Event);
+        if (retriesKept)
+        {
+            have = have with { Serial = serial };
         }
 
         // A node never goes back by itself. A rollback is a new rollout, with a higher serial.
@@ -105,6 +116,11 @@ internal static class VersionRules
             return decision;
         }
 
+        if (retriesKept && have.HasFailedCheck && offer.Event.Details!.Health is { Check.Length: > 0 })
+        {
+            return VersionDecision.Recheck;
+        }
+
         return have.AwaitsRetry && have.Serial == serial ? VersionDecision.Retry : VersionDecision.Run;
     }
 
@@ -115,7 +131,7 @@ internal static class VersionRules
             return VersionDecision.SkipNotSelected;
         }
 
-        // Also if its batch has failed: a person has seen that. A node whose catch-up has failed is still behind.
+        // A node whose run has failed is still behind, unless its handler must not be repeated.
         if (!have.IsBehind(serial))
         {
             return VersionDecision.SkipRunBefore;
@@ -168,6 +184,12 @@ internal static class VersionRules
 
         // The handler's options, or a person, ask for another run.
         if (offer.IsFurtherAttempt || offer.IsRepeat)
+        {
+            return null;
+        }
+
+        // The handler has succeeded, but its batch has failed for want of a restart.
+        if (offer.LacksReturn)
         {
             return null;
         }

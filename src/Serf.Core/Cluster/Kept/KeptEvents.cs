@@ -34,14 +34,15 @@ internal sealed class KeptEvents : NodePart
     /// <param name="send">Sends an event with this name and payload, and calls back with null or the error.</param>
     public KeptEvents(
         NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers, FileExchange files,
-        Predicate<ClusterMember> mayHaveStore, KeptRequests.Sender send)
+        Predicate<ClusterMember> mayHaveStore, KeptRequests.Sender send, CatchUpTurn.Asker ask)
         : base(node)
     {
         Exchange = new KeptExchange(
             node, members, absent, peers, Table, mayHaveStore, (record, now) => _ = Take(record, now),
             _ => Requests!.Update());
+        Turn = new CatchUpTurn(node, members, ask, now => Requests!.Wake(now));
         Requests = new KeptRequests(
-            node, Table, Refused, Exchange, files, send, (tags, now) => _host!.SetTags(tags, now), Save);
+            node, Table, Refused, Exchange, files, Turn, send, (tags, now) => _host!.SetTags(tags, now), Save);
         Copies = new KeptCopies(node, members, Table, files, mayHaveStore);
     }
 
@@ -54,6 +55,8 @@ internal sealed class KeptEvents : NodePart
 
     public KeptRequests Requests { get; }
 
+    public CatchUpTurn Turn { get; }
+
     public KeptCopies Copies { get; }
 
     /// <summary>The ID of this node's cluster; empty if it has none. Set it before the start.</summary>
@@ -61,6 +64,9 @@ internal sealed class KeptEvents : NodePart
 
     /// <summary>False without an event store.</summary>
     public bool IsOpen => _host is not null;
+
+    /// <summary>The disk has the whole table.</summary>
+    public bool IsSynced => !_isSaving && DueAt == Instant.Never;
 
     /// <summary>Runs when <see cref="IsSaved"/> or <see cref="RefusalOf"/> may have changed for an event.</summary>
     public Action<EventId, Instant>? OnSaved { get; set; }
@@ -233,7 +239,9 @@ internal sealed class KeptEvents : NodePart
         }
 
         KeptEntry? entry = Table.Find(sent.Name);
-        if (mark.Serial < entry?.Serial)
+        bool signsAgain = mark.Step == KeepStep.Record && entry?.Before is { } before
+            && mark.Serial == before.Keep!.Serial + 1 && entry.Find(ContentHash.OfVersion(sent)) == before;
+        if (mark.Serial < entry?.Serial && !signsAgain)
         {
             return $"a later rollout of '{sent.Name}' is kept, or was deleted";
         }

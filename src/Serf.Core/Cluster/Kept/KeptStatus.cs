@@ -48,6 +48,9 @@ internal sealed record KeptStatus(
     /// <summary>No live node is known to have the files of the kept version.</summary>
     public bool LacksFiles { get; init; }
 
+    /// <summary>The agent has all this on its disk.</summary>
+    public bool IsSynced { get; init; }
+
     /// <summary>Null unless a version is kept.</summary>
     public UserEvent? Record => Versions.Count > 0 ? Versions[0].Record : null;
 

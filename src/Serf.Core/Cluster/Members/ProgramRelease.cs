@@ -71,6 +71,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It keeps its settings from the handlers of applications, and reads their names in reports.</summary>
     public bool KnowsApplicationsOf121 => IsAtLeast(21);
 
+    /// <summary>It holds claims to a turn, and takes the records of rollbacks and of earlier versions.</summary>
+    public bool TakesTurns => IsAtLeast(21);
+
     /// <summary>It finds the queue of a client's job whose name has a signature.</summary>
     public bool TakesSignedJobs => IsAtLeast(21);
 

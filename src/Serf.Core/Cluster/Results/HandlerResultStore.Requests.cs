@@ -91,6 +91,12 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
             return;
         }
 
+        if (probe == RecordProbe.Turns)
+        {
+            found(new EventReport(RunState.NotRun, [node.AnswerTurns(clock.Now).ToResult()], IsDurable));
+            return;
+        }
+
         if (RecordProbe.IsProbe(probe))
         {
             AnswerRecord(probe, found);

@@ -21,8 +21,9 @@ internal sealed class LastRollouts
 
     public void Take(UserEvent userEvent)
     {
-        bool isStep = userEvent.Rollout != default
-            || userEvent is { Files.IsFetchOnly: true } or { Keep.Step: KeepStep.Deletion };
+        // A rollback has no batch if all nodes have its version.
+        bool isStep = userEvent.Rollout != default || userEvent is { Files.IsFetchOnly: true }
+            or { Keep.Step: KeepStep.Deletion } or { Keep.Step: KeepStep.Attempt, Details.IsRollback: true };
         if (isStep && HasListedSender(userEvent))
         {
             TakeStep(userEvent);

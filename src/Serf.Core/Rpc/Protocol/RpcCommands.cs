@@ -89,6 +89,7 @@ internal static class RpcCommands
     public static readonly RpcCommand<OnceRunRequest> OnceRun = new("once-run");
     public static readonly RpcCommand ResetVoters = new("reset-voters", RpcResponseForm.Body);
     public static readonly RpcCommand Kept = new("kept", RpcResponseForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand<ClaimRequest> Claim = new("claim");
     public static readonly RpcCommand Alarms = new("alarms", RpcResponseForm.Body) { IsReadOnly = true };
 
     public static readonly RpcCommand Queues = new("queues", RpcResponseForm.Body) { IsReadOnly = true };

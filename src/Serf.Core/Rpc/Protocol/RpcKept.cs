@@ -20,6 +20,18 @@ internal record struct KeptReply(IReadOnlyList<RpcKept> Kept, bool IsFetching, b
     }
 }
 
+/// <summary>Request of <c>claim</c>.</summary>
+/// <param name="Claim">See <see cref="Cluster.Turns.TurnClaim.ToBytes"/>.</param>
+/// <param name="Key">The client's public key; null for none.</param>
+internal record struct ClaimRequest(byte[]? Claim, byte[]? Key) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Claim = fields.Bytes(0, "Claim"u8, Claim);
+        Key = fields.Bytes(1, "Key"u8, Key);
+    }
+}
+
 /// <summary>A <see cref="RememberedVersion"/>. Its record is a name in wire format.</summary>
 internal record struct RpcKeptVersion(byte[]? Record, byte[]? Payload, string Signer) : IRecord
 {
@@ -56,6 +68,7 @@ internal record struct RpcKept : IRecord
     private RpcKeptVersion _undone;
     private string _warning;
     private bool _lacksFiles;
+    private bool _isSynced;
     private long _undoSerial;
 
     // The remembered versions, and then the attempt.
@@ -68,6 +81,7 @@ internal record struct RpcKept : IRecord
     {
         (_name, _serial, _warning) = (status.Name, (long)status.Serial, status.Warning);
         (_isUnfinished, _lacksFiles, _undoSerial) = (status.IsUnfinished, status.LacksFiles, (long)status.UndoSerial);
+        _isSynced = status.IsSynced;
         _kept = RpcKeptVersion.Of(status.Versions.ElementAtOrDefault(0));
         _before = RpcKeptVersion.Of(status.Versions.ElementAtOrDefault(1));
         _undone.Record = status.Undone?.WireName.Span.ToArray();
@@ -106,6 +120,7 @@ internal record struct RpcKept : IRecord
             UndoSerial =
                 isOfEarlierRelease ? versions.ElementAtOrDefault(_goesBack ? 1 : 0)?.Serial ?? 0 : (ulong)_undoSerial,
             LacksFiles = _lacksFiles,
+            IsSynced = _isSynced,
         };
     }
 
@@ -122,6 +137,7 @@ internal record struct RpcKept : IRecord
         _kept.Record = fields.Bytes(7, "Record"u8, _kept.Record);
         _serial = fields.Number(8, "Serial"u8, _serial);
         _kept.Signer = fields.Text(9, "Signer"u8, _kept.Signer);
+        _isSynced = fields.Flag(16, "Synced"u8, _isSynced, isOptional: true);
         _undoSerial = fields.Number(13, "UndoSerial"u8, _undoSerial);
         _undone.Record = fields.Bytes(15, "Undone"u8, _undone.Record);
         _isUnfinished = fields.Flag(10, "Unfinished"u8, _isUnfinished);

@@ -61,6 +61,10 @@ internal interface IClientAgent
     /// <inheritdoc cref="SerfNode.CheckKept"/>
     List<KeptStatus> Kept() => [];
 
+    /// <summary>Holds or renews the session's claim to a turn.</summary>
+    /// <returns>Null, or the reason for a refusal.</returns>
+    string? Claim(RpcSession holder, ClaimRequest request) => "this node holds no claims";
+
     /// <inheritdoc cref="AlarmSurvey.Ask"/>
     void FindAlarms(Action<AlarmReport> found) => found(new([], []));
 
@@ -124,8 +128,8 @@ internal interface IClientAgent
     {
     }
 
-    /// <summary>The session has ended, and may have held tags.</summary>
-    void ReleaseTags(RpcSession holder)
+    /// <summary>The session has ended, and may have held tags or a claim.</summary>
+    void ReleaseHeld(RpcSession holder)
     {
     }
 

@@ -97,6 +97,7 @@ internal sealed partial class RpcSession
             static session => session._agent.FindAlarms(
                 session.Begin<AlarmReport>(report => session.Reply("", AlarmsReply.Of(report))))
         },
+        { RpcCommands.Claim, static (session, request) => session.Reply(session._agent.Claim(session, request) ?? "") },
         { RpcCommands.Queues, static session => session.ListQueues() },
         { RpcCommands.Jobs, static (session, request) => session.ListJobs(request) },
         { RpcCommands.RetryJobs, static (session, request) => session.RetryJobs(request.Jobs) },

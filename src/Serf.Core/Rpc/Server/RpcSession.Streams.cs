@@ -415,7 +415,7 @@ internal sealed partial class RpcSession
         _recordStreams.Clear();
         _queries.Clear();
         DetachWork();
-        _agent.ReleaseTags(this);
+        _agent.ReleaseHeld(this);
         _agent.Uploads.Hold(_heldId, default);
         _heldId = default;
         if (!_uploadId.IsEmpty)

@@ -157,7 +157,14 @@ internal sealed class ClientApi(
     void IClientAgent.OnHandlersResumed(List<EventFilter> filters, ulong first) =>
         _node.WorkQueue.OnHandlerResumed(filters, first, MonotonicClock.Now);
 
-    void IClientAgent.ReleaseTags(RpcSession holder) => tags.Release(holder);
+    string? IClientAgent.Claim(RpcSession holder, ClaimRequest request) =>
+        _node.Claims.Hold(holder, request.Claim ?? [], new(request.Key ?? []), MonotonicClock.Now);
+
+    void IClientAgent.ReleaseHeld(RpcSession holder)
+    {
+        tags.Release(holder);
+        _node.Claims.Release(holder);
+    }
 
     string? IClientAgent.Respond(QueryEvent query, ReadOnlySpan<byte> payload) =>
         _node.Respond(query, payload, MonotonicClock.Now);

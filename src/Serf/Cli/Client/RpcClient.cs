@@ -6,10 +6,12 @@ using System.Net.Sockets;
 using System.Threading;
 using Serf.Agent.Invites;
 using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Results;
+using Serf.Cluster.Turns;
 using Serf.Coordinates;
 using Serf.Net.Sockets;
 using Serf.Primitives;
@@ -90,6 +92,7 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
     private long _recordsEnd = long.MaxValue;
     private TimeSpan _reminderDelay;
     private Action? _reminder;
+    private HeldClaim _claim = new();
 
     public RpcClient(Socket socket, TimeSpan responseTimeout)
         : this(new SocketConnection(socket), responseTimeout)
@@ -164,6 +167,7 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
             Dispose();
             (connection, Ssh, _calls) = other.Connection;
             (_reminder, _recordsEnd, _reportsSequence) = (null, long.MaxValue, 0);
+            _claim = new();
             _records.Clear();
         }
 
@@ -191,7 +195,12 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
                 _calls.Send(RpcCommands.Stop, new(_reportsSequence));
             }
 
-            return new RpcClient(connection, responseTimeout) { Ssh = Ssh, _calls = _calls };
+            return new RpcClient(connection, responseTimeout)
+            {
+                Ssh = Ssh,
+                _calls = _calls,
+                _claim = new() { Renewals = _claim.Renewals },
+            };
         }
     }
 
@@ -202,6 +211,10 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
         while (!_isInterrupted && end - Environment.TickCount64 is > 0 and long left)
         {
             Thread.Sleep((int)Math.Min(left, InterruptCheckMilliseconds));
+            if (_claim.TakeDue() is { } claim)
+            {
+                Call(RpcCommands.Claim, claim);
+            }
         }
 
         if (_isInterrupted)
@@ -310,7 +323,35 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
     public RpcResponse? TakeReceived()
     {
         using Lock.Scope use = Use();
-        return _calls.TryTake(out RpcResponse? response) ? response : null;
+        while (_calls.TryTake(out RpcResponse? response))
+        {
+            if (!_claim.Renewals.Remove(response!.Sequence))
+            {
+                return response;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Has the agent hold a claim to a turn. All further waits on this connection renew it.</summary>
+    public void Claim(ClaimRequest request)
+    {
+        if (_claim.Replace(request))
+        {
+            Call(RpcCommands.Claim, request);
+        }
+    }
+
+    /// <summary>Asks all members for their claims.</summary>
+    public List<TurnClaim> Claims()
+    {
+        TurnSurvey survey = new();
+        ReadReports(
+            new() { Id = RecordProbe.Turns.ToString(), OutputSize = Limits.RunOutputSizeMax },
+            (node, report) => survey.Take(node, report.Results));
+        survey.EndRound(now: default);
+        return survey.Claims;
     }
 
     /// <inheritdoc cref="UploadReply" path="/param"/>
@@ -670,11 +711,21 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
         _calls.Receive(_buffer.AsSpan(0, size));
     }
 
+    private void RenewClaim()
+    {
+        if (_claim.TakeDue() is { } claim)
+        {
+            using Lock.Scope use = Use();
+            _claim.Renewals.Add(Post(RpcCommands.Claim, claim));
+        }
+    }
+
     // What the agent has sent already comes before the reminder and the deadline.
     private void AwaitInput(long deadline)
     {
         while (true)
         {
+            RenewClaim();
             long start = Environment.TickCount64;
             long wait = Math.Clamp(deadline - start, 1, HandOverCheckMilliseconds);
             if (_reminder is not null)

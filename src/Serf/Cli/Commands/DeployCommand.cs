@@ -28,8 +28,13 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
     private readonly Flag<bool> _autoRollback = flags.AddBool("auto-rollback");
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly HealthFlags _health = new(flags, hasCheck: true) { HasOwnArguments = true };
+    private readonly Flag<bool> _overlap = flags.AddBool("overlap");
     private readonly TargetFlags _target = new(flags) { MatchesWholeValues = true };
     private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromHours(1));
+
+    // It outlives a failure, so that nobody is asked for a passphrase twice.
+    private SigningKey? _key;
+    private bool _isKeyTried;
 
     public override string Help => $$"""
         Usage: serf deploy [options] NAME VERSION [-- COMMAND...]
@@ -60,6 +65,8 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
                                     repeated. Default: none.
           -node=NODE                With -force, run the kept version again only on this
                                     node. May be repeated. Default: none.
+          -overlap                  Do not wait for the deploys of other names, nor for
+                                    "serf run -batch". Default: false.
           -tag=KEY=EXPRESSION       Deploy only to nodes with a matching tag. Must match
                                     the whole value. May be repeated; all must match.
                                     Default: as last time, or all nodes.
@@ -86,6 +93,51 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
 
     protected override int Run(CliContext context)
     {
+        try
+        {
+            return Deploy(context);
+        }
+        catch (Exception exception) when (exception is CommandException or RpcClientException { IsAway: false })
+        {
+            ReportFailure(context);
+            throw;
+        }
+        finally
+        {
+            _key?.Dispose();
+        }
+    }
+
+    // A script may roll back next, and must not undo the deploy before this one.
+    private void ReportFailure(CliContext context)
+    {
+        bool lacksKey = _isKeyTried && _key is null;
+        if (Flags.Arguments.IsEmpty || VersionFlags.IsDryRun.Value || Words.Contains("-dry-run") || lacksKey)
+        {
+            return;
+        }
+
+        try
+        {
+            VersionFlags.Sign.IsRequired = true;
+            RpcClient client = SharedClient(context, Failure);
+            KeptRollout kept = ReadKept(context, client, ByteString.FromText(Flags.Arguments[0]));
+            if (kept.Planner.NeedsFailureReport)
+            {
+                _key ??= kept.OpenKey();
+                bool hasLabel = Flags.Arguments is [_, not "--" and { } word, ..]
+                    && KeptDetails.IsLabel(ByteText.ToBytes(word));
+                kept.ReportFailure(hasLabel ? Flags.Arguments[1] : "?");
+            }
+        }
+        catch (Exception exception) when (exception is CommandException or RpcClientException)
+        {
+            // The first error is the one that the user must see.
+        }
+    }
+
+    private int Deploy(CliContext context)
+    {
         CheckArguments();
         CheckFlags();
         CommandInput.RefuseForDeploy(context);
@@ -100,13 +152,15 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
             VersionFlags.Sign.IsRequired = FindKept(kept).IsDeploy;
         }
 
-        using SigningKey? key = VersionFlags.IsDryRun.Value ? null : kept.OpenKey();
+        _isKeyTried = true;
+        _key = VersionFlags.IsDryRun.Value ? null : kept.OpenKey();
         using FileUpload? upload = _files.IsSet ? new(_files.Value, context, client, isCommand: true) : null;
         VersionRollout rollout = NewRollout(context, client, _patience);
+        rollout.Overlaps = _overlap.Value;
         WantedVersion version =
-            HasCommand ? NewVersion(context, target, upload) : kept.ToRepeat(Flags.Arguments[1], target, key);
+            HasCommand ? NewVersion(context, target, upload) : kept.ToRepeat(Flags.Arguments[1], target, _key);
         bool hasVerdict = false;
-        KeptRollout? undoing = null;
+        string? restored = null;
         int status = 1;
         try
         {
@@ -114,8 +168,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
             hasVerdict = !client.IsInterrupted;
             if (status != 0 && _autoRollback.Value && hasVerdict)
             {
-                undoing = ReadKept(context, client, name);
-                Undo(undoing, rollout, key);
+                restored = Undo(ReadKept(context, client, name), rollout);
             }
 
             return status;
@@ -129,19 +182,19 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
 
             if (_autoRollback.Value && status != 0 && rollout is { IsJson: true, Serial: not 0 })
             {
-                context.Output.Write(JsonOf(undoing));
+                context.Output.Write(JsonOf(restored));
             }
         }
     }
 
-    /// <param name="undoing">Null if no rollback was tried.</param>
-    private static string JsonOf(KeptRollout? undoing)
+    /// <param name="restored">The version to which all nodes are back; null for none.</param>
+    private static string JsonOf(string? restored)
     {
         using JsonWriter json = new();
-        json.BeginObject().Key("rolled_back"u8).Bool(undoing is { Planner.HasKept: true });
-        if (undoing is { Planner.HasKept: true })
+        json.BeginObject().Key("rolled_back"u8).Bool(restored is not null);
+        if (restored is not null)
         {
-            json.Text("version"u8, undoing.Status!.Versions[0].Label);
+            json.Text("version"u8, restored);
         }
 
         return Encoding.UTF8.GetString(json.EndObject().Written) + "\n";
@@ -164,14 +217,18 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
     }
 
     /// <param name="kept">Was read after the failure.</param>
-    private void Undo(KeptRollout kept, VersionRollout rollout, SigningKey? key)
+    /// <returns>The version to which all nodes are back; null for none.</returns>
+    private string? Undo(KeptRollout kept, VersionRollout rollout)
     {
-        if (VersionChoice.AfterFailure(kept.Status, rollout.Serial, kept) is { } version)
+        if (VersionChoice.AfterFailure(kept.Status, rollout.Serial, kept) is not { } version)
         {
-            // The nodes that the deploy has not reached stay as they are.
-            VersionFlags.IsForced.Value = false;
-            _ = rollout.RollBack(kept, version, key);
+            return null;
         }
+
+        // The nodes that the deploy has not reached stay as they are.
+        VersionFlags.IsForced.Value = false;
+        _ = rollout.RollBack(kept, version, _key);
+        return kept.Planner.HasSucceeded ? version : null;
     }
 
     private void CheckArguments()

@@ -8,6 +8,7 @@ using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Turns;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Commands;
@@ -77,7 +78,13 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
         }
 
         context.Output.Write(TextOf(statuses, isJson, hasName: name is not null));
-        foreach (string warning in statuses.SelectMany(KeptList.WarningsOf))
+        List<TurnClaim> claims = client.Claims();
+        foreach (TurnClaim claim in claims.FindAll(one => name is null || one.IsFor(statuses[0].Name)))
+        {
+            context.Error.Write(VisibleText.Of(claim.Description) + "\n");
+        }
+
+        foreach (string warning in statuses.SelectMany(status => KeptList.WarningsOf(status, claims)))
         {
             context.Error.Write($"Warning: {VisibleText.Of(warning)}\n");
         }

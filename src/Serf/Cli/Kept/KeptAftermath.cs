@@ -8,6 +8,7 @@ using Serf.Cluster;
 using Serf.Cluster.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rollouts;
 
 namespace Serf.Cli.Kept;
 
@@ -19,6 +20,22 @@ internal sealed class KeptAftermath(KeptStatus? status, NextCommands next)
     private const string Open = "open";
 
     private List<KeptNode> Nodes => status?.Nodes ?? [];
+
+    /// <returns>A line for each cause, with its nodes.</returns>
+    public static List<string> CausesOf(RolloutPlanner rollout, List<string> nodes) =>
+    [
+        .. nodes.GroupBy(node => HeldNode.FailureOf(rollout.Outcome.Reports[node]))
+            .Select(static same => $"Cause on {NameList.Of(same.ToList())}: {same.Key}"),
+    ];
+
+    /// <returns>What remains after a rollback that is kept without its sick nodes.</returns>
+    public static List<string> OfSick(UserEvent version, RolloutPlanner rollout, NextCommands next) =>
+    [
+        $"Error: {version.Name} is rolled back, except on {NameList.Of(rollout.Sick)}",
+        .. CausesOf(rollout, rollout.Sick),
+        "Mend that, and they try again by themselves. To try at once: "
+            + next.Rollback($"{ShellWord.Of(version.Name.ToString())} {ShellWord.Of(KeptEntry.LabelOf(version))}"),
+    ];
 
     /// <summary>For a status from after the failure.</summary>
     /// <returns>Who runs what.</returns>

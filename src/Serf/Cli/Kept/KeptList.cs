@@ -5,6 +5,7 @@ using System.Linq;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Turns;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Kept;
@@ -51,13 +52,14 @@ internal static class KeptList
     }
 
     /// <returns>What no row shows, and what to do about it.</returns>
-    public static IEnumerable<string> WarningsOf(KeptStatus status)
+    public static IEnumerable<string> WarningsOf(KeptStatus status, List<TurnClaim> claims)
     {
         string name = ShellWord.Of(status.Name.ToString());
-        if (status.IsUnfinished)
+        if (status.IsUnfinished && !claims.Exists(claim => !claim.IsOfServer && claim.IsFor(status.Name)))
         {
             string undo = status.Record is null ? "kept -delete" : "rollback";
-            yield return $"a rollout of {status.Name} has not finished. Repeat its command, or run: serf {undo} {name}";
+            yield return $"a rollout of {status.Name} has not finished, and has stopped. "
+                + $"Repeat its command, or run: serf {undo} {name}";
         }
 
         foreach (string obstacle in ObstaclesOf(status))

@@ -61,8 +61,21 @@ internal sealed class KeptRollout : IProgressReporter
         Decide(() => ChoiceWith(key).ToRepeat(name, target));
 
     /// <inheritdoc cref="VersionChoice.ToRollBack"/>
-    public WantedVersion? ToRollBack(string? name, SigningKey? key) =>
-        Decide(() => ChoiceWith(key).ToRollBack(name, _client.MembersOfCluster()));
+    public WantedVersion? ToRollBack(string? name, SigningKey? key, NextCommands next) => Decide(() =>
+    {
+        try
+        {
+            return ChoiceWith(key).ToRollBack(name, _client.MembersOfCluster());
+        }
+        catch (RolloutRefusedException refusal) when (refusal.EarlierVersion is { } earlier)
+        {
+            string command = next.Rollback($"{ShellWord.Of(Planner.Name.ToString())} {ShellWord.Of(earlier)}");
+            throw new RolloutRefusedException($"{refusal.Message}. To go back to {earlier}: {command}");
+        }
+    });
+
+    /// <inheritdoc cref="KeptPlanner.ReportFailure"/>
+    public void ReportFailure(string label) => DoSteps(Planner.ReportFailure(label, Facts()));
 
     /// <returns>The target of the batches.</returns>
     public EventTarget Plan(WantedVersion version)
@@ -92,10 +105,22 @@ internal sealed class KeptRollout : IProgressReporter
         {
             status = rollout.Run(() => DoSteps(Planner.Keep(rollout.Planner), follow));
         }
+        catch (RpcClientException exception) when (Planner.HasSucceeded)
+        {
+            Print($"Kept {Planner.Name} {KeptEntry.LabelOf(Planner.Version)}, and then: {exception.Message}");
+            return 0;
+        }
         catch (RpcClientException exception) when (exception.IsAway || _client.IsInterrupted)
         {
             ExplainLoss(rollout, Planner.Version, next);
             throw;
+        }
+
+        if (status != 0 && Planner.HasKept)
+        {
+            KeptAftermath.OfSick(Planner.Version, rollout.Planner, next).ForEach(Print);
+            _ = ReportStranded(Planner.After, next);
+            return status;
         }
 
         if (status != 0)
@@ -209,6 +234,7 @@ internal sealed class KeptRollout : IProgressReporter
         string label = KeptEntry.LabelOf(version);
         if (version.Details is { IsRollback: true } && rollout is { HasSentBatch: false, Failed: [_, ..] })
         {
+            KeptAftermath.CausesOf(rollout.Planner, rollout.Failed).ForEach(Print);
             Print($"No node has changed. If no live node has the files of {label}, start one that has them, or deploy "
                 + $"{label} again with its files");
             return;
@@ -220,18 +246,19 @@ internal sealed class KeptRollout : IProgressReporter
             return;
         }
 
+        List<string> broken = [.. rollout.Failed, .. rollout.Open];
+        int soundCount = rollout.Succeeded.Count + rollout.Planner.UnbegunCount;
+        if (status.Serial <= version.Keep!.Serial && broken.Count > 0 && soundCount > 0)
+        {
+            KeptAftermath.CausesOf(rollout.Planner, broken).ForEach(Print);
+            Print($"To go on in spite of a broken node, add -expect={soundCount}");
+        }
+
         KeptAftermath aftermath = new(status, next);
         Print(aftermath.FailureOf(version, rollout.Failed));
         if (!RollsBack)
         {
             aftermath.AdviceOn(version).ForEach(Print);
-        }
-
-        int soundCount = status.Nodes.Count(
-            node => node.State is not (KeptNode.Down or KeptNode.Stranded) && !rollout.Failed.Contains(node.Name));
-        if (version.Details is { IsRollback: true } && status.Serial <= version.Keep!.Serial && soundCount > 0)
-        {
-            Print($"To go on in spite of a broken node, add -expect={soundCount}");
         }
     }
 

@@ -29,6 +29,9 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
     /// <summary>The wait for each batch of an event. That of a deploy follows from its timeout.</summary>
     public required TimeSpan Timeout { get; init; }
 
+    /// <inheritdoc cref="RolloutOptions.Overlaps"/>
+    public bool Overlaps { get; set; }
+
     /// <summary>The serial of the last rollout that has begun; 0 for none.</summary>
     public ulong Serial { get; private set; }
 
@@ -36,7 +39,7 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
     /// <param name="key">Null if nothing is signed.</param>
     /// <returns>The exit code.</returns>
     public int RollBack(KeptRollout kept, string? name, SigningKey? key) =>
-        kept.ToRollBack(name, key) is { } version ? Run(kept, version) : kept.ReportStranded(kept.Status, Next);
+        kept.ToRollBack(name, key, Next) is { } version ? Run(kept, version) : kept.ReportStranded(kept.Status, Next);
 
     /// <param name="version">Its batch and pause are the defaults of the flags.</param>
     /// <param name="upload">Null if the nodes have the files already, or there are none.</param>
@@ -107,9 +110,17 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         try
         {
             FollowRunsRequest ofRecord = follow with { Timeout = NanosecondsOf(Timeout) };
-            int status = output.Conclude(kept.Run(NewRollout(selection, batches, version), ofRecord, Next));
+            int status = kept.Run(NewRollout(selection, batches, version), ofRecord, Next);
+            int withOutput = output.Conclude(status);
             isCutShort = false;
-            return client.IsInterrupted ? 1 : status;
+
+            // The exit code says whether the version is kept, even if some output is lost.
+            if (kept.Planner.HasKept)
+            {
+                return status;
+            }
+
+            return client.IsInterrupted ? 1 : withOutput;
         }
         catch (RpcClientException) when (client.IsInterrupted)
         {
@@ -128,6 +139,7 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         Health = version.Details.Health,
         Connect = Connect,
         IsJson = IsJson,
+        Overlaps = Overlaps,
         KeptExpectation = KeptRollout.GuardOf(flags.Rollout, flags.Expect),
     };
 }

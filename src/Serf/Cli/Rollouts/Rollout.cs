@@ -39,6 +39,9 @@ internal sealed class Rollout(
 
     public bool IsJson { get; init; }
 
+    /// <inheritdoc cref="RolloutOptions.Overlaps"/>
+    public bool Overlaps { get; init; }
+
     /// <inheritdoc cref="RolloutOptions.KeptExpectation"/>
     public Expectation? KeptExpectation { get; init; }
 
@@ -69,7 +72,7 @@ internal sealed class Rollout(
         try
         {
             int status = RunBatches();
-            if (status == 0)
+            if (_planner.MayKeep)
             {
                 keep?.Invoke();
             }
@@ -154,9 +157,20 @@ internal sealed class Rollout(
 
     void IRolloutReporter.Returned(string node) => sender.OnReturned(node);
 
+    void IRolloutReporter.Unchanged(string node)
+    {
+        if (IsJson && !_options.IsDryRun)
+        {
+            context.Output.Write(RunJson.Line(node, Outcome));
+            return;
+        }
+
+        Print($"{node}: already has this version");
+    }
+
     void IRolloutReporter.Checked(string node, bool isCutOff)
     {
-        if (IsJson)
+        if (IsJson && !_options.IsDryRun)
         {
             context.Output.Write(RunJson.Line(node, Outcome, isCutOff: isCutOff));
             return;
@@ -185,6 +199,7 @@ internal sealed class Rollout(
             EntryNode = _options.IsQuery ? "" : client.OwnName() ?? "",
             ClientBoot = Health is { Return: NodeReturn.Reboot } ? BootId.Read() : "",
             IsDryRun = isDryRun,
+            Overlaps = Overlaps,
         };
         _isAgentEarlier = members.Exists(
             one => MemberSelection.NameOf(one) == _options.EntryNode && !FleetSurvey.KeepsRecords(one));
@@ -245,6 +260,12 @@ internal sealed class Rollout(
             return;
         }
 
+        if (step is ClaimStep claim)
+        {
+            client.Claim(new(claim.Claim.ToBytes(), sender.Sign?.PublicKey));
+            return;
+        }
+
         sender.Do(step, _planner);
 
         // A stopping agent of 1.19 takes each reply on this connection for unread output, and would stay for it.
@@ -299,7 +320,7 @@ internal sealed class Rollout(
             sender.ReportWaiting(_planner, Outcome.Verdict);
         }
 
-        if (status != 0 || !_options.Keeps)
+        if (!_planner.MayKeep || !_options.Keeps)
         {
             PrintResume();
         }

@@ -51,6 +51,16 @@ internal static class KeptSigners
                     $"Warning: {author.Signer.Name} has signed {version}, and new nodes refuse it without that key. "
                     + advice) + "\n");
             }
+
+            if (status.Versions is [{ } current, { } before, ..] && lost.Find(
+                listing => listing.IsForCommands == status.IsDeploy && HasSigned(listing.Signer, before.Record))
+                is { } earlier && isDryRun)
+            {
+                string name = ShellWord.Of(status.Name.ToString());
+                context.Error.Write(VisibleText.Of(
+                    $"Warning: {earlier.Signer.Name} has signed {name} {before.Label}, and a rollback needs that key. "
+                    + $"'serf deploy {name} {ShellWord.Of(current.Label)}' signs it with yours") + "\n");
+            }
         }
     }
 }

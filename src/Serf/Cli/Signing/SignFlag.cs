@@ -38,6 +38,9 @@ internal sealed class SignFlag(FlagSet flags)
 
     public bool IsSet => _source.IsSet || _key is not null;
 
+    /// <summary>Null if no key is open.</summary>
+    public byte[]? PublicKey => _key?.PublicKey.ToArray();
+
     /// <summary>Every request of the command is signed, also without the flag.</summary>
     public bool IsRequired { get; set; }
 

@@ -182,7 +182,17 @@ internal sealed class HealthCheck(
 
         long now = host.Now;
         slot.Run.Output = outcome.Output ?? slot.Run.Output;
-        _tryAt = Math.Min(now + _pause, Await($"{HealthWait.NotPassed} ({outcome.Failure})", now));
+        string state = $"{HealthWait.NotPassed} ({outcome.Failure})";
+
+        // The node goes on with the command, and the whole timeout follows that.
+        if (slot.Run.IsRecheck)
+        {
+            End(state);
+            return;
+        }
+
+        slot.Run.HasFailedCheck = now >= slot.Run.Deadline;
+        _tryAt = Math.Min(now + _pause, Await(state, now));
         _pause = Math.Min(_pause * 3 / 2, PauseMillisecondsMax);
     }
 }

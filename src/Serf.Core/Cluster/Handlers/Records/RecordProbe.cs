@@ -20,6 +20,9 @@ internal static class RecordProbe
     /// <summary>Asks for a summary of all records instead. No event has the name that it stands for.</summary>
     public static EventId Summary { get; } = For(new ByteString([.. EventTarget.Separator, (byte)'*']));
 
+    /// <summary>Asks for the claims to a turn instead.</summary>
+    public static EventId Turns { get; } = For(new ByteString([.. EventTarget.Separator, (byte)'t']));
+
     private static ReadOnlySpan<byte> DeployPrefix => [0x00, 0xC1, (byte)'d'];
 
     /// <param name="key">See <see cref="KeyOf"/>.</param>

@@ -31,6 +31,9 @@ internal sealed class RecordTable
     /// <inheritdoc cref="RecordAnswer.HasUnrecordedPast"/>
     public bool HasUnrecordedPast { get; set; } = true;
 
+    /// <summary>False for the name of a deploy that was deleted.</summary>
+    public Predicate<ByteString> IsKept { get; set; } = static _ => true;
+
     public static RecordTable Decode(ReadOnlySpan<byte> body)
     {
         VarintReader fields = new(body);
@@ -84,7 +87,7 @@ internal sealed class RecordTable
 
     /// <summary>The slots that have a run: unfinished and failed batches first, and plain events last.</summary>
     public IEnumerable<Slot> ByWorth() =>
-        _slots.Where(static slot => slot.Run.Exists).OrderByDescending(static slot => (WorthOf(slot), slot.UsedAt));
+        _slots.Where(static slot => slot.Run.Exists).OrderByDescending(slot => (WorthOf(slot), slot.UsedAt));
 
     /// <summary>Finds or makes the place of a name.</summary>
     public Slot Use(ByteString key)
@@ -141,7 +144,8 @@ internal sealed class RecordTable
             Output = record.Output,
             HasReturned = record.HasReturned,
             IsCutOff = record.IsCutOff,
-            HasStarted = true,
+            HasStarted = !record.IsUnchanged,
+            HasFailedCheck = record.HasFailedCheck,
             Deadline = deadline,
         };
     }
@@ -155,10 +159,10 @@ internal sealed class RecordTable
     }
 
     // Events with ever new names must not push out the records of rollouts.
-    private static Worth WorthOf(Slot slot) => slot.Run switch
+    private Worth WorthOf(Slot slot) => slot.Run switch
     {
         { IsOfBatch: false } => Worth.PlainEvent,
-        { IsOfDeploy: true } => Worth.Deploy,
+        { IsOfDeploy: true } when IsKept(slot.Run.Batch!.Name) => Worth.Deploy,
         { State: RecordState.Ok } => Worth.SuccessfulBatch,
         { State: RecordState.Failed } => Worth.FailedBatch,
         _ => Worth.OpenBatch,

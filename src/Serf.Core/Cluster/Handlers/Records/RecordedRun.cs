@@ -33,6 +33,12 @@ internal struct RecordedRun
     /// <summary>A program was started. Otherwise the handlers had this version already.</summary>
     public bool HasStarted { get; set; }
 
+    /// <inheritdoc cref="RunRecord.HasFailedCheck"/>
+    public bool HasFailedCheck { get; set; }
+
+    /// <summary>It only tries the check of the run before once more.</summary>
+    public bool IsRecheck { get; set; }
+
     /// <summary>One of the handlers has ended.</summary>
     public bool HasEnded { get; set; }
 
@@ -52,6 +58,10 @@ internal struct RecordedRun
 
     public readonly bool IsOfDeploy => (Event ?? EarlierBatch)?.IsDeploy == true;
 
+    /// <summary>Its program runs, or has yet to bring the restart or the reboot that is expected.</summary>
+    public readonly bool HoldsNode => this is { State: RecordState.Running, HasStarted: true }
+        or { State: RecordState.Unchecked, HasStarted: true, HasReturned: false, Event.Health.AwaitsReturn: true };
+
     public RunMark Mark => KnownMark ??= RunMark.Of(Event!);
 
     public readonly bool IsOf(UserEvent userEvent)
@@ -64,6 +74,12 @@ internal struct RecordedRun
         return Event == userEvent || (Event.LamportTime == userEvent.LamportTime && Event.Id == userEvent.Id);
     }
 
-    public RunRecord ToRecord() =>
-        new(Mark, State, Failure ?? "") { Output = Output ?? [], HasReturned = HasReturned, IsCutOff = IsCutOff };
+    public RunRecord ToRecord() => new(Mark, State, Failure ?? "")
+    {
+        Output = Output ?? [],
+        HasReturned = HasReturned,
+        IsCutOff = IsCutOff,
+        IsUnchanged = !HasStarted,
+        HasFailedCheck = HasFailedCheck,
+    };
 }

@@ -30,6 +30,8 @@ internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure
 
     private const ulong ReturnedFlag = 1;
     private const ulong CutOffFlag = 2;
+    private const ulong UnchangedFlag = 4;
+    private const ulong FailedCheckFlag = 8;
 
     /// <summary>The end of what the last failed check has printed.</summary>
     public byte[] Output { get; init; } = [];
@@ -39,6 +41,12 @@ internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure
 
     /// <summary>That restart has ended the run, so its exit code is unknown.</summary>
     public bool IsCutOff { get; init; }
+
+    /// <summary>No program has started, because the node had this version already.</summary>
+    public bool IsUnchanged { get; init; }
+
+    /// <summary>The program has succeeded, and only its check has failed.</summary>
+    public bool HasFailedCheck { get; init; }
 
     public static RunRecord Read(ref VarintReader fields)
     {
@@ -50,6 +58,8 @@ internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure
             Output = fields.Text().ToArray(),
             HasReturned = (flags & ReturnedFlag) != 0,
             IsCutOff = (flags & CutOffFlag) != 0,
+            IsUnchanged = (flags & UnchangedFlag) != 0,
+            HasFailedCheck = (flags & FailedCheckFlag) != 0,
         };
     }
 
@@ -57,7 +67,10 @@ internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure
     {
         Mark.Write(output);
         Varint.Write((ulong)State, output);
-        Varint.Write((HasReturned ? ReturnedFlag : 0) | (IsCutOff ? CutOffFlag : 0), output);
+        Varint.Write(
+            (HasReturned ? ReturnedFlag : 0) | (IsCutOff ? CutOffFlag : 0) | (IsUnchanged ? UnchangedFlag : 0)
+            | (HasFailedCheck ? FailedCheckFlag : 0),
+            output);
         byte[] failure = ByteText.ToBytes(Failure);
         Varint.WriteText(failure.AsSpan(0, Math.Min(failure.Length, FailureSizeMax)), output);
         Varint.WriteText(Output.AsSpan(Math.Max(Output.Length - OutputSizeMax, 0)), output);

@@ -40,10 +40,18 @@ internal sealed class RunRecorder(
     /// <summary>Runs when the check of an event has its verdict, and is told whether it has failed.</summary>
     public Action<UserEvent, bool>? OnVerdict { get; set; }
 
+    /// <inheritdoc cref="RecordTable.IsKept"/>
+    public Predicate<ByteString> IsKept
+    {
+        get => _table.IsKept;
+        set => _table.IsKept = value;
+    }
+
     /// <summary>Takes over the records of the earlier agent. Without this call, records stay in memory.</summary>
     /// <param name="boot">The boot ID of the machine; empty if it is not known.</param>
     public void Open(StateFile file, RecordTable table, string boot, IRecordHost node)
     {
+        table.IsKept = IsKept;
         (_file, _table, _node) = (file, table, node);
         bool hasRebooted = boot != table.Boot;
         table.Boot = boot;
@@ -284,6 +292,13 @@ internal sealed class RunRecorder(
             return slot.Run.State == RecordState.Unchecked ? null : slot;
         }
 
+        if (outcome.IsRecheck && Take(userEvent) is { } again)
+        {
+            again.Run.IsRecheck = true;
+            again.Run.HasStarted = true;
+            return again;
+        }
+
         // A handler that has a kept version already succeeds without a start.
         return outcome.IsUnchanged && userEvent.Rollout != default ? Take(userEvent) : null;
     }
@@ -301,7 +316,7 @@ internal sealed class RunRecorder(
 
         run.State = RecordState.Unchecked;
         run.Deadline = host.Now + (long)health.Timeout.TotalMilliseconds;
-        run.HasReturned = false;
+        run.HasReturned = run.IsRecheck;
         Watch(slot);
         SaveBeforeReport(userEvent.Id);
     }

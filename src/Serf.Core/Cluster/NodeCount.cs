@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Serf.Rollouts;
+namespace Serf.Cluster;
 
 /// <summary>A number of nodes, or a percentage of them.</summary>
 internal readonly record struct NodeCount(int Number, bool IsShare = false)

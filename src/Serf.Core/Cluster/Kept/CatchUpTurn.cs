@@ -1,0 +1,116 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Cluster.Turns;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.Kept;
+
+/// <summary>
+/// Waits until this node may give up its tag to catch up with a record (<c>docs/protocol/turns.md#rules</c>).
+/// </summary>
+/// <param name="onGranted">Runs when <see cref="TryTake"/> would succeed.</param>
+internal sealed class CatchUpTurn(
+    NodeContext node, IMemberView members, CatchUpTurn.Asker ask, Action<Instant> onGranted)
+    : NodePart(node)
+{
+    // Nodes that return together must first hear of each other.
+    private static readonly TimeSpan _settleTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(1);
+
+    // Rollouts that follow each other without a gap must not keep a node on an old version for ever.
+    private static readonly TimeSpan _waitMax = TimeSpan.FromHours(1);
+
+    private Wait? _wait;
+
+    /// <summary>Asks all members for their claims. Returns null, or why that has not begun.</summary>
+    public delegate string? Asker(TurnSurvey survey, Action<Instant> onEnded, Instant now);
+
+    /// <summary>Null unless the node wants a turn, or has one.</summary>
+    public TurnClaim? Claim => _wait?.Claim;
+
+    /// <summary>Asks for a turn, unless that was done before.</summary>
+    /// <returns>Whether the node has it.</returns>
+    public bool TryTake(UserEvent record, Instant now)
+    {
+        if (_wait?.Record != record)
+        {
+            _wait = new Wait(record, now + _waitMax);
+            DueAt = now + _settleTime;
+        }
+
+        return _wait!.IsGranted;
+    }
+
+    public void Release()
+    {
+        _wait = null;
+        DueAt = Instant.Never;
+    }
+
+    public override void Advance(Instant now)
+    {
+        Invariant.Holds(_wait is { IsGranted: false }, "only a node that waits asks for the claims");
+        Wait wait = _wait;
+        DueAt = ask(wait.Survey, at => Decide(wait, at), now) is null ? Instant.Never : now + _pollInterval;
+    }
+
+    private void Decide(Wait wait, Instant now)
+    {
+        if (wait != _wait)
+        {
+            return;
+        }
+
+        List<ClusterMember> selected =
+            members.FindOthers(one => wait.Record.Target?.Selects(one.Name, one.Tags) != false);
+        int aliveCount = 1 + selected.FindAll(static one => one.Status == MemberStatus.Alive).Count;
+        int batchSize = Math.Max(NodeCount.Parse(wait.Record.Details!.Batch)?.Of(aliveCount) ?? aliveCount, 1);
+        List<TurnClaim> others = wait.Survey.Claims.FindAll(claim =>
+            claim.Covers(Node.Name, Node.Tags) || selected.Exists(one => claim.Covers(one.Name, one.Tags)));
+        List<TurnClaim> ahead =
+            TurnRules.AheadOfCatchUp(Node.Name.ToString(), others, batchSize, isOverdue: now >= wait.OverdueAt);
+        if (ahead is [{ } first, ..])
+        {
+            WaitFor(wait, first);
+
+            // Each round asks all members, so those at the end of a long queue ask seldom.
+            DueAt = now + _pollInterval + TimeSpan.FromMilliseconds(members.Count * (ahead.Count / batchSize));
+        }
+        else if (wait.Claim.Stage == TurnStage.Waiting)
+        {
+            wait.Claim = wait.Claim with { Stage = TurnStage.Active, WaitsFor = "" };
+            DueAt = now;
+        }
+        else
+        {
+            wait.IsGranted = true;
+            onGranted(now);
+        }
+    }
+
+    private void WaitFor(Wait wait, TurnClaim other)
+    {
+        if (wait.Claim.WaitsFor != other.Title)
+        {
+            Node.Log.Write(
+                LogLevel.Info, $"serf: The kept event {wait.Claim.Name} {wait.Claim.Label} waits for {other.Title}");
+        }
+
+        wait.Claim = wait.Claim with { Stage = TurnStage.Waiting, WaitsFor = other.Title };
+    }
+
+    private sealed class Wait(UserEvent record, Instant overdueAt)
+    {
+        public UserEvent Record => record;
+
+        public Instant OverdueAt => overdueAt;
+
+        public TurnSurvey Survey { get; } = new();
+
+        public TurnClaim Claim { get; set; } = Installations.ClaimOf(record, TurnStage.Waiting);
+
+        public bool IsGranted { get; set; }
+    }
+}

@@ -1,0 +1,117 @@
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Rollouts;
+
+/// <summary>
+/// Decides which nodes a rollback need not change, and which are <i>sick</i> (<c>docs/protocol/kept.md#rollbacks</c>).
+/// The failure of a sick node says nothing about the version, so it stops nothing. Other rollouts have neither.
+/// </summary>
+internal sealed class RollbackNodes(RolloutOptions options, FleetSurvey survey)
+{
+    private readonly HashSet<string> _sick = [];
+    private readonly HashSet<string> _silentBefore = [];
+
+    /// <summary>The members that count as a success without a batch.</summary>
+    public List<RpcMember> Unchanged { get; } = [];
+
+    /// <summary>What such a node would have reported.</summary>
+    public EventReport UnchangedReport
+    {
+        get
+        {
+            string command = options.IsCommand ? ByteText.FromBytes(options.Payload) : "";
+            return new(RunState.Ended, [new(command, 1, "", default, 0, RunOutcome.Unchanged.Output!, IsOver: true)]);
+        }
+    }
+
+    public void MarkSick(string node) => _sick.Add(node);
+
+    /// <summary>The member is about to get its batch.</summary>
+    /// <param name="isUnhealthy">Its last run has not succeeded.</param>
+    public void RecordBatch(RpcMember member, bool isUnhealthy)
+    {
+        string node = MemberSelection.NameOf(member);
+        if (isUnhealthy)
+        {
+            _sick.Add(node);
+        }
+
+        if (FleetSurvey.KeepsRecords(member) && !survey.Records.ContainsKey(node))
+        {
+            _silentBefore.Add(node);
+        }
+    }
+
+    /// <param name="report">It is no success.</param>
+    public bool IsSick(string node, EventReport report)
+    {
+        if (!options.IsRollback)
+        {
+            return false;
+        }
+
+        // It has failed before, cannot fetch the files, or cannot run deploys.
+        if (_sick.Contains(node))
+        {
+            return true;
+        }
+
+        // It has gone down before its batch, or has no room to store that.
+        if (report.State == RunState.NotRun || report.HasDiskError)
+        {
+            return true;
+        }
+
+        // It had died already, and nobody knew.
+        if (report.State is RunState.Down or RunState.Silent or RunState.Unknown)
+        {
+            return _silentBefore.Contains(node);
+        }
+
+        // No program has started, as with a wrong clock.
+        return report.LastResults is [_, ..] results && results.TrueForAll(static result => result.Kind.IsRefusal);
+    }
+
+    public bool HasVersion(RpcMember member)
+    {
+        if (!options.IsRollback || options.Target.Details!.IsForced || !MemberSelection.IsAlive(member))
+        {
+            return false;
+        }
+
+        // The tag alone may be out of date, and the record alone has no label.
+        UserEvent version = options.Version;
+        string label = KeptEntry.LabelOf(version);
+        string shown = member.Tags[ByteString.FromText(KeptEntry.TagPrefix + options.Name).Span].ToString();
+        if (shown != label && shown != KeptEntry.FullLabelOf(label, ContentHash.OfVersion(version)))
+        {
+            return false;
+        }
+
+        return survey.Records.TryGetValue(MemberSelection.NameOf(member), out RecordAnswer? answer) && Shows(answer);
+    }
+
+    /// <summary>The deploy that is being undone has reached an unchanged member after all.</summary>
+    public bool HasLostVersion(RpcMember member) =>
+        survey.Records.TryGetValue(MemberSelection.NameOf(member), out RecordAnswer? answer) && !Shows(answer);
+
+    private bool Shows(RecordAnswer answer)
+    {
+        if (answer.Last is not { State: RecordState.Ok } last || last.Mark.Content != options.Content)
+        {
+            return false;
+        }
+
+        // Another version may be about to start.
+        return answer.Accepted is not { } next || next.Event.Time <= last.Mark.Event.Time;
+    }
+}
