@@ -58,6 +58,23 @@ public sealed class InputTests : CommandCluster
     }
 
     [Theory]
+    [InlineData("flock", "flock lock bash script")]
+    [InlineData("flock", "flock . sh script")]
+    [InlineData("bash", "bash script 3<script")]
+    [InlineData("make", "MAKEFLAGS= make -j2")]
+    public void A_loop_keeps_its_list_beside_an_inherited_descriptor(string tool, string start)
+    {
+        Require.Tool(tool);
+        Agent web = Webs(1)[0];
+        Write("script", $"seq 3 | while read -r n; do {Program(web)} -- \"(echo $n; cat) >>{PathOf("runs")}\"; done\n");
+        Write("Makefile", "all:\n\t+bash script\n");
+
+        AssertEnds(0, "does not get stdin", Shell(web, start));
+
+        Assert.Equal(["1", "2", "3"], Recorded("runs"));
+    }
+
+    [Theory]
     [InlineData("bash <script")]
     [InlineData("cat script | bash")]
     [InlineData("cat script | bash -eo pipefail -s argument")]
@@ -95,6 +112,8 @@ public sealed class InputTests : CommandCluster
             "{ printf 'read -r header; exec '; cat put.sh; } >script; sh script <text",
             "echo \"cat text | while read -u 3 name; do $(cat put.sh) || exit; done 3<text\" >script; bash script",
             "echo \"cat text | while read name <&3; do $(cat put.sh) || exit; done 3<text\" >script; dash script",
+            "echo \"cat text | while read name <&3; do $(cat put.sh) || exit; done\" >script; dash script 3<text",
+            "echo \"cat text | while read -u 3 name; do $(cat put.sh) || exit; done\" >script; echo one | bash script 3<&0",
             "echo \"while read -u 3 name; do $(cat put.sh) || exit; done 3<text < <(cat text)\" >script; bash script",
             "{ cat skip.sh; echo 'cat text | for name in $(cat text); do sh put.sh || exit; done'; } >script; bash script </dev/null",
             "{ cat library.sh; echo 'cat text | put'; } >script; sh script",

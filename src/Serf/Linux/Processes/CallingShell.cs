@@ -103,10 +103,8 @@ internal sealed class CallingShell
         return false;
     }
 
-    /// <summary>Whether the script has another descriptor that it can only read, as from <c>3&lt;FILE</c>.</summary>
-    public bool HasOtherInput() => OpenDescriptors(first: 3).Exists(one =>
-        (FlagsOf(one) & (AccessMask | CloseOnExec)) == ReadOnly
-        && !IsSameFile(PathOf(one), PathOf(0)) && !IsSameFile(PathOf(one), "/dev/null"));
+    /// <summary>Whether it may have read a list from another descriptor, as from <c>3&lt;FILE</c>.</summary>
+    public bool HasOtherInput() => OpenDescriptors(first: 3).Exists(MayBeList);
 
     public ShellScript FindScript()
     {
@@ -201,6 +199,25 @@ internal sealed class CallingShell
         bool isSubshell = IsSubshell;
         return OpenDescriptors().FindAll(one => (FlagsOf(one) & CloseOnExec) != 0
             && !(isSubshell && IsSameFile(PathOf(one), $"/proc/{parent}/fd/{one}")));
+    }
+
+    private bool MayBeList(int descriptor)
+    {
+        string path = PathOf(descriptor);
+        if ((FlagsOf(descriptor) & (AccessMask | CloseOnExec)) != ReadOnly
+            || IsSameFile(path, PathOf(0)) || IsSameFile(path, "/dev/null"))
+        {
+            return false;
+        }
+
+        // Nothing has been read from a lock, such as that of flock.
+        if (IsFile(path) || Directory.Exists(path))
+        {
+            return FieldOf($"/proc/{_process}/fdinfo/{descriptor}", "pos") != "0";
+        }
+
+        // A list would never end while the shell holds the pipe's other end, as it does for the job server of make.
+        return !OpenDescriptors(first: 3).Exists(one => AccessOf(one) == WriteOnly && IsSameFile(PathOf(one), path));
     }
 
     private bool IsNamedScript(int descriptor)
