@@ -17,7 +17,7 @@ internal sealed partial class SerfNode
     public void AnnounceSigners(Instant now) => _operations.Tags.SetSigners(OwnSigners.Summary, now);
 
     /// <summary>The entries of the members whose signers may cover more names than this node's.</summary>
-    public SortedSet<string> SignedNamesOfMembers()
+    public SortedSet<string> SignedNamesOfMembers(Instant now)
     {
         SortedSet<string> names = new(StringComparer.Ordinal);
         if (OwnSigners.CoversAll)
@@ -26,9 +26,12 @@ internal sealed partial class SerfNode
         }
 
         uint own = OwnSigners.Summary.Digest;
-        foreach (ClusterMember member in _members.FindOthers(one => one.Signers.Digest != own && IsCounted(one.Info)))
+        foreach (MemberInfo member in OtherRecipients(now))
         {
-            names.UnionWith(member.Signers.Names());
+            if (member.Signers.Digest != own && IsCounted(member))
+            {
+                names.UnionWith(member.Signers.Names());
+            }
         }
 
         return names;

@@ -112,6 +112,57 @@ public sealed class KeyAtHandTests : MixedTest
     }
 
     [Fact]
+    public void A_sender_signs_for_a_member_that_has_been_down_since_before_its_start()
+    {
+        Agent first = Node("first", null);
+        Agent strict = Node("strict", first, _strict);
+        first.AwaitStatuses("first=alive strict=alive", Patience);
+        strict.Process.Send(Signal.Kill);
+        first.AwaitStatuses("first=alive strict=failed", Patience);
+
+        Assert.Equal(0, Shell(Node("late", first), "SERF_SIGN=anna serf event -coalesce=false deploy v1").ExitCode);
+        Node("strict", first, _strict);
+
+        Assert.Contains("strict v1 anna", AwaitRecorded("runs", 3));
+    }
+
+    [Theory]
+    [InlineData('a', 300)]
+    [InlineData('ö', 1)]
+    public void A_sender_signs_for_a_member_whose_names_are_unknown(char letter, int count)
+    {
+        string key = CliResult.Of(Binaries.Ours, "keygen", "-sign", PathOf("bob")).Output.Trim();
+        string some = Write("some.json", $$"""{"signers": {"{{new string(letter, count)}}": [], "deploy": ["bob:{{key}}"]} }""");
+        Agent open = Node("open", Node("strict", null, "-config-file=" + some));
+        open.AwaitStatuses("open=alive strict=alive", Patience);
+
+        Assert.Empty(Shell(open, "SERF_SIGN=bob serf event -coalesce=false deploy v1").Error);
+
+        Assert.Contains("strict v1 bob", AwaitRecorded("runs", 2));
+        Assert.Equal(0, open.Cli("event", "-node=strict", "other").ExitCode);
+    }
+
+    [Fact]
+    public void A_sender_chooses_the_key_that_a_member_lists_and_warns_of_another()
+    {
+        Require.Tool("ssh-agent");
+        Agent open = Node("open", null);
+        Shell(open, """
+            for name in bob carol; do ssh-keygen -q -t ed25519 -N '' -C $name -f $name; done
+            echo "{\"signers\": {\"dep*\": [\"bob:$(cat bob.pub)\"]}}" >some.json
+            """);
+        Node("strict", open, "-config-file=" + PathOf("some.json"));
+        open.AwaitStatuses("open=alive strict=alive", Patience);
+
+        Assert.Empty(Shell(open, "ssh-agent -a \"$PWD/socket\" sh -ec 'ssh-add -q carol bob; serf event deploy v1'").Error);
+
+        Assert.Contains("strict v1 bob", AwaitRecorded("runs", 2));
+        string[] unlisted = ["SERF_SIGN=anna serf event deploy", "serf event -sign=anna deploy", "echo x | serf event -sign=anna -stdin deploy"];
+        Assert.All(unlisted, script => Assert.Contains("no handler runs on strict: the key", Shell(open, script).Error, StringComparison.Ordinal));
+        Assert.Empty(Shell(open, "serf event -sign=anna -node=open deploy").Error);
+    }
+
+    [Fact]
     public void A_dry_run_says_that_a_key_is_missing()
     {
         Agent web = Node("web", null, _strict);

@@ -36,9 +36,8 @@ internal static class KeyHints
     /// <returns>Signers whose keys are only the hints; null if the text is missing or damaged.</returns>
     public static Signers? Read(string? text) => EntriesIn(text) is { } entries ? Signers.OfMember(entries) : null;
 
-    public static List<string> NamesIn(string? text) => EntriesIn(text)?.ConvertAll(static entry => entry.Key) ?? [];
-
-    private static List<Entry>? EntriesIn(string? text)
+    /// <returns>Null if the text is missing or damaged.</returns>
+    public static List<Entry>? EntriesIn(string? text)
     {
         if (text is not [';', ..])
         {

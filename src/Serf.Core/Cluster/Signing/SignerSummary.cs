@@ -40,8 +40,21 @@ internal readonly record struct SignerSummary(uint Digest, bool CoversAll, strin
         return new(digest, coversAll, whole.Length > value.Length ? ByteText.FromBytes(whole[value.Length..]) : null);
     }
 
-    /// <summary>The entries that the node is known to have. None contains a space.</summary>
-    public List<string> Names() => CoversAll ? [Signers.Widest] : KeyHints.NamesIn(Hints);
+    /// <summary>The entries that may need a signature: all, if the node does not say. None contains a space.</summary>
+    public List<string> Names()
+    {
+        if (this == default)
+        {
+            return [];
+        }
+
+        return !CoversAll && KeyHints.EntriesIn(Hints) is { } entries
+            ? entries.ConvertAll(static entry => entry.Key)
+            : [Signers.Widest];
+    }
+
+    /// <returns>The hints, or <c>*</c> if the node has signers and does not say which.</returns>
+    public string TextForClients() => this == default ? "" : Hints ?? Signers.Widest;
 
     public Tags AddTo(Tags tags)
     {

@@ -76,7 +76,7 @@ internal record struct RpcMember(
             HasUnknownTags = member.HasUnknownTags;
             Lifetime = member.Lifetime;
             _isExpected = member.IsExpected;
-            NeedsSignatures = string.Join(' ', member.Signers.Names());
+            NeedsSignatures = member.Signers.TextForClients();
         }
     }
 
@@ -95,7 +95,7 @@ internal record struct RpcMember(
     /// <inheritdoc cref="MemberInfo.HasUnknownTags"/>
     public bool HasUnknownTags { get; set; }
 
-    /// <summary>The entries of its <c>signers</c>, as far as it has said, separated by spaces.</summary>
+    /// <summary>The entries of its <c>signers</c>, with the hints of their keys; <c>*</c> if unknown.</summary>
     public string NeedsSignatures { get; set; } = "";
 
     /// <summary>Earlier releases and the original report none.</summary>

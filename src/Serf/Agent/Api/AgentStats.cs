@@ -47,7 +47,7 @@ internal sealed class AgentStats(
         new("event_handlers", HandlerStats()),
         .. hasStore ? [new("event_store", AgentOptions.ToTags(node.StoreStats()))] : (Section[])[],
         .. LossStats(),
-        .. node.SignedNamesOfMembers() is { Count: > 0 } signed
+        .. node.SignedNamesOfMembers(MonotonicClock.Now) is { Count: > 0 } signed
             ? [new(RpcNames.MemberSigners, AgentOptions.ToTags([new("names", string.Join(' ', signed))]))]
             : (Section[])[],
         .. node.OnceStats() is { Count: > 0 } once

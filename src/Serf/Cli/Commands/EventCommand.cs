@@ -472,7 +472,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
         EventRequest template = Request(target) with { Coalesce = false, IsChecked = true };
-        _sign.WarnIfUnsigned(context, client, template.Name);
+        _sign.WarnOfRefusals(context, client, template);
         LineReader reader = new(context, _endsWithNul.Value);
         LineSender sender = new(context, client, reader, template, _sign)
         {
@@ -521,7 +521,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         if (!wantsId && request.Target is null)
         {
             client.Call(RpcCommands.Event, _sign.Sign(request));
-            _sign.WarnIfUnsigned(context, client, request.Name);
+            _sign.WarnOfRefusals(context, client, request);
             return null;
         }
 
@@ -534,7 +534,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
             }
 
-            _sign.WarnIfUnsigned(context, client, request.Name);
+            _sign.WarnOfRefusals(context, client, request);
             return _printsId.Value || !context.IsTerminal ? null
                 : IsQueue(client, request.Name) ? $"to see the state of the job, run: serf queue -id={id}"
                 : $"to see the results, run: serf history -id={id}";

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cli.Client;
+using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cluster;
 using Serf.Cluster.Members;
@@ -34,6 +35,7 @@ internal sealed class SignFlag(FlagSet flags)
     private readonly Flag<string> _source = flags.AddText("sign");
     private SigningKey? _key;
     private SignatureNeed? _need;
+    private SignersOfName? _signers;
     private bool _isUnasked;
 
     public bool IsSet => _source.IsSet || _key is not null;
@@ -51,12 +53,13 @@ internal sealed class SignFlag(FlagSet flags)
     /// <returns>The caller disposes of it; null without the flag.</returns>
     /// <param name="connect">The command's connection. Called only to choose among keys of the ssh agent.</param>
     public SigningKey? Open(CliContext context, Func<RpcClient> connect) => _key = !_source.IsSet ? null
-        : _source.Value.Length > 0 ? SigningKey.Open(_source.Value, context, () => ListedKeys(connect))
+        : _source.Value.Length > 0 ? SigningKey.Open(_source.Value, context, keys => Listed(keys, connect))
         : throw new CommandException("-sign needs a key.", isUsage: true);
 
     /// <summary>As <see cref="Open"/>, for a command that is always signed.</summary>
     public SigningKey OpenAny(CliContext context, Func<RpcClient> connect) =>
-        Open(context, connect) ?? (_key = SigningKey.Open(DefaultSource(context), context, () => ListedKeys(connect)));
+        Open(context, connect)
+        ?? (_key = SigningKey.Open(DefaultSource(context), context, keys => Listed(keys, connect)));
 
     /// <summary>As <see cref="Open"/>, but takes the key at hand if the agent wants a signature for the name.</summary>
     /// <param name="isSigned">The kept version has a signature, so all its successors need one.</param>
@@ -80,9 +83,9 @@ internal sealed class SignFlag(FlagSet flags)
             return null;
         }
 
-        List<Signer>? listed = NeedOf(client).OwnSignersOf(name);
         List<RpcMember> selected = client.MembersOfCluster().FindAll(member => IsSelected(member, target));
-        if (listed is null && !selected.Exists(member => SignatureNeed.IsAmong(name, member.NeedsSignatures)))
+        _signers = new SignersOfName(name, NeedOf(client), selected);
+        if (!_signers.MayNeedSignature)
         {
             return null;
         }
@@ -97,7 +100,7 @@ internal sealed class SignFlag(FlagSet flags)
 
         try
         {
-            _key = OpenListed(source, context, client, listed);
+            _key = OpenListed(source, context, client, _signers);
             _isUnasked = true;
         }
         catch (CommandException exception)
@@ -109,20 +112,37 @@ internal sealed class SignFlag(FlagSet flags)
     }
 
     /// <summary>For a sender that sees no results.</summary>
-    public void WarnIfUnsigned(CliContext context, RpcClient client, ByteString name)
+    public void WarnOfRefusals(CliContext context, RpcClient client, EventRequest request)
     {
-        if (!IsSet && NeedOf(client).Covers(name))
+        if (!NeedOf(client).Covers(request.Name))
+        {
+            return;
+        }
+
+        if (_key is null)
         {
             UnsignedHint.Write(context);
+            return;
+        }
+
+        _signers ??= new SignersOfName(
+            request.Name,
+            NeedOf(client),
+            MemberHints.MembersOrNull(client)?.FindAll(member => IsSelected(member, request.Target)) ?? []);
+        if (_signers.Refusing(_key.PublicKey) is [{ } first, ..] refusing)
+        {
+            string others = refusing.Count > 1 ? $" and {refusing.Count - 1} more" : "";
+            context.Error.Write($"Warning: no handler runs on {VisibleText.Of(first)}{others}: {Signers.NotListed}. "
+                + "Use -sign=KEY with a key that 'serf info' lists there\n");
         }
     }
 
     /// <summary>For a dry run, which opens no key.</summary>
     public void WarnIfNoKeyAtHand(CliContext context, RpcClient client, ByteString name)
     {
-        if (SourceAtHand(context) is null)
+        if (!IsSet && SourceAtHand(context) is null && NeedOf(client).Covers(name))
         {
-            WarnIfUnsigned(context, client, name);
+            UnsignedHint.Write(context);
         }
     }
 
@@ -166,9 +186,9 @@ internal sealed class SignFlag(FlagSet flags)
         return context.Environment("SSH_AUTH_SOCK") is { Length: > 0 } ? SigningKey.AgentSource : null;
     }
 
-    private static bool IsSelected(RpcMember member, EventTarget target) =>
+    private static bool IsSelected(RpcMember member, EventTarget? target) =>
         (member.Status != "left" || member.IsExpected)
-        && (target.IsEverybody || target.Selects(member.Name, member.Tags));
+        && (target is null || target.IsEverybody || target.Selects(member.Name, member.Tags));
 
     // Nothing is known about the program of a member that has failed before the agent's start.
     private static bool IsOriginal(RpcMember member) =>
@@ -180,19 +200,12 @@ internal sealed class SignFlag(FlagSet flags)
 
     private SignatureNeed NeedOf(RpcClient client) => _need ??= new SignatureNeed(client);
 
-    /// <param name="listed">Null if only other nodes have signers for the name.</param>
-    private SigningKey OpenListed(string source, CliContext context, RpcClient client, List<Signer>? listed)
+    private SigningKey OpenListed(string source, CliContext context, RpcClient client, SignersOfName signers)
     {
-        if (listed is null)
-        {
-            return SigningKey.Open(source, context, () => ListedKeys(() => client));
-        }
-
-        string keys = string.Join('\n', listed.ConvertAll(static signer => Convert.ToBase64String(signer.Key.Span)));
-        SigningKey key = SigningKey.Open(source, context, () => keys);
+        SigningKey key = SigningKey.Open(source, context, keys => signers.BestOf(keys) ?? Listed(keys, () => client));
 
         // SERF_SIGN is the user's choice, and other nodes may list it. Most ssh keys are only there for logins.
-        if (source == SigningKey.AgentSource && !listed.Exists(signer => signer.Key.Equals(key.PublicKey)))
+        if (source == SigningKey.AgentSource && !signers.MayList(key.PublicKey))
         {
             key.Dispose();
             throw new CommandException("The key in ssh-agent is not among the signers of this name");
@@ -201,8 +214,8 @@ internal sealed class SignFlag(FlagSet flags)
         return key;
     }
 
-    /// <returns>A text with the keys that the agent accepts for this kind of request, in base64.</returns>
-    private string ListedKeys(Func<RpcClient> connect)
+    /// <returns>The candidates that the agent accepts for this kind of request.</returns>
+    private List<byte[]> Listed(List<byte[]> candidates, Func<RpcClient> connect)
     {
         // An agent may list only the other kind, such as the one on an operator's machine.
         string[] sections = IsRequired ? ["run_signers", "signers"] : ["signers", "run_signers"];
@@ -217,7 +230,10 @@ internal sealed class SignFlag(FlagSet flags)
             }
         }
 
-        return keys.ToString();
+        string text = keys.ToString();
+        return candidates.FindAll(key => IsListed(key) || IsListed([.. SshKeyFile.KeyPrefix, .. key]));
+
+        bool IsListed(byte[] key) => text.Contains(Convert.ToBase64String(key), StringComparison.Ordinal);
     }
 
     private Signature? Sign(in SignedContent content, TimeSpan limit) => _key is null ? null

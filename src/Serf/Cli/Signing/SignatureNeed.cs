@@ -29,25 +29,10 @@ internal sealed class SignatureNeed
         _allOwn = [.. entries.SelectMany(static entry => entry.Value).Select(Signer.Of)];
         Tags? members = stats.Find(static section => section.Key == RpcNames.MemberSigners).Value;
         _namesOfMembers = members?["names"u8].ToString();
+        OwnName = stats.Find(static section => section.Key == "agent").Value?["name"u8] ?? default;
     }
 
-    /// <param name="name">Null for any name.</param>
-    /// <param name="entries">As in <see cref="RpcMember.NeedsSignatures"/>.</param>
-    public static bool IsAmong(ByteString? name, string? entries)
-    {
-        if (string.IsNullOrEmpty(entries))
-        {
-            return false;
-        }
-
-        List<KeyValuePair<string, List<Signer>>> keyless = [];
-        foreach (string entry in entries.Split(' '))
-        {
-            keyless.Add(new(entry, []));
-        }
-
-        return name is not { } known || Signers.OfMember(keyless).Of(known) is not null;
-    }
+    public ByteString OwnName { get; }
 
     /// <summary>Whether some node is known to run no handler for the name without a signature.</summary>
     /// <param name="name">Null for any name.</param>
@@ -63,6 +48,22 @@ internal sealed class SignatureNeed
         }
 
         return _own.IsEmpty ? null : _allOwn;
+    }
+
+    private static bool IsAmong(ByteString? name, string? entries)
+    {
+        if (string.IsNullOrEmpty(entries))
+        {
+            return false;
+        }
+
+        List<KeyValuePair<string, List<Signer>>> keyless = [];
+        foreach (string entry in entries.Split(' '))
+        {
+            keyless.Add(new(entry, []));
+        }
+
+        return name is not { } known || Signers.OfMember(keyless).Of(known) is not null;
     }
 
     private static bool IsSigner(string text) => Signer.Parse(text, out _) is not null;

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Globalization;
 using Serf.Agent.Configuration;
 using Serf.Linux.Interop;
@@ -28,10 +29,10 @@ internal sealed class SigningKey : IDisposable
         PublicKey = privateKey[Sodium.SeedSize..];
     }
 
-    private SigningKey(SshAgent agent, byte[]? wanted, Func<string>? listedKeys = null)
+    private SigningKey(SshAgent agent, byte[]? wanted, Func<List<byte[]>, List<byte[]>>? choose = null)
     {
         _agent = agent;
-        PublicKey = agent.Select(wanted, listedKeys);
+        PublicKey = agent.Select(wanted, choose);
     }
 
     /// <summary>32 bytes.</summary>
@@ -39,16 +40,16 @@ internal sealed class SigningKey : IDisposable
 
     /// <param name="source">The path of a key file or of an OpenSSH public key, <c>fd:N</c>, or
     /// <c>ssh-agent</c>.</param>
-    /// <param name="listedKeys">See <see cref="SshAgent.Select"/>.</param>
+    /// <param name="choose">See <see cref="SshAgent.Select"/>.</param>
     /// <exception cref="CommandException">There is no usable key.</exception>
-    public static SigningKey Open(string source, CliContext context, Func<string>? listedKeys = null)
+    public static SigningKey Open(string source, CliContext context, Func<List<byte[]>, List<byte[]>>? choose = null)
     {
         source = ExpandHome(source, context);
         byte[] buffer = new byte[FileSizeMax + 1];
         try
         {
             return source == AgentSource
-                ? new SigningKey(new SshAgent(context), null, listedKeys)
+                ? new SigningKey(new SshAgent(context), null, choose)
                 : Parse(buffer.AsSpan(0, Read(source, buffer, out FileStat stat)), source, stat, context);
         }
         catch (SerfException exception)

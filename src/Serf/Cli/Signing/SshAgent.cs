@@ -34,8 +34,8 @@ internal sealed class SshAgent(CliContext context)
 
     /// <summary>Finds a public key among those of the agent.</summary>
     /// <param name="wanted">Null for the agent's only Ed25519 key.</param>
-    /// <param name="listedKeys">Returns a text with the cluster's signers, to choose among several keys.</param>
-    public byte[] Select(byte[]? wanted, Func<string>? listedKeys)
+    /// <param name="choose">Returns those of several keys that suit the cluster's signers.</param>
+    public byte[] Select(byte[]? wanted, Func<List<byte[]>, List<byte[]>>? choose)
     {
         ReadOnlySpan<byte> reply = Ask([ListRequest], ListReply, ListMilliseconds);
         List<byte[]> found = [];
@@ -60,10 +60,9 @@ internal sealed class SshAgent(CliContext context)
                 : "the ssh agent does not have this key; load it with ssh-add");
         }
 
-        if (found.Count > 1 && listedKeys?.Invoke() is { } listed)
+        if (found.Count > 1 && choose is not null)
         {
-            bool IsListed(byte[] key) => listed.Contains(Convert.ToBase64String(key), StringComparison.Ordinal);
-            found.RemoveAll(key => !IsListed(key) && !IsListed([.. SshKeyFile.KeyPrefix, .. key]));
+            found = choose(found);
         }
 
         return found.Count == 1
