@@ -350,6 +350,7 @@ public sealed class LivePageTests : BlackboxTest
         browser.AwaitText("#kept", "first: second");
         browser.AwaitText("#kept", "second: failed");
         browser.AwaitText("#kept", "A rollout has not finished.");
+        browser.AwaitText("#kept", "It has stopped. Repeat its command, or run: serf rollback NAME");
 
         string key = first.Run("keygen", "-sign", PathOf("key")).Trim();
         Write("signers.json", $$"""{"signers": {"*": ["ops:{{key}}"]} }""");

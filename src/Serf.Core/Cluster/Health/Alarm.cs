@@ -18,4 +18,7 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
 
 /// <summary>The alarms of a cluster.</summary>
 /// <param name="Unanswered">Live members that have not answered, and may have more.</param>
-internal sealed record AlarmReport(List<Alarm> Alarms, List<string> Unanswered);
+internal sealed record AlarmReport(List<Alarm> Alarms, List<string> Unanswered)
+{
+    public TurnReport Turns { get; init; } = TurnReport.Empty;
+}

@@ -29,6 +29,8 @@ internal sealed class AlarmRules(
         .SelectMany(static summary => summary.FailedRollouts)
         .ToLookup(static rollout => rollout.Key, ByteString.Comparer);
 
+    public TurnReport Turns { get; init; } = TurnReport.Empty;
+
     /// <returns>Failures come before their consequences.</returns>
     public List<Alarm> Apply() =>
     [
@@ -188,7 +190,7 @@ internal sealed class AlarmRules(
     private Alarm? WrongVersions(KeptStatus status)
     {
         List<Run> runs = [.. _runs[status.IsDeploy ? RecordProbe.KeyOfDeploy(status.Name) : status.Name]];
-        if (status.IsUnfinished && runs.Exists(static run => run.Record.IsRecent))
+        if (status.IsUnfinished && (Turns.HasClient(status.Name) || runs.Exists(static run => run.Record.IsRecent)))
         {
             return null;
         }
@@ -225,6 +227,13 @@ internal sealed class AlarmRules(
 
         // That has an alarm of its own.
         if (record is not null && IsFailedBatch(record))
+        {
+            return false;
+        }
+
+        // It waits for its turn, or has it. It claims one name at a time, so that may be another.
+        if (node.State is KeptNode.Differs or KeptNode.Pending
+            && Turns.Claims.Exists(claim => claim.IsOfServer && claim.Node == node.Name))
         {
             return false;
         }

@@ -2,8 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Cluster.Turns;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Health;
@@ -25,9 +27,13 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
 
     private readonly List<Action<AlarmReport>> _clients = [];
     private readonly SortedDictionary<string, EventReport> _reports = new(StringComparer.Ordinal);
+    private readonly TurnSurvey _turns = new();
     private SortedDictionary<string, NodeSummary> _summaries = new(StringComparer.Ordinal);
     private AlarmReport _last = new([], []);
     private Instant _validUntil = Instant.LongAgo;
+    private List<KeptStatus> _keptBefore = [];
+    private int _openRoundCount;
+    private bool _hasAskedTurns;
 
     /// <param name="found">Called once, at once or later.</param>
     public void Ask(Action<AlarmReport> found)
@@ -44,6 +50,15 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
             return;
         }
 
+        // Without a kept name, nobody waits for a turn.
+        _openRoundCount = 2;
+        _keptBefore = node.KeptStatuses(clock.Now);
+        _hasAskedTurns = _keptBefore.Count > 0 && node.AskTurns(_turns, _ => Ended(), clock.Now) is null;
+        if (!_hasAskedTurns)
+        {
+            Ended();
+        }
+
         string? refusal = node.BeginRunWatch(
             RecordProbe.Summary, follows: false, retry: default, Limits.RunOutputSizeMax, _timeout, this, clock.Now);
         if (refusal is not null)
@@ -56,10 +71,19 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
 
     public void Ended()
     {
+        if (--_openRoundCount > 0)
+        {
+            return;
+        }
+
         List<MemberInfo> members = node.MembersOfCluster(clock.Now);
         List<string> unanswered = TakeReports(members);
-        AlarmRules rules = new(members, _summaries, node.KeptStatuses(clock.Now), node.MayHandle, clock.WallTime);
-        _last = new AlarmReport(rules.Apply(), unanswered);
+        List<KeptStatus> kept = node.KeptStatuses(clock.Now);
+        List<string> agents = members.FindAll(IsLiveAgent).ConvertAll(static member => member.Name.ToString());
+        TurnReport turns = _hasAskedTurns ? TurnReport.Of(_turns, agents, _keptBefore, kept) : TurnReport.Empty;
+        AlarmRules rules = new(members, _summaries, kept, node.MayHandle, clock.WallTime) { Turns = turns };
+        _last = new AlarmReport(rules.Apply(), unanswered) { Turns = turns };
+        _keptBefore = [];
 
         TimeSpan lifetime = members.Count * _lifetimePerMember;
         _validUntil = clock.Now + (lifetime > _lifetimeMin ? lifetime : _lifetimeMin);
@@ -67,6 +91,9 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
         _clients.Clear();
         clients.ForEach(client => client(_last));
     }
+
+    private static bool IsLiveAgent(MemberInfo member) =>
+        member.Status == MemberStatus.Alive && !EmbeddedTag.IsIn(member.Tags);
 
     /// <returns>The live members that have not answered. Their last summaries stand.</returns>
     private List<string> TakeReports(List<MemberInfo> members)

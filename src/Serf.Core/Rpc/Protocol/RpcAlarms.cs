@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Health;
+using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Wire.Codec;
 
@@ -9,17 +10,51 @@ namespace Serf.Rpc.Protocol;
 /// <summary>Reply to <c>alarms</c>.</summary>
 internal record struct AlarmsReply(IReadOnlyList<RpcAlarm> Alarms, IReadOnlyList<ByteString> Unanswered) : IRecord
 {
+    private IReadOnlyList<RpcTurn>? _turns;
+    private IReadOnlyList<ByteString>? _stopped;
+
     public static AlarmsReply Of(AlarmReport report) => new(
-        report.Alarms.ConvertAll(RpcAlarm.Of), report.Unanswered.ConvertAll(ByteString.FromText));
+        report.Alarms.ConvertAll(RpcAlarm.Of), report.Unanswered.ConvertAll(ByteString.FromText))
+    {
+        _turns = report.Turns.Claims.ConvertAll(static claim => new RpcTurn(claim.ToBytes(), claim.Node)),
+        _stopped = report.Turns.Stopped,
+    };
 
     public readonly AlarmReport ToReport() => new(
         [.. (Alarms ?? []).Select(static alarm => alarm.ToAlarm())],
-        [.. (Unanswered ?? []).Select(static name => name.ToString())]);
+        [.. (Unanswered ?? []).Select(static name => name.ToString())])
+    {
+        Turns = new([.. (_turns ?? []).Select(static turn => turn.ToClaim()).OfType<TurnClaim>()], [.. _stopped ?? []]),
+    };
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Alarms = fields.Records(0, "Alarms"u8, Alarms);
+        if (fields.Includes(_stopped is { Count: > 0 }))
+        {
+            _stopped = fields.Texts(2, "Stopped"u8, _stopped ?? []);
+        }
+
+        if (fields.Includes(_turns is { Count: > 0 }))
+        {
+            _turns = fields.Records(3, "Turns"u8, _turns ?? []);
+        }
+
         Unanswered = fields.Texts(1, "Unanswered"u8, Unanswered);
+    }
+}
+
+/// <summary>A <see cref="TurnClaim"/>, and the node that holds it.</summary>
+internal record struct RpcTurn(byte[]? Claim, string Node) : IRecord
+{
+    /// <returns>Null if the bytes are damaged.</returns>
+    public readonly TurnClaim? ToClaim() =>
+        TurnClaim.Read(Claim) is { } claim ? claim with { Node = Node ?? "" } : null;
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Claim = fields.Bytes(0, "Claim"u8, Claim);
+        Node = fields.Text(1, "Node"u8, Node);
     }
 }
 

@@ -16,6 +16,12 @@ internal static class AlarmJson
             json.Key("nodes"u8).Texts(alarm.Nodes).EndObject();
         }
 
-        return json.EndArray().Key("unanswered"u8).Texts(report.Unanswered);
+        json.EndArray().Key("unanswered"u8).Texts(report.Unanswered);
+        if (report.Turns.Stopped.Count > 0)
+        {
+            json.Key("stopped"u8).Texts(report.Turns.Stopped.ConvertAll(static name => name.ToString()));
+        }
+
+        return TurnJson.AddField(json, report.Turns.Claims);
     }
 }

@@ -1,13 +1,14 @@
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Turns;
 
 namespace Serf.Agent.Json;
 
 /// <summary>The JSON of <c>serf kept</c> and <c>GET /v1/kept</c>.</summary>
 internal static class KeptJson
 {
-    public static JsonWriter Write(JsonWriter json, List<KeptStatus> statuses)
+    public static JsonWriter Write(JsonWriter json, List<KeptStatus> statuses, List<TurnClaim> claims)
     {
         json.BeginObject().Key("kept"u8).BeginArray();
         foreach (KeptStatus status in statuses.FindAll(static one => !one.IsDeleted))
@@ -30,7 +31,7 @@ internal static class KeptJson
             json.EndArray().EndObject();
         }
 
-        return json.EndArray().EndObject();
+        return TurnJson.AddField(json.EndArray(), claims).EndObject();
     }
 
     private static void Write(JsonWriter json, KeptStatus status, RememberedVersion version)

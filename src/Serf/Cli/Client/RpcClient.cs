@@ -344,14 +344,14 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
     }
 
     /// <summary>Asks all members for their claims.</summary>
-    public List<TurnClaim> Claims()
+    public TurnSurvey Turns()
     {
         TurnSurvey survey = new();
         ReadReports(
             new() { Id = RecordProbe.Turns.ToString(), OutputSize = Limits.RunOutputSizeMax },
             (node, report) => survey.Take(node, report.Results));
         survey.EndRound(now: default);
-        return survey.Claims;
+        return survey;
     }
 
     /// <inheritdoc cref="UploadReply" path="/param"/>

@@ -7,9 +7,12 @@ using Serf.Cli.Kept;
 using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
+using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
 using Serf.Cluster.Turns;
 using Serf.Primitives.Text;
+using Serf.Rollouts;
 
 namespace Serf.Cli.Commands;
 
@@ -66,7 +69,14 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
 
         RpcClient client =
             Join(context, "Error reading kept events: ", _delete.Value || _wait.IsSet ? timeout : _joinTimeout);
-        List<KeptStatus> statuses = client.Kept().FindAll(static one => !one.IsDeleted);
+        List<KeptStatus> statuses = client.Kept();
+        TurnReport turns = TurnReport.Empty;
+        if (!_delete.Value && !statuses.TrueForAll(IsSettled))
+        {
+            (statuses, turns) = ReadTurns(client, statuses);
+        }
+
+        statuses.RemoveAll(static one => one.IsDeleted);
         if (name is not null)
         {
             statuses = [FindName(statuses, name)];
@@ -77,14 +87,14 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
             return Delete(context, client, statuses[0], timeout);
         }
 
-        context.Output.Write(TextOf(statuses, isJson, hasName: name is not null));
-        List<TurnClaim> claims = client.Claims();
-        foreach (TurnClaim claim in claims.FindAll(one => name is null || one.IsFor(statuses[0].Name)))
+        List<TurnClaim> claims = turns.Claims.FindAll(one => name is null || one.IsFor(statuses[0].Name));
+        context.Output.Write(TextOf(statuses, claims, isJson, hasName: name is not null));
+        foreach (TurnClaim claim in claims)
         {
             context.Error.Write(VisibleText.Of(claim.Description) + "\n");
         }
 
-        foreach (string warning in statuses.SelectMany(status => KeptList.WarningsOf(status, claims)))
+        foreach (string warning in statuses.SelectMany(status => KeptList.WarningsOf(status, turns)))
         {
             context.Error.Write($"Warning: {VisibleText.Of(warning)}\n");
         }
@@ -100,11 +110,25 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
         return statuses.TrueForAll(static one => one.IsHealthy) ? 0 : 1;
     }
 
-    private static string TextOf(List<KeptStatus> statuses, bool isJson, bool hasName)
+    // A rollout raises the serial before it waits. To ask all members takes long if one is silent.
+    private static bool IsSettled(KeptStatus status) =>
+        status.IsDeleted ? status.Attempt is null : status.IsUniform && status.Serial <= status.Versions[0].Serial;
+
+    private static (List<KeptStatus> After, TurnReport Turns) ReadTurns(RpcClient client, List<KeptStatus> before)
+    {
+        TurnSurvey survey = client.Turns();
+        List<string> agents = client.MembersOfCluster()
+            .FindAll(static member => MemberSelection.IsAlive(member) && !EmbeddedTag.IsIn(member.Tags))
+            .ConvertAll(MemberSelection.NameOf);
+        List<KeptStatus> after = before.Exists(static one => one.IsUnfinished) ? client.Kept() : before;
+        return (after, TurnReport.Of(survey, agents, before, after));
+    }
+
+    private static string TextOf(List<KeptStatus> statuses, List<TurnClaim> claims, bool isJson, bool hasName)
     {
         if (isJson)
         {
-            return KeptJson.Write(new JsonWriter(isIndented: true), statuses) + "\n";
+            return KeptJson.Write(new JsonWriter(isIndented: true), statuses, claims) + "\n";
         }
 
         // Of a first rollout from an earlier release, no version is known.

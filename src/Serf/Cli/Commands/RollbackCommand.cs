@@ -14,7 +14,10 @@ internal sealed class RollbackCommand(FlagSet flags) : KeptClientCommand(flags, 
           Rolls out an earlier version of a deploy or a kept event, with that version's
           files, command and check. Without VERSION, it undoes the last deploy: after a
           failed one it restores the kept version, and after a successful one the
-          version before. A second rollback changes nothing.
+          version before. A second rollback changes nothing. If the last deploy has
+          changed no node, VERSION is required. A node that was sick before does not
+          stop the rollback, but makes it exit with 1. In a script, use
+          "serf deploy -auto-rollback" instead.
 
         Options:
 

@@ -4,8 +4,8 @@ using System.Globalization;
 using System.Linq;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
+using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
-using Serf.Cluster.Turns;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Kept;
@@ -52,25 +52,20 @@ internal static class KeptList
     }
 
     /// <returns>What no row shows, and what to do about it.</returns>
-    public static IEnumerable<string> WarningsOf(KeptStatus status, List<TurnClaim> claims)
+    public static IEnumerable<string> WarningsOf(KeptStatus status, TurnReport turns)
     {
         string name = ShellWord.Of(status.Name.ToString());
-        if (status.IsUnfinished && !claims.Exists(claim => !claim.IsOfServer && claim.IsFor(status.Name)))
+        if (turns.HasStopped(status))
         {
             string undo = status.Record is null ? "kept -delete" : "rollback";
             yield return $"a rollout of {status.Name} has not finished, and has stopped. "
                 + $"Repeat its command, or run: serf {undo} {name}";
         }
-
-        foreach (string obstacle in ObstaclesOf(status))
+        else if (status.IsUnfinished && !turns.HasClient(status.Name))
         {
-            yield return obstacle;
+            yield return $"a rollout of {status.Name} has not finished, and may still run";
         }
-    }
 
-    /// <returns>Why a new node could not get the kept version.</returns>
-    public static IEnumerable<string> ObstaclesOf(KeptStatus status)
-    {
         if (status.Warning.Length > 0)
         {
             yield return $"new nodes refuse {status.Name}: {status.Warning}. Repeat its command as a listed signer";

@@ -10,6 +10,7 @@ using Serf.Cli.Queues;
 using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
+using Serf.Cluster.Turns;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -145,7 +146,7 @@ internal static class TopLayout
         }
 
         table.End("EVENT", "AGE", "RESULT");
-        AddKept(table, state.Kept, now);
+        AddKept(table, state.Kept, state.Alarms?.Turns ?? TurnReport.Empty, now);
         AddQueues(table, state.Queues, isForScript, now);
         foreach (HandlerState handler in state.Handlers ?? [])
         {
@@ -222,8 +223,14 @@ internal static class TopLayout
         }
     }
 
-    private static void AddKept(Table table, List<KeptStatus> statuses, long now)
+    private static void AddKept(Table table, List<KeptStatus> statuses, TurnReport turns, long now)
     {
+        foreach (TurnClaim claim in turns.Claims)
+        {
+            table.Add(Colour.None, claim.Description);
+        }
+
+        table.End("TURNS");
         foreach (KeptStatus status in statuses)
         {
             // Longer lists would push the failed nodes off the screen.
@@ -235,7 +242,7 @@ internal static class TopLayout
         }
 
         table.End(["KEPT", .. KeptList.VersionHeading]);
-        foreach (string warning in statuses.SelectMany(KeptList.ObstaclesOf))
+        foreach (string warning in statuses.SelectMany(status => KeptList.WarningsOf(status, turns)))
         {
             table.Add(Colour.Bad, warning);
         }

@@ -7,6 +7,7 @@ using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;
@@ -22,6 +23,7 @@ public sealed class AlarmRulesTests
     private readonly List<MemberInfo> _members = [];
     private readonly SortedDictionary<string, NodeSummary> _summaries = new(StringComparer.Ordinal);
     private readonly List<KeptStatus> _kept = [];
+    private readonly TurnReport _turns = TurnReport.Empty;
 
     [Fact]
     public void A_failed_batch_is_an_alarm_and_a_failed_plain_event_is_not()
@@ -138,6 +140,34 @@ public sealed class AlarmRulesTests
     }
 
     [Fact]
+    public void A_server_that_waits_for_its_turn_is_no_alarm_unless_it_has_failed()
+    {
+        _kept.Add(new(
+            _deploy, 1, IsUnfinished: true, [new(new UserEvent(1, _deploy, "v2"u8.ToArray(), false), "")], "",
+            [new("web1", KeptNode.Differs, "v1"), new("web2", KeptNode.Differs, "v1"), new("web3", KeptNode.Failed, "")]));
+        TurnClaim claim = new(TurnKind.KeptEvent, _deploy, "v2", TurnStage.Waiting) { IsOfServer = true };
+
+        _turns.Claims.AddRange([claim with { Node = "web1" }, claim with { Node = "web3" }]);
+        Assert.StartsWith("deploy v2 is missing on web2, web3|", Assert.Single(Alarms()), StringComparison.Ordinal);
+
+        _turns.Claims.Add(claim with { IsOfServer = false });
+        Assert.Empty(Alarms());
+    }
+
+    [Fact]
+    public void A_rollout_has_stopped_only_if_no_member_can_have_its_client()
+    {
+        KeptStatus status = new(_deploy, 2, IsUnfinished: true, [], "", []);
+        TurnSurvey survey = new();
+        survey.Take("web1", [new TurnAnswer([]).ToResult()]);
+        survey.EndRound(default);
+
+        Assert.True(TurnReport.Of(survey, ["web1"], [status], [status]).HasStopped(status));
+        Assert.False(TurnReport.Of(survey, ["web1", "silent"], [status], [status]).HasStopped(status));
+        Assert.False(TurnReport.Of(survey, ["web1"], [status with { Serial = 1 }], [status]).HasStopped(status));
+    }
+
+    [Fact]
     public void A_later_period_overrules_a_failed_job_whatever_the_clocks_say()
     {
         Node("web1");
@@ -181,6 +211,6 @@ public sealed class AlarmRulesTests
         _summaries[name] = new([.. records], []);
     }
 
-    private List<string> Alarms() => new AlarmRules(_members, _summaries, _kept, (_, _) => true, Now).Apply()
+    private List<string> Alarms() => new AlarmRules(_members, _summaries, _kept, (_, _) => true, Now) { Turns = _turns }.Apply()
         .ConvertAll(alarm => $"{alarm.Text}|{alarm.Reason}");
 }

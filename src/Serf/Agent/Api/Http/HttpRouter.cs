@@ -138,7 +138,7 @@ internal sealed class HttpRouter(
             new("GET /v1/alarms", HttpRight.Read, control.ListAlarms),
             new("GET /v1/handlers", HttpRight.Read, control.ListHandlers),
             new("GET /v1/kept", HttpRight.Read, request =>
-                request.Parameters.Rest() ?? request.Reply(KeptJson.Write(new(), agent.Kept()))),
+                request.Parameters.Rest() ?? request.Reply(KeptJson.Write(new(), agent.Kept(), claims: []))),
             new("GET /v1/queues", HttpRight.Read, queues.List),
             new("GET /v1/queues/*/jobs", HttpRight.Read, queues.ListJobs),
             new("GET /v1/jobs/*", HttpRight.Read, queues.Show),

@@ -1,0 +1,42 @@
+using System.Collections.Generic;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Turns;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Health;
+
+/// <summary>What runs, who waits, and what has stopped (<c>docs/protocol/alarms.md#turns</c>).</summary>
+/// <param name="Stopped">The kept names whose unfinished rollout has no client.</param>
+internal sealed record TurnReport(List<TurnClaim> Claims, List<ByteString> Stopped)
+{
+    public static TurnReport Empty => new([], []);
+
+    /// <param name="agents">The live members that can have clients.</param>
+    /// <param name="before">From before the survey's last round.</param>
+    /// <param name="after">From after it.</param>
+    public static TurnReport Of(TurnSurvey survey, List<string> agents, List<KeptStatus> before, List<KeptStatus> after)
+    {
+        TurnReport report = new(survey.Claims, []);
+
+        // The client may use a member that is silent, or whose release holds no claims.
+        if (agents.Exists(name => survey.AnswerOf(name) is null))
+        {
+            return report;
+        }
+
+        foreach (KeptStatus status in after.FindAll(one => one.IsUnfinished && !report.HasClient(one.Name)))
+        {
+            // A rollout that has begun during the round may be missing from the answers.
+            if (before.Exists(one => one.Name == status.Name && one.Serial == status.Serial && one.IsUnfinished))
+            {
+                report.Stopped.Add(status.Name);
+            }
+        }
+
+        return report;
+    }
+
+    public bool HasClient(ByteString name) => Claims.Exists(claim => !claim.IsOfServer && claim.IsFor(name));
+
+    public bool HasStopped(KeptStatus status) => status.IsUnfinished && Stopped.Exists(name => name == status.Name);
+}
