@@ -5,6 +5,7 @@ using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
+using Serf.Cluster.Turns;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Rollouts;
@@ -14,7 +15,8 @@ namespace Serf.Fuzz.Targets;
 
 /// <summary>
 /// What rollouts read from others: a plan or details, as they travel and inside their base64, a node's answer with its
-/// record, and <c>-resume</c>. Each reader gets each input, and what it accepts can be written and read again.
+/// record or its claims, and <c>-resume</c>. Each reader gets each input, and what it accepts can be written and read
+/// again.
 /// </summary>
 internal sealed class RolloutTarget : FuzzTarget
 {
@@ -32,12 +34,22 @@ internal sealed class RolloutTarget : FuzzTarget
         yield return Base64Url.DecodeFromUtf8(new KeptDetails { Label = "v1", Health = _plan.Health }.TagValue.Span[2..]);
         yield return new RecordAnswer(record) { Accepted = mark, Seen = mark, Boot = "b", KeptSerial = 4 }.ToResult().Output;
         yield return Encoding.ASCII.GetBytes(new ResumeState(5, 6, [new(0, 8)], [mark.Event]).ToString());
+
+        TurnClaim claim = new(TurnKind.Deploy, Batch.Name, "v1", TurnStage.Waiting)
+        {
+            Target = EventTarget.Of([], [new(ByteString.FromText("role"), ByteString.FromText("web"))]),
+            Signer = "anna",
+            WaitsFor = "bob",
+        };
+        yield return claim.ToBytes();
+        yield return new TurnAnswer([claim, claim with { IsOfServer = true }]) { FirstUntried = 3 }.ToResult().Output;
     }
 
     public override void Run(ReadOnlySpan<byte> input)
     {
         ReadPlan(ByteString.Copy(input));
         ReadPlan(ByteString.FromText("^|" + Base64Url.EncodeToString(input)));
+        ReadClaims(input);
 
         HandlerResult result = new RecordAnswer(Last: null).ToResult() with { Output = input.ToArray() };
         if (RecordAnswer.In([result]) is { } answer)
@@ -50,6 +62,24 @@ internal sealed class RolloutTarget : FuzzTarget
         {
             FuzzException.Check(state.Batches.Count > 0, "a state has no batch");
             FuzzException.Check(ResumeState.Parse(state.ToString())?.ToString() == state.ToString(), "a state changes");
+        }
+    }
+
+    private static void ReadClaims(ReadOnlySpan<byte> input)
+    {
+        if (TurnClaim.Read(input) is { } claim)
+        {
+            TurnClaim? again = TurnClaim.Read(claim.ToBytes());
+            FuzzException.Check(again?.Description == claim.Description && again.Order == claim.Order, "a claim changes");
+            FuzzException.Check(claim.ReturnTime <= HealthWait.TimeoutMax, "a claim has no end");
+            _ = claim.Covers(ByteString.FromText("web1"), Tags.Empty);
+        }
+
+        if (TurnAnswer.In("web1", [new TurnAnswer([]).ToResult() with { Output = input.ToArray() }]) is { } answer)
+        {
+            HandlerResult result = answer.ToResult();
+            FuzzException.Check(result.Output.Length <= Limits.RunOutputSizeMax, "the claims do not fit");
+            FuzzException.Check(TurnAnswer.In("web1", [result])?.FirstUntried == answer.FirstUntried, "the claims change");
         }
     }
 

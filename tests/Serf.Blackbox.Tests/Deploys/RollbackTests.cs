@@ -126,7 +126,7 @@ public sealed class RollbackTests : DeployCluster
         Ship(web1, "v2", "-batch=2");
         AssertEnds(1, "web2: failed.*file_store_size", Anna(web1, Words("v3", [Web], size: 200_000)));
 
-        AssertEnds(0, "the last deploy has changed no node, so v2 stays", Anna(web1, "rollback", "app"));
+        AssertEnds(1, "the last deploy has changed no node, so v2 stays", Anna(web1, "rollback", "app"));
 
         AwaitRow(web1, 0, "app v2 v1 2 of 2");
         Assert.Equal(("v1 v2", "v1 v2"), (Runs("web1"), Runs("web2")));

@@ -84,6 +84,23 @@ public sealed class RecordTableTests
             table.Use(Text(name)).Run = new RecordedRun { Event = Batch(name), State = state };
     }
 
+    [Fact]
+    public void Deleted_deploys_never_replace_the_record_of_a_kept_one()
+    {
+        RecordTable table = new() { IsKept = static name => name == Text("app0") };
+        EventTarget deploy = EventTarget.Of([], []).With(new KeepMark(KeepStep.Batch, 1))
+            .With(new KeptDetails { Label = "v1" }).With(new RemoteCommand(60));
+
+        for (int index = 0; index <= RecordTable.SlotCountMax; index++)
+        {
+            ByteString name = Text($"app{index}");
+            table.Use(name).Run = new RecordedRun { Event = new(7, deploy.AddTo(name), [2], false), State = RecordState.Ok };
+        }
+
+        Assert.NotNull(table.Find(Text("app0")));
+        Assert.Null(table.Find(Text("app1")));
+    }
+
     private static ByteString Text(string text) => ByteString.FromText(text);
 
     private static UserEvent Batch(string name) =>
