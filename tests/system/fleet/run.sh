@@ -8,6 +8,7 @@ shift
 parts=$(dirname "$(realpath "$0")")
 . "$parts/../debian/systems.sh"
 . "$parts/fleet.sh"
+. "$parts/proxies.sh"
 
 follow_readme() {
     say "The README"
@@ -38,7 +39,7 @@ start_over() {
 
 follow_readme
 is_untouched=true
-[ $# -gt 0 ] || set -- lifetime reboots balancer application guide
+[ $# -gt 0 ] || set -- lifetime reboots balancer turns application guide
 for part; do
     . "$parts/$part.sh"
     is_untouched=false

@@ -1,0 +1,39 @@
+# Sourced by run.sh: the recipes' HAProxy on port 80, and the guide's nginx on port 81.
+
+# put PATH: installs the recipes' file of that name on the current system.
+put() {
+    block docs/recipes.md "$1" >"$directory/$host$1"
+    case $1 in *.service) ;; *) chmod 755 "$directory/$host$1" ;; esac
+}
+
+# start_balancers [FILTER]: web6 joins and starts both, with this further flag for `serf watch`.
+start_balancers() {
+    balancer=web6
+    add_server "$balancer"
+    locally "$balancer joins" "$(block README.md join | sed "s/web4/$balancer/g; s/ -tag=role=web//")"
+    host=$balancer
+    units=$directory/$host/etc/systemd/system
+    put /usr/local/bin/write-haproxy
+    put /etc/systemd/system/serf-haproxy.service
+    sed -i "s/serf watch/& $(block docs/recipes.md filter) ${1:-}/" "$units/serf-haproxy.service"
+    block docs/guide.md serf-nginx.service | sed "s/serf watch/& ${1:-}/" >"$units/serf-nginx.service"
+    block docs/guide.md write-nginx | sed 's/listen 80/listen 81/' >"$directory/$host/usr/local/bin/write-nginx"
+    chmod 755 "$directory/$host/usr/local/bin/write-nginx"
+    check 'the load balancers start' 'rm /etc/nginx/sites-enabled/default && systemctl daemon-reload &&
+        systemctl enable --now nginx && systemctl enable --now serf-haproxy serf-nginx'
+}
+
+# Waits until both load balancers have exactly the web servers.
+balances() {
+    host=$balancer
+    expected=$(for one in $members; do echo "10.0.0.${one#web}:8080"; done | sort)
+    for file in /run/serf-haproxy/haproxy.cfg /etc/nginx/conf.d/web.conf; do
+        await "$file has$members" "[ \"\$(grep -o '10[0-9.]*:8080' $file | sort)\" = '$expected' ]"
+    done
+}
+
+# recipe VERSION [FLAGS]: builds the version, and prints the recipe's deploy with these flags in place of -batch=1.
+recipe() {
+    echo "$1" >"$home/build/version"
+    block docs/recipes.md deploy | sed "s/app v2/app $1/; s/-batch=1/${2:-&}/"
+}
