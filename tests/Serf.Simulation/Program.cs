@@ -6,6 +6,7 @@ using Serf.Simulation.Commands;
 using Serf.Simulation.Everything;
 using Serf.Simulation.Failures;
 using Serf.Simulation.Files;
+using Serf.Simulation.Kept;
 using Serf.Simulation.Links;
 using Serf.Simulation.Once;
 using Serf.Simulation.Overload;
@@ -22,6 +23,7 @@ internal static class Program
         "usage: serf-sim -seed N [-log]\n"
         + "       serf-sim -seeds A..B [-jobs N] [-trace]\n"
         + "       serf-sim -all A..B [-log | -trace]\n"
+        + "       serf-sim -deploys A..B [-log]\n"
         + "       serf-sim -once A..B\n"
         + "       serf-sim -files A..B [-log]\n"
         + "       serf-sim -links A..B [-log]\n"
@@ -62,6 +64,8 @@ internal static class Program
         {
             "-all" =>
                 Scenarios.RunMany(seeds, excuses, (seed, sights) => new FullWorld(seed, sights, excuses, logs).Run()),
+            "-deploys" =>
+                Scenarios.RunMany(seeds, excuses, (seed, sights) => new DeployWorld(seed, sights, excuses, logs).Run()),
             "-files" => Scenarios.RunMany(seeds, excuses, RunFileWorld),
             "-links" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new LinkWorld(seed, sights, logs).Run()),
             "-overload" =>

@@ -4,25 +4,25 @@ using Serf.Cluster;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Kept;
+using Serf.Simulation.Reports;
 using Serf.Simulation.Rollouts;
 using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Simulation;
 
-/// <summary>The checker of batches counts the nodes that leave a version to catch up.</summary>
+/// <summary>The checkers of turns, kept versions and rollbacks object if a promise is broken.</summary>
 public sealed class CatchUpCheckerTests
 {
     private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 3));
     private readonly KeptSubject _subject = new("app", isDeploy: true);
     private readonly RolloutClients _clients;
-    private readonly KeptChecker _checker;
+    private readonly SlowRuns _runs = new();
 
     public CatchUpCheckerTests()
     {
-        _clients = new RolloutClients(_cluster) { IsCalm = true };
-        _checker = new KeptChecker(_cluster, _subject, new KeptRunChecker(_cluster, _subject));
-        _cluster.Observers.Add(new SlowRuns());
+        _clients = new RolloutClients(_cluster) { IsCalm = true, IsStrict = true };
+        _cluster.Observers.Add(_runs);
         while (_cluster.Machines.Count < 3)
         {
             _cluster.Add().Tags = Tags.From([KeptRelease.Tag]);
@@ -33,38 +33,96 @@ public sealed class CatchUpCheckerTests
     }
 
     [Theory]
-    [InlineData(1, 1)]
-    [InlineData(2, 0)]
-    public void Two_nodes_that_return_together_exceed_a_batch_of_one(int batchSize, int excuseCount)
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void Two_nodes_that_return_together_keep_to_the_batch(int batchSize, bool overlap)
     {
         List<Machine> away = _cluster.Machines[1..];
-        Deploy(version: 1, batchSize);
+        Await(Deploy(_subject, version: 1));
         away.ForEach(static machine => machine.Agent!.Terminate(leaves: true, static () => { }));
         _cluster.Run(30);
-        Deploy(version: 2, batchSize);
+        Await(Deploy(_subject, version: 2, batchSize));
 
         away.ForEach(machine => _cluster.Start(machine));
         _cluster.Run(30);
 
-        Assert.Null(_checker.Unfinished(counts: false));
-        Assert.Equal(excuseCount, _cluster.World.Report.Excuses[RolloutExcuses.CatchUpsIgnoreBatch]);
+        Assert.Null(CheckerOf(_subject).Unfinished(counts: false));
+        Assert.Equal(overlap, (away[0].Runs[^1].StartedAt - away[1].Runs[^1].StartedAt).Duration() < SlowRuns.Duration);
     }
 
-    private void Deploy(byte version, int batchSize)
+    [Fact]
+    public void Two_names_that_take_no_turns_are_found()
+    {
+        KeptSubject config = new("config", isDeploy: true);
+        Await(Deploy(_subject, version: 1));
+        Await(Deploy(config, version: 1));
+        _ = Deploy(_subject, version: 2);
+        _cluster.Run(7);
+
+        KeptClient second = Deploy(config, version: 2, change: static options => options with { Overlaps = true });
+
+        AssertFound("more servers are out of service than the batch allows", second);
+    }
+
+    [Fact]
+    public void A_server_is_found_until_it_has_made_up_for_a_tolerated_failure()
+    {
+        _runs.Failing = _cluster.Machines[1];
+        Await(Deploy(_subject, version: 1, change: static options => options with { Expectation = new(2, IsShare: false) }));
+        Assert.Contains("n1 lacks app v1", CheckerOf(_subject).Unfinished(counts: false), StringComparison.Ordinal);
+
+        _runs.Failing = null;
+        _cluster.Run(30);
+
+        Assert.Null(CheckerOf(_subject).Unfinished(counts: false));
+    }
+
+    [Fact]
+    public void A_rollback_that_misses_a_healthy_server_is_found()
+    {
+        Await(Deploy(_subject, version: 1));
+        Await(Deploy(_subject, version: 2));
+
+        KeptClient rollback = Deploy(_subject, version: 1, change: static options => options with { Skip = ["n1"] });
+
+        AssertFound("does not reach n1", rollback);
+    }
+
+    private KeptChecker CheckerOf(KeptSubject subject) => new(_cluster, subject, new KeptRunChecker(_cluster, subject));
+
+    private void Await(KeptClient client) =>
+        _cluster.RunUntil(() => client.IsBusy ? "the deploy has not ended" : null, seconds: 240);
+
+    private void AssertFound(string complaint, KeptClient client) =>
+        Assert.Contains(complaint, Assert.Throws<SimFailureException>(() => Await(client)).Message, StringComparison.Ordinal);
+
+    // A version that was deployed before is a rollback.
+    private KeptClient Deploy(
+        KeptSubject subject, byte version, int batchSize = 1, Func<RolloutOptions, RolloutOptions>? change = null)
     {
         EventTarget command = EventTarget.Of([], [KeptRelease.Tag]).With(new RemoteCommand(60));
-        WantedVersion wanted = new([version], command, new() { Label = KeptRelease.LabelOf(version) });
-        KeptClient client = new(_subject, _checker, _clients, _cluster);
+        WantedVersion wanted = new([version], command, new()
+        {
+            Label = KeptRelease.LabelOf(version),
+            Batch = $"{batchSize}",
+            IsRollback = subject.Releases.Exists(one => one.Version == version),
+        });
+        KeptClient client = new(subject, CheckerOf(subject), _clients, _cluster);
         client.Begin(_cluster.Machines[0].Agent!, _ => client.RollOut(wanted, target =>
         {
-            RolloutOptions options = new(_subject.Name, target, wanted.Payload, new NodeCount(batchSize));
-            return new KeptRelease(version, Files: null, new SentRollout(options), _cluster.Machines[0]);
+            RolloutOptions options = new(subject.Name, target, wanted.Payload, new NodeCount(batchSize));
+            return new KeptRelease(version, Files: null, new SentRollout(change?.Invoke(options) ?? options), _cluster.Machines[0]);
         }));
-        _cluster.RunUntil(() => client.IsBusy ? "the deploy has not ended" : null, seconds: 240);
+        return client;
     }
 
     private sealed class SlowRuns : AgentObserver
     {
-        public override void OnRunStarted(SimRun run) => run.Duration = TimeSpan.FromSeconds(5);
+        public static TimeSpan Duration => TimeSpan.FromSeconds(5);
+
+        public Machine? Failing { get; set; }
+
+        public override void OnRunStarted(SimRun run) =>
+            (run.Duration, run.Failure) = (Duration, run.Machine == Failing ? SimRun.ExitFailure : null);
     }
 }

@@ -114,6 +114,17 @@ internal sealed class SimAgent : IHandlerLinkHost
 
     public bool WasFrozenSince(Instant since) => _frozenUntil >= since;
 
+    /// <summary>Its members, each with its present <see cref="KeptTags"/>.</summary>
+    public List<MemberInfo> Members() => Host.Serf.MembersOfCluster(Now).ConvertAll(member =>
+        Cluster.Agents.FirstOrDefault(one => one.Host.Name == member.Name) is { } other
+            ? member with { Tags = Tags.From([.. member.Tags.Entries, .. other.KeptTags.Entries]) }
+            : member);
+
+    /// <returns>The version of a kept name that it shows; empty for none.</returns>
+    public string KeptTagOf(ByteString name) => KeptTags[ByteString.FromText($"kept.{name}").Span].ToString();
+
+    public bool ShowsFailureOf(ByteString name) => KeptTags["kept-failed"u8].ToString().Split(',').Contains(name.ToString());
+
     /// <summary>A power failure now might take what was written to the event store at that time.</summary>
     public bool MayNotHaveSynced(Instant writtenAt) => Now < writtenAt + SyncTime || WasFrozenSince(writtenAt);
 

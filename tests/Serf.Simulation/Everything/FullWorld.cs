@@ -35,7 +35,7 @@ internal sealed class FullWorld(
     /// <returns>Null, or what went wrong.</returns>
     public string? Run() => Scenarios.Run("-all", seed, Play);
 
-    private static void Configure(Machine machine, bool keepsName)
+    public static void Configure(Machine machine, bool keepsName)
     {
         SimRandom random = machine.Cluster.Random;
         machine.Lifetime = random.Below(5) == 0 ? NodeLifetime.Ephemeral : NodeLifetime.Lasting;
@@ -182,7 +182,12 @@ internal sealed class FullWorld(
 
         AwaitRollouts();
         rolloutClients.IsCalm = true;
-        foreach (Action<SimAgent> send in kinds)
+        List<KeptWorkload> together = kept.Count > 2 ? kept.FindAll(static one => one.Subject.IsDeploy) : [];
+        rolloutClients.IsStrict = true;
+        together.ForEach(workload => workload.Send(cluster.AnyAgent()!));
+        AwaitRollouts();
+        rolloutClients.IsStrict = false;
+        foreach (Action<SimAgent> send in kinds.Except(together.Select(SenderOf)))
         {
             send(cluster.AnyAgent()!);
             AwaitRollouts();

@@ -18,12 +18,12 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
     /// <summary>All machines that have had its files are gone for good.</summary>
     public static readonly Excuse KeptFilesLost = new(
         nameof(KeptFilesLost), "docs/protocol/kept.md",
-        "only the sender and the nodes that have run a version hold them", KeptNames, 0.03);
+        "only the agent that took the upload and the nodes that have run a version hold them", KeptNames, 0.03);
 
-    /// <summary>A node's last run for the kept version has failed, and was a batch or was cut off.</summary>
-    public static readonly Excuse KeptRunFailed = new(
-        nameof(KeptRunFailed), "docs/protocol/kept.md",
-        "It does not repeat a failed batch, nor a handler that has `no-repeat` or was cut off.", KeptNames, 0.06);
+    /// <summary>The handler of a kept event may itself have ended the agent. A deploy has no such excuse.</summary>
+    public static readonly Excuse KeptHandlerCutOff = new(
+        nameof(KeptHandlerCutOff), "docs/protocol/kept.md",
+        "It does not repeat a handler that has `no-repeat` or was cut off.", KeptNames, 0.02);
 
     /// <summary>A machine that confirms a record or a deletion has it, or a later one, on its disk.</summary>
     public void Confirm(Machine machine, ulong serial)
@@ -99,66 +99,50 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
             return null;
         }
 
-        if (!last.TrueForAll(run => run is not null && IsCurrent(run, kept)))
+        bool isShown = subject.TagOf(machine.Agent!) == kept.Label;
+        List<SimRun?> open = last.FindAll(run => run is null || !Stands(run, kept));
+        bool isInstalled = open.TrueForAll(run => IsOf(run, kept) && HasVersion(run!));
+        if (isInstalled && (isShown || open.Count < last.Count))
         {
-            if (kept.Files is null || HasSource(kept.Files))
-            {
-                return $"{machine} has not run {kept}";
-            }
+            return null;
+        }
 
+        if (kept.Files is not null && !HasSource(kept.Files))
+        {
             used.Add(KeptFilesLost);
             return null;
         }
 
-        if (subject.TagOf(machine.Agent!) == kept.Label
-            || last.Exists(run => KeptRunChecker.IsPlain(run!) || runs.ReleaseOf(run!).Serial > kept.Serial))
+        if (!subject.IsDeploy && open.TrueForAll(run => IsOf(run, kept) && (HasVersion(run!) || IsCutOff(run!)))
+            && open.Exists(static run => IsCutOff(run!)))
         {
+            used.Add(KeptHandlerCutOff);
             return null;
         }
 
-        if (last.TrueForAll(run => MustShow(run!, kept)))
-        {
-            return $"{machine} has {kept}, and shows '{subject.TagOf(machine.Agent!)}'";
-        }
-
-        used.Add(KeptRunFailed);
-        return null;
+        return isInstalled ? $"{machine} has {kept}, and shows '{subject.TagOf(machine.Agent!)}'" : $"{machine} lacks {kept}";
     }
 
-    // A node stays where a person's rollout has left it, if that is the kept one or later.
-    private bool IsCurrent(SimRun run, KeptRelease kept)
+    private bool IsOf(SimRun? run, KeptRelease kept) =>
+        run is not null && !KeptRunChecker.IsPlain(run) && runs.ReleaseOf(run).Version == kept.Version;
+
+    // A node stays where a later rollout that has stopped, or a later plain event, has left it.
+    private bool Stands(SimRun run, KeptRelease kept)
     {
-        // The record does not undo a plain event that is later.
         if (KeptRunChecker.IsPlain(run))
         {
             return run.Event.LamportTime >= kept.LamportTime;
         }
 
-        KeptRelease last = runs.ReleaseOf(run);
-        if (HasVersion(run))
-        {
-            return subject.Releases.Exists(one => one.Version == last.Version && one.Serial >= kept.Serial);
-        }
-
-        return last.Serial >= kept.Serial && (!KeptRunChecker.IsCatchUp(run) || (!subject.IsDeploy && IsCutOff(run)));
+        // It may have skipped that rollout's batch, or failed before a process. Only a deploy knows what has failed.
+        return runs.LastBatchOn(run.Machine) is { } batch && batch.Serial > kept.Serial
+            && (batch.Version != kept.Version || !subject.IsDeploy);
     }
 
     // Its agent has ended during the run, or before the end of the run was certain to be on the disk.
     private static bool IsCutOff(SimRun run) => run.Agent != run.Machine.Agent
         && (run.IsStopped || run.SeenAt == Instant.Never || run.Agent.EndedAt <= run.SeenAt + SimAgent.SyncTime
             || run.Agent.WasFrozenSince(run.SeenAt));
-
-    // The agent's end may have kept a success from its disk, but then a deploy that catches up is repeated.
-    private bool MustShow(SimRun run, KeptRelease kept)
-    {
-        if (runs.ReleaseOf(run).Version != kept.Version)
-        {
-            return false;
-        }
-
-        bool isRepeated = subject.IsDeploy && KeptRunChecker.IsCatchUp(run) && !runs.HasSkippedSince(run);
-        return isRepeated || runs.WitnessOf(run, cluster.World.Now) == run.Machine.Agent;
-    }
 
     private string? ExamineFiles(KeptRelease kept)
     {
@@ -167,8 +151,12 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
             return null;
         }
 
-        Machine? holder = cluster.Present.FirstOrDefault(machine => (machine == kept.Sender && kept.HasUpload)
-            || machine.Runs.Exists(run => run.Event.Name == subject.Name && run.Event.Keep?.Serial == kept.Serial));
+        // A rollback uploads nothing, and relies on the earlier rollouts of its version.
+        ulong deletedAt = subject.Deletions.Where(serial => serial < kept.Serial).DefaultIfEmpty().Max();
+        List<KeptRelease> same =
+            subject.Releases.FindAll(one => one.Version == kept.Version && one.HasSucceeded && one.Serial > deletedAt);
+        Machine? holder = cluster.Present.FirstOrDefault(machine => same.Exists(one => (machine == one.Sender && one.HasUpload)
+            || machine.Runs.Exists(run => run.Event.Name == subject.Name && run.Event.Keep?.Serial == one.Serial)));
         return holder is null ? null : $"{holder} has dropped the files of {kept}";
     }
 

@@ -22,6 +22,8 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
 
     private AgentConnection _connection = null!;
     private KeptRelease? _release;
+    private RolloutClient? _batches;
+    private Instant _recordSentAt;
 
     public bool IsBusy { get; private set; }
 
@@ -70,6 +72,13 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
             DoSteps(Planner.Begin(), () => clients.Begin(Agent, _release.Rollout, _release.Rollout.Options, Conclude));
         });
 
+    /// <summary>As a deploy does whose file is missing.</summary>
+    public void ReportFailure() => DoSteps(Planner.ReportFailure("missing", Facts()), () =>
+    {
+        cluster.See("deploy: early failure reported", Planner.NeedsFailureReport);
+        End(failure: null);
+    });
+
     public void Delete() => DoSteps(Planner.Delete(Facts()), () =>
     {
         cluster.See("kept: name deleted");
@@ -88,13 +97,14 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
     private void Connect(SimAgent agent)
     {
         IsBusy = true;
-        _connection = new AgentConnection(agent, () => IsBusy = false);
+        _connection = new AgentConnection(agent, () => End(failure: null));
     }
 
     private void Conclude(RolloutClient batches)
     {
         Connect(batches.Agent);
-        if (batches.Failure is not null)
+        _batches = batches;
+        if (!batches.MayKeep)
         {
             cluster.See("kept: rollout stopped");
             IsBusy = false;
@@ -122,8 +132,22 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
             cluster.See(Planner.IsRepair ? "deploy: one node repaired" : "kept: record confirmed");
             bool isKept = cluster.Machines.Exists(machine => subject.SerialOn(machine) >= _release!.Serial);
             Scenarios.Require(isKept || Planner.IsRepair ? null : $"{_release} succeeds, and is on no disk");
+            bool mustSucceed = !Planner.IsRepair && !_release!.Details.IsRollback;
+            Scenarios.Require(mustSucceed && !Planner.HasSucceeded ? $"{_release} is kept, and its client fails" : null);
             End(failure: null);
         });
+    }
+
+    // The client is connected, and is about to exit with 1.
+    private void ExamineFailure()
+    {
+        if (_release is null || subject.StatusOn(Agent)?.Record?.Keep!.Serial != _release.Serial)
+        {
+            return;
+        }
+
+        Scenarios.Require(Agent.Machine.DiskFullUntil < _recordSentAt ? $"{_release} is kept, and its client fails" : null);
+        cluster.World.Report.Excuses.Use(RolloutExcuses.RecordUnconfirmed);
     }
 
     private void DoSteps(IEnumerable<RolloutStep> steps, Action succeeded)
@@ -216,9 +240,14 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
     private void Publish(PublishStep step, Action<string?> done)
     {
         KeepMark mark = step.Target.Keep!;
-        if (mark.Step == KeepStep.Record)
+        if (mark.Step == KeepStep.Record && mark.Serial == _release!.Serial)
         {
-            _release!.Record = step.Target;
+            (_release.Record, _recordSentAt) = (step.Target, Agent.Now);
+        }
+        else if (mark.Step == KeepStep.Record && !IsTaken(mark.Serial))
+        {
+            cluster.See("kept: version before signed again");
+            subject.Releases.Add(subject.Find(mark.Serial - 1)!.SignedAgain(step.Target));
         }
 
         if (mark.Step == KeepStep.Deletion)
@@ -244,9 +273,11 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
     private void End(string? failure)
     {
         IsBusy = false;
+        _batches?.Close();
         if (failure is not null)
         {
             Agent.Note($"client of {subject} fails: {failure}");
+            ExamineFailure();
             Scenarios.Require(clients.IsCalm ? $"a client of {subject} fails without any fault: {failure}" : null);
         }
     }

@@ -41,5 +41,12 @@ internal sealed record KeptRelease(int Version, SentFiles? Files, SentRollout Ro
 
     public static bool Selects(Tags tags) => tags[Tag.Key.Span] == Tag.Value;
 
+    /// <summary>The same version under the serial of another record.</summary>
+    public KeptRelease SignedAgain(EventTarget record) => this with
+    {
+        Record = record,
+        Rollout = new(Rollout.Options with { Target = Target.With(record.Keep! with { Step = KeepStep.Batch }) }),
+    };
+
     public override string ToString() => $"{Rollout.Options.Name} {Label} with serial {Serial}";
 }

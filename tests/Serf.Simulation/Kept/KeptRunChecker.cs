@@ -24,8 +24,8 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     // For each agent: the serial that all other agents have had on their disks since its start.
     private readonly Dictionary<SimAgent, ulong> _floors = [];
 
-    // The last batch of a deploy that a machine has skipped since its last run. Its check runs all the same.
-    private readonly Dictionary<Machine, (UserEvent Batch, SimAgent Agent)> _skipped = [];
+    // The highest serial that each machine has begun, or has skipped as unchanged.
+    private readonly Dictionary<Machine, ulong> _reached = [];
     private readonly Dictionary<SimAgent, string> _tags = [];
 
     // The machines that have failed at the name, or have refused it, perhaps without a process.
@@ -65,26 +65,8 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         return run.IsSynced && RolloutChecker.IsInService(run, run.Event.Health);
     }
 
-    /// <summary>The machine has skipped a batch since this run, which was its last.</summary>
-    public bool HasSkippedSince(SimRun last) => _skipped.ContainsKey(last.Machine);
-
-    /// <returns>The agent that has seen the last run and each later check succeed; null for none.</returns>
-    public SimAgent? WitnessOf(SimRun last, Instant until)
-    {
-        if (!HasInstalled(last))
-        {
-            return null;
-        }
-
-        (UserEvent batch, SimAgent agent) = _skipped.GetValueOrDefault(last.Machine, (last.Event, last.Agent));
-        if (batch.Health is not { Check.Length: > 0 })
-        {
-            return agent;
-        }
-
-        return last.Machine.Runs.Find(run => run is { Invocation.IsCheck: true, HasSucceeded: true }
-            && run.Event.Id == batch.Id && run.SeenAt <= until)?.Agent;
-    }
+    /// <returns>The latest rollout that has reached the machine; null for none.</returns>
+    public KeptRelease? LastBatchOn(Machine machine) => subject.Find(_reached.GetValueOrDefault(machine));
 
     public override void OnAgentStarted(SimAgent agent)
     {
@@ -113,7 +95,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             cluster.See(subject.IsDeploy ? "deploy: node caught up" : "kept: node caught up", IsCatchUp(run));
             string? complaint = ExamineStart(run, release) ?? ExamineFiles(run, release) ?? ExamineSequel(run, release);
             run.Agent.Host.Require(complaint is null ? null : $"it runs {release}, {complaint}");
-            _skipped.Remove(run.Machine);
+            Reach(run.Machine, run.Event);
         }
     }
 
@@ -123,7 +105,19 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         cluster.See("kept: plain event skipped", invocation.Event is UserEvent { Keep: null } plain
             && plain.Name == subject.Name && outcome.IsReplaced);
         if (invocation.Event is not UserEvent { Keep: not null, Files: not { IsFetchOnly: true } } step
-            || step.Name != subject.Name || !outcome.IsSuccess)
+            || step.Name != subject.Name)
+        {
+            return;
+        }
+
+        if (outcome.IsUnchanged || outcome.Failure == AgentProcesses.StartFailure)
+        {
+            Reach(agent.Machine, step);
+        }
+
+        // That is no verdict: the check follows.
+        cluster.See("deploy: check tried again", outcome.IsRecheck);
+        if (!outcome.IsSuccess || outcome.IsRecheck)
         {
             return;
         }
@@ -137,11 +131,6 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             cluster.See(subject.IsDeploy ? "deploy: node skipped" : "kept: handler skipped");
             bool isForced = step is { Keep.Step: KeepStep.Batch, Details.IsForced: true };
             agent.Host.Require(isForced ? $"it skips {step.Id} in spite of -force" : null);
-        }
-
-        if (outcome.IsUnchanged && subject.IsDeploy)
-        {
-            _skipped[agent.Machine] = (step, agent);
         }
     }
 
@@ -163,6 +152,26 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
 
         _tags[agent] = tag;
     }
+
+    /// <returns>The agent that has seen the run and its check succeed; null for none.</returns>
+    private static SimAgent? WitnessOf(SimRun last, Instant until)
+    {
+        if (!HasInstalled(last))
+        {
+            return null;
+        }
+
+        if (last.Event.Health is not { Check.Length: > 0 } health)
+        {
+            return last.Agent;
+        }
+
+        SimRun check = RolloutChecker.PassedCheckOf(last, health)!;
+        return check.SeenAt <= until ? check.Agent : null;
+    }
+
+    private void Reach(Machine machine, UserEvent step) =>
+        _reached[machine] = Math.Max(_reached.GetValueOrDefault(machine), step.Keep!.Serial);
 
     // A handler has no check.
     private bool MayShow(SimRun run) => subject.IsDeploy ? HasInstalled(run) : run.IsSynced;
@@ -240,7 +249,12 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             return "and is not selected";
         }
 
-        return subject.IsDeploy && IsCatchUp(run) ? ExamineOrder(run) ?? ExamineTurn(run) : null;
+        if (!subject.IsDeploy)
+        {
+            return null;
+        }
+
+        return ExamineTurn(run) ?? (IsCatchUp(run) ? ExamineOrder(run) : null);
     }
 
     // All members have had the earlier name since this agent's start, and the node has neither tried nor refused it.
@@ -257,6 +271,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         return null;
     }
 
+    // A floor that is no release is a deletion, or 0. The node may then have fetched a table without this name.
     private KeptRelease? AwaitedOn(SimRun run)
     {
         if (!subject.IsDeploy || subject.Find(_floors[run.Agent]) is null || subject.DeletionOn(run.Agent) > _floors[run.Agent])
@@ -269,26 +284,13 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         return isTried ? null : subject.Find(subject.SerialOn(run.Machine));
     }
 
-    // A check pauses between its tries, so the other name's run is open until one has passed, or another follows.
+    // A check does not hold the node, and a command does so even if its name is deleted.
     private string? ExamineTurn(SimRun run)
     {
-        SimRun? other = run.Machine.Runs.FindLast(one => one.Event.IsDeploy && IsCatchUp(one));
-        if (other is null || other.Event.Name == subject.Name)
-        {
-            return null;
-        }
-
-        if (cluster.Observers.OfType<KeptRunChecker>().Any(checker => checker.HasForgotten(run.Agent, other)))
-        {
-            return null;
-        }
-
-        cluster.See("deploy: second name caught up");
-        bool awaitsCheck = other is { Invocation.IsCheck: false, HasSucceeded: true, Event.Health: { } health }
-            && other.Agent == run.Agent && run.StartedAt < other.StartedAt + health.Timeout
-            && other == run.Machine.Runs.FindLast(one => one.Event.Name == other.Event.Name);
-        bool isRunning = other is { IsAlive: true, IsStopped: false } && other.Agent == run.Agent;
-        return isRunning || awaitsCheck ? $"while it still catches up with {other.Event.Name}" : null;
+        SimRun? other = run.Machine.Runs.FindLast(static one => one is { Event.IsDeploy: true, Invocation.IsCheck: false });
+        cluster.See("deploy: second name caught up", IsCatchUp(run) && other is not null && IsCatchUp(other)
+            && other.Event.Name != subject.Name);
+        return other is { IsAlive: true } ? $"beside the command of {other.Event.Name}" : null;
     }
 
     private bool HasForgotten(SimAgent agent, SimRun run) =>
@@ -313,7 +315,8 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         }
 
         KeptRelease before = ReleaseOf(last);
-        if (before.Serial > release.Serial)
+        bool retriesKept = subject.IsDeploy && IsCatchUp(run) && before.Version == release.Version;
+        if (before.Serial > release.Serial && !retriesKept)
         {
             return $"and so goes back from {before}";
         }
@@ -338,21 +341,12 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             return isForced ? null : "and has that version";
         }
 
-        if (before != release || !IsCatchUp(run))
+        if (before.Serial < release.Serial || !IsCatchUp(run))
         {
             return null;
         }
 
-        if (!IsCatchUp(last))
-        {
-            // The record of a deploy is synced before its start, and a handler's failure is not.
-            bool isKnown = subject.IsDeploy
-                ? last.Machine.DiskFullUntil + _threadDelayMax < last.StartedAt
-                : last.Agent == run.Agent;
-            return isKnown ? "and so repeats a person's rollout" : null;
-        }
-
-        cluster.See(subject.IsDeploy ? "deploy: catch-up repeated" : "kept: catch-up repeated");
+        cluster.See($"{(subject.IsDeploy ? "deploy" : "kept")}: {(IsCatchUp(last) ? "catch-up" : "failed batch")} repeated");
 
         // Anybody can make a handler try again, by sending the record.
         bool isEarly = subject.IsDeploy && last.Agent == run.Agent && run.StartedAt < last.StartedAt + _retryDelayMin;

@@ -1,14 +1,11 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
-using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
-using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Kept;
 
@@ -34,15 +31,7 @@ internal sealed class KeptSubject(string name, bool isDeploy)
     public List<(Machine Machine, ulong Serial)> Confirmations { get; } = [];
 
     /// <summary>What <c>serf kept</c> gets from an agent.</summary>
-    public static List<KeptStatus> StatusesOn(SimAgent agent)
-    {
-        // The simulator does not gossip these tags.
-        List<MemberInfo> members = [.. agent.Host.Serf.MembersOfCluster(agent.Now).Select(member =>
-            agent.Machine.Cluster.Agents.FirstOrDefault(one => one.Host.Name == member.Name) is { } other
-                ? member with { Tags = Tags.From([.. member.Tags.Entries, .. other.KeptTags.Entries]) }
-                : member)];
-        return agent.Host.Serf.KeptStatusesOf(members);
-    }
+    public static List<KeptStatus> StatusesOn(SimAgent agent) => agent.Host.Serf.KeptStatusesOf(agent.Members());
 
     /// <returns>The serial of the last deletion by a user that has reached the agent; 0 for none.</returns>
     public ulong DeletionOn(SimAgent agent) =>
@@ -85,8 +74,7 @@ internal sealed class KeptSubject(string name, bool isDeploy)
     public ulong SerialOn(Machine machine) => EntryOn(machine)?.Serial ?? 0;
 
     /// <returns>Empty for none.</returns>
-    public string TagOf(SimAgent agent) =>
-        agent.KeptTags[ByteString.FromText(KeptEntry.TagPrefix + name).Span].ToString();
+    public string TagOf(SimAgent agent) => agent.KeptTagOf(Name);
 
     /// <summary>The version to which <c>serf rollback</c> leads through this agent.</summary>
     /// <returns>Null if it changes nothing.</returns>

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Rollouts;
@@ -42,6 +43,11 @@ internal sealed class KeptWorkload : Workload
     /// <summary>Users delete the name now and then, as that of a preview.</summary>
     public bool IsShortLived { get; init; }
 
+    public KeptSubject Subject => _subject;
+
+    /// <summary>Each run of the name fails on these machines.</summary>
+    public HashSet<Machine> Failing { get; } = [];
+
     private string Name => _subject.Name.ToString();
 
     public override void Equip(Machine machine)
@@ -60,6 +66,8 @@ internal sealed class KeptWorkload : Workload
         Cluster.Repeat(pace * Share * 0.3, Send);
         Cluster.Repeat(pace * Share * 0.1, RollBack);
         Cluster.Repeat(pace * Share * 0.05, Repair);
+        Cluster.Repeat(pace * Share * 0.05, SignAgain);
+        Cluster.Repeat(pace * Share * 0.05, FailEarly);
         Cluster.Repeat(_subject.IsDeploy ? 0 : Random.Swarm(0.1, 0.3), SendPlain);
         Cluster.Repeat(IsShortLived ? 0.1 : 0, Delete);
         Cluster.Repeat(0.15, _forger.Send);
@@ -111,6 +119,25 @@ internal sealed class KeptWorkload : Workload
         Repeat(client, version with { Details = version.Details with { IsForced = true } });
     });
 
+    public void SendNew(SimAgent agent) => Start(agent, client => RollOut(client, NewVersion()));
+
+    public void RollBack(SimAgent agent) => Start(agent, client => RollBack(client, name: null));
+
+    public void RollBack(SimAgent agent, string version) => Start(agent, client => RollBack(client, version));
+
+    /// <summary>A deploy fails before its attempt.</summary>
+    public void FailEarly(SimAgent agent) => Start(agent, static client => client.ReportFailure());
+
+    /// <summary>Repeats the kept version, as a user whose key has signed no version yet.</summary>
+    public void SignAgain(SimAgent agent) => Start(agent, client =>
+    {
+        if (_subject.IsSigned && client.Planner.Status is { Versions: [{ } kept, ..] } status)
+        {
+            VersionChoice choice = new(status, isOwn: static _ => false, client);
+            Repeat(client, choice.ToRepeat(kept.Label, client.Planner.WithKeptFilters(EventTarget.Of([], []))));
+        }
+    });
+
     public void Delete(SimAgent agent) => Start(agent, static client =>
     {
         if (client.Planner.Status is { IsDeleted: false })
@@ -158,14 +185,21 @@ internal sealed class KeptWorkload : Workload
         }
     }
 
-    public override string? Unfinished() => _clients.Exists(static client => client.IsBusy)
-        ? "a kept rollout is in progress"
-        : _rollouts.Unfinished() ?? Cluster.Unsettled() ?? _checker.Unfinished(counts: false);
+    public string? UnfinishedClient() => _clients.Exists(static client => client.IsBusy) ? "a kept rollout is in progress" : null;
+
+    public override string? Unfinished() =>
+        UnfinishedClient() ?? _rollouts.Unfinished() ?? Cluster.Unsettled() ?? _checker.Unfinished(counts: false);
 
     public override string? Examine() => _checker.Unfinished(counts: true);
 
     public override void OnRunStarted(SimRun run)
     {
+        if (run.Event.Name == _subject.Name && Failing.Contains(run.Machine))
+        {
+            run.Failure = SimRun.ExitFailure;
+            return;
+        }
+
         if (run.Event.Name != _subject.Name || !KeptRunChecker.IsCatchUp(run))
         {
             return;
@@ -187,7 +221,7 @@ internal sealed class KeptWorkload : Workload
         }
     }
 
-    private bool MayRunOn(Machine machine) =>
+    public bool MayRunOn(Machine machine) =>
         KeptRelease.Selects(machine.Tags) && _subject.InstallersOn(machine).Count > 0;
 
     private void AddHandler(Machine machine) =>
@@ -195,8 +229,6 @@ internal sealed class KeptWorkload : Workload
 
     private Build NewVersion() =>
         new(_versionCount++, Random.Below(2) == 0 ? new SentFiles(Random, 1 + Random.Below(9000)) : null);
-
-    private void RollBack(SimAgent agent) => Start(agent, client => RollBack(client, name: null));
 
     private void RollBackAfter(KeptClient failed, SimAgent agent) => Start(agent, client =>
     {
@@ -253,7 +285,7 @@ internal sealed class KeptWorkload : Workload
         }
 
         byte[] payload = ByteString.FromText(_subject.IsDeploy ? $"install {Name} {label}" : label).Span.ToArray();
-        RolloutOptions flags = DrawFlags(target, payload);
+        RolloutOptions flags = DrawFlags(target, payload, tolerates: _rollouts.Sick.Count > 0);
         KeptDetails details = new()
         {
             Batch = flags.BatchSize.Number.ToString(CultureInfo.InvariantCulture),
@@ -279,12 +311,17 @@ internal sealed class KeptWorkload : Workload
         RollOut(client, version, new Build(earlier!.Version, earlier.Files), flags);
     }
 
-    private RolloutOptions DrawFlags(EventTarget target, byte[]? payload) =>
-        _rollouts.DrawFlags(new(_subject.Name, target, payload, BatchSize: default)
+    private RolloutOptions DrawFlags(EventTarget target, byte[]? payload, bool tolerates = false)
+    {
+        bool isCalm = _rollouts.IsCalm;
+        Expectation? expected = tolerates || (!isCalm && Random.Below(3) == 0) ? new(1, IsShare: false) : null;
+        return _rollouts.DrawFlags(new(_subject.Name, target, payload, BatchSize: default)
         {
-            Expectation = KeptPlanner.Expectation,
-            KeptExpectation = KeptPlanner.GuardOf(hasBatchFlag: Random.Below(2) == 0, expectation: null),
+            Expectation = expected ?? KeptPlanner.Expectation,
+            KeptExpectation = KeptPlanner.GuardOf(hasBatchFlag: !_rollouts.IsStrict && Random.Below(2) == 0, expected),
+            Overlaps = _subject.IsDeploy && !isCalm && Random.Below(6) == 0,
         });
+    }
 
     private void RollOut(KeptClient client, WantedVersion version, Build build, RolloutOptions flags) =>
         client.RollOut(version, target =>

@@ -69,6 +69,9 @@ internal sealed class SimNetwork(SimWorld world)
 
     public bool Passes(SimHost from, SimHost to) => _cutUntil[from.Slot, to.Slot] <= world.Now;
 
+    /// <summary>When the last cut or firewall from one slot to another ends or has ended.</summary>
+    public Instant OpenSince(int from, int to) => Instant.Max(_cutUntil[from, to], _rejects[from, to].Until);
+
     /// <summary>A firewall answers such traffic between the two with a refusal.</summary>
     public bool Rejects(SimHost from, SimHost to, Rejected what) =>
         _rejects[from.Slot, to.Slot] is (Rejected rejected, Instant until) && until > world.Now && (rejected & what) == what;

@@ -23,9 +23,15 @@ internal sealed class AgentConnection(SimAgent agent, Action onLost)
     /// <summary>No reply and no report arrives any more. The agent may still do the call.</summary>
     public void Close()
     {
-        _isClosed = true;
-        agent.Enter(node => node.Claims.Release(this));
+        if (!_isClosed)
+        {
+            _isClosed = true;
+            agent.Enter(node => node.Claims.Release(this));
+        }
     }
+
+    /// <summary>The client's machine is gone, and the agent does not learn of that.</summary>
+    public void Vanish() => _isClosed = true;
 
     /// <summary>Has the agent hold the claim, and renews it until the connection is closed.</summary>
     public void Claim(TurnClaim claim, Action held)
@@ -72,9 +78,9 @@ internal sealed class AgentConnection(SimAgent agent, Action onLost)
         }
     }
 
-    public void ListMembers(Action<List<RpcMember>> found) => Call((node, reply) =>
+    public void ListMembers(Action<List<RpcMember>> found) => Call((_, reply) =>
     {
-        List<RpcMember> members = [.. new RpcMembers(node.MembersOfCluster(agent.Now), isDetailed: true)];
+        List<RpcMember> members = [.. new RpcMembers(agent.Members(), isDetailed: true)];
         reply(() => found(members));
     });
 

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
@@ -19,7 +20,7 @@ namespace Serf.Simulation.Rollouts;
 /// <list type="number">
 /// <item>Of the nodes that one client has begun on, at most a batch and the tolerated failures are out of service. At
 /// most a batch of them are not known to the client as failed or down. Nodes that were down when they got their batch
-/// do not count, because nothing can pace their return. Nodes that leave a version to catch up do count.</item>
+/// do not count, because nothing can pace their return. Nor do the sick nodes of a rollback.</item>
 /// <item>No handler or command begins an older rollout after a newer one. Kept events have their own order.</item>
 /// <item>At exit code 0, each node that counts has been in service with this version, and had begun no other when the
 /// client last asked.</item>
@@ -29,6 +30,8 @@ namespace Serf.Simulation.Rollouts;
 internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
 {
     private readonly List<RolloutPart> _parts = [];
+
+    public List<RolloutPart> Parts => _parts;
 
     private ExcuseTally Excuses => cluster.World.Report.Excuses;
 
@@ -44,11 +47,6 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
 
     public override void OnRunStarted(SimRun run)
     {
-        if (run is { Event.Keep: not null, Invocation.IsCheck: false })
-        {
-            ExamineCatchUps(run);
-        }
-
         if (run.Event.Rollout == default)
         {
             return;
@@ -67,7 +65,18 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
     /// <returns>Null, or why the client must not exit with 0.</returns>
     public string? ExamineSuccess(RolloutPart part, EventOutcome outcome)
     {
-        foreach (Machine machine in cluster.Machines.Where(machine => Counts(machine, part)))
+        List<Machine> counted = cluster.Machines.FindAll(machine => Counts(machine, part));
+        if (part.Rollout.Options.Expectation is { IsShare: false, Number: int needed })
+        {
+            List<string> succeeded = outcome.Nodes(static one => one == NodeOutcome.Succeeded);
+            cluster.See("rollout: failure tolerated", counted.RemoveAll(machine => !succeeded.Exists(machine.HasHad)) > 0);
+            if (succeeded.Count < needed)
+            {
+                return $"{part} succeeds with {succeeded.Count} of {needed} nodes";
+            }
+        }
+
+        foreach (Machine machine in counted)
         {
             List<SimRun> runs = machine.Runs.FindAll(part.Rollout.Concerns);
             List<List<SimRun>> byHandler = part.Rollout.Options.IsCommand
@@ -127,10 +136,15 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
     private static bool HasOtherVersion(List<SimRun> runs, RolloutPart part) =>
         runs.FindLast(run => run.StartedAt < part.SurveyedAt) is { } last && !part.Rollout.IsVersionOf(last);
 
-    private static bool Counts(Machine machine, RolloutPart part)
+    public static bool Counts(Machine machine, RolloutPart part)
     {
         RolloutOptions options = part.Rollout.Options;
         if (!options.Target.IsEverybody && !options.Target.Selects(ByteString.FromText(machine.Name), machine.Tags))
+        {
+            return false;
+        }
+
+        if (part.Unprepared.Contains(machine) && !part.HasSentTo(machine))
         {
             return false;
         }
@@ -146,7 +160,7 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
             && part.Entry is { IsFounder: true, IsDismissed: false };
     }
 
-    private static bool IsCutOff(SimRun run)
+    public static bool IsCutOff(SimRun run)
     {
         if (run.HasExited)
         {
@@ -169,8 +183,8 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
         List<SimRun> own = runs.FindAll(run => PartOf(run)?.Rollout == rollout);
         if (own.Count == 0 && rollout.Options.Target.Details is { IsForced: false })
         {
-            // The check of a deploy runs all the same.
-            bool isChecked = rollout.Options.Health is not { Check.Length: > 0 } || (runs is [{ } any, ..]
+            // The check of a deploy runs all the same, but a rollback sends such a node no batch.
+            bool isChecked = rollout.Options is not { Health.Check.Length: > 0, IsRollback: false } || (runs is [{ } any, ..]
                 && any.Machine.Runs.Exists(run => run.HasSucceeded && PartOf(run)?.Rollout == rollout));
             return isChecked && runs.Exists(
                 run => rollout.IsVersionOf(run) && IsInService(run, run.IsCommand ? run.Event.Health : null));
@@ -196,9 +210,19 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
             return HasReturned(run.Machine.LastAgent!, run, health.Return);
         }
 
-        return run.Machine.Runs.Exists(check => check is { Invocation.IsCheck: true, HasSucceeded: true }
-            && check.Event.Id == run.Event.Id && HasReturned(check.Agent, run, health.Return));
+        return PassedCheckOf(run, health) is not null;
     }
+
+    /// <returns>The first check that has passed after the run and the return; null for none.</returns>
+    public static SimRun? PassedCheckOf(SimRun run, HealthWait health) => run.Machine.Runs.Find(
+        check => check is { Invocation.IsCheck: true, HasSucceeded: true } && check.Event.Name == run.Event.Name
+            && (check.Event.Id == run.Event.Id || IsRecheck(check, run)) && HasReturned(check.Agent, run, health.Return));
+
+    // A node that has failed only its check tries that again under a request of its own.
+    private static bool IsRecheck(SimRun check, SimRun run) => check.Event.Role.IsCatchUp
+        && check.Event.Payload.AsSpan().SequenceEqual(run.Event.Payload)
+        && run == run.Machine.Runs.FindLast(
+            one => one.StartedAt <= check.StartedAt && !one.Invocation.IsCheck && one.Event.Name == run.Event.Name);
 
     private bool IsOutOfService(Machine machine, RolloutPart part, SimRun starting)
     {
@@ -214,7 +238,7 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
 
     private string? ExamineBatch(SimRun run, RolloutPart part)
     {
-        List<Machine> away = cluster.Machines.FindAll(machine => IsOutOfService(machine, part, run));
+        List<Machine> away = cluster.Machines.FindAll(machine => !part.Sick.Contains(machine) && IsOutOfService(machine, part, run));
         cluster.See("rollout: goes on beside a failure", away.Count > part.Rollout.Options.BatchSize.Number);
         if (IsWithinLimits(away, part))
         {
@@ -231,47 +255,11 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
         return null;
     }
 
-    private void ExamineCatchUps(SimRun starting)
-    {
-        SentRollout? rollout = _parts.ConvertAll(static part => part.Rollout).Find(
-            one => one.Concerns(starting) && one.Options.Target.Keep?.Serial == starting.Event.Keep!.Serial);
-        if (rollout is null)
-        {
-            return;
-        }
-
-        List<SimRun> open = [];
-        foreach (Machine machine in cluster.Machines)
-        {
-            List<SimRun> runs = machine.Runs.FindAll(rollout.Concerns);
-            SimRun? last = machine == starting.Machine ? starting : runs.LastOrDefault();
-            bool hasServed = runs.Exists(run => run != last && IsInService(run, run.Event.Health));
-            if (hasServed && (last == starting || IsInstalling(last!, starting.StartedAt)))
-            {
-                open.Add(last!);
-            }
-        }
-
-        if (open.Count > rollout.Options.BatchSize.Number && open.Exists(static run => run.Event.Role.IsCatchUp))
-        {
-            Excuses.Use(RolloutExcuses.CatchUpsIgnoreBatch);
-        }
-    }
-
-    private static bool IsInstalling(SimRun run, Instant now)
-    {
-        if (run is { HasSucceeded: true, Event.Health: { } health })
-        {
-            return now < run.StartedAt + run.Duration + health.Timeout && !IsInService(run, health);
-        }
-
-        return run.IsAlive;
-    }
-
     private static bool IsWithinLimits(List<Machine> away, RolloutPart part)
     {
         RolloutOptions options = part.Rollout.Options;
-        return away.Count <= options.BatchSize.Number + (options.FailureCountMax?.Number ?? 0)
+        int spare = options.Expectation.IsShare ? 0 : Math.Max(part.Members.Count - options.Expectation.Number, 0);
+        return away.Count <= options.BatchSize.Number + (options.FailureCountMax?.Number ?? spare)
             && away.Count(machine => !part.GivenUp.Any(machine.HasHad)) <= options.BatchSize.Number;
     }
 }

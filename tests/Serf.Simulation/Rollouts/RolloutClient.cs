@@ -42,6 +42,9 @@ internal sealed class RolloutClient : IRolloutReporter
     /// <summary>Null for the exit code 0.</summary>
     public string? Failure { get; private set; }
 
+    /// <summary>The record is to follow, so the client holds its claim until <see cref="Close"/>.</summary>
+    public bool MayKeep { get; private set; }
+
     public SimAgent Agent => _connection.Agent;
 
     private SimCluster Cluster => Agent.Machine.Cluster;
@@ -59,13 +62,19 @@ internal sealed class RolloutClient : IRolloutReporter
             })));
     }
 
+    public void Close()
+    {
+        _connection.Close();
+        _part.EndedAt = Instant.Min(_part.EndedAt, Cluster.World.Now);
+    }
+
     void IProgressReporter.Progress(string text) => Note(text);
 
     void IProgressReporter.Hint(string text) => Note(text);
 
     void IRolloutReporter.Missing(List<string> nodes, bool hasRemedy) => Note($"misses {string.Join(", ", nodes)}");
 
-    void IRolloutReporter.Unchanged(string node) => Note($"leaves {node} as it is");
+    void IRolloutReporter.Unchanged(string node) => Cluster.See("rollback: node unchanged");
 
     void IRolloutReporter.Returned(string node) => Cluster.See($"rollout: return after a {_options.Health!.Return}");
 
@@ -94,6 +103,7 @@ internal sealed class RolloutClient : IRolloutReporter
 
     private void Advance()
     {
+        _part.ObserveMachines();
         try
         {
             _step = Planner!.Next(Cluster.World.Now);
@@ -121,6 +131,12 @@ internal sealed class RolloutClient : IRolloutReporter
         if (dies)
         {
             Cluster.See("rollout: client died");
+            if (Cluster.Random.Below(2) == 0)
+            {
+                Cluster.See("rollout: client vanished");
+                _connection.Vanish();
+            }
+
             Abandon("the client has died", mayHaveSent: true);
         }
     }
@@ -250,6 +266,7 @@ internal sealed class RolloutClient : IRolloutReporter
         EventOutcome outcome = Planner!.Outcome;
         Cluster.See("rollout: stopped by another", Planner.HasConflict);
         string reports = string.Join("; ", outcome.Reports.Select(static one => $"{one.Key}: {Describe(one.Value)}"));
+        MayKeep = _options.Keeps && Planner.MayKeep;
         End(Planner.HasSucceeded ? null : $"{Planner.Stop} {outcome.Verdict}; {reports}");
     }
 
@@ -257,7 +274,11 @@ internal sealed class RolloutClient : IRolloutReporter
     {
         Note($"ends: {failure ?? "ok"}");
         Failure = failure;
-        _connection.Close();
+        if (!MayKeep)
+        {
+            Close();
+        }
+
         _ended(this);
     }
 }

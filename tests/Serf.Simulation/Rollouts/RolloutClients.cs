@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
@@ -11,17 +12,27 @@ internal sealed class RolloutClients
 {
     private readonly SimCluster _cluster;
     private readonly RolloutChecker _checker;
+    private readonly RollbackChecker _rollbacks;
+    private readonly TurnChecker _turns;
     private readonly List<RolloutPart> _open = [];
 
     public RolloutClients(SimCluster cluster)
     {
         (_cluster, _checker) = (cluster, new RolloutChecker(cluster));
         Programs = new RolloutPrograms(cluster, _checker);
-        cluster.Observers.AddRange([_checker, Programs]);
+        _rollbacks = new RollbackChecker(cluster, _checker);
+        _turns = new TurnChecker(cluster, _checker);
+        cluster.Observers.AddRange([_checker, _rollbacks, _turns, Programs]);
     }
 
-    /// <summary>The faults are over, and only one rollout runs at a time. It must succeed.</summary>
+    /// <summary>The faults are over, and only one rollout of a name runs at a time. It must succeed.</summary>
     public bool IsCalm { get; set; }
+
+    /// <summary>No new version restarts an agent, so all can take turns, and no excuse applies to that.</summary>
+    public bool IsStrict { get => _turns.IsStrict; set => _turns.IsStrict = value; }
+
+    /// <summary>In calm: rollouts may fail on these machines.</summary>
+    public HashSet<Machine> Sick { get; } = [];
 
     public RolloutPrograms Programs { get; }
 
@@ -34,13 +45,14 @@ internal sealed class RolloutClients
 
     public RolloutOptions DrawFlags(RolloutOptions options)
     {
-        NodeReturn awaited = Random.Below(IsCalm ? 10 : 5) == 0 ? (NodeReturn)(1 + Random.Below(2)) : NodeReturn.None;
+        bool returns = !IsStrict && Random.Below(IsCalm ? 10 : 5) == 0;
+        NodeReturn awaited = returns ? (NodeReturn)(1 + Random.Below(2)) : NodeReturn.None;
         string check = options.IsCommand && Random.Below(4) > 0 ? "check" : "";
         TimeSpan timeout = TimeSpan.FromSeconds(IsCalm ? 60 : 3 + Random.Below(8));
         return options with
         {
-            BatchSize = new(1 + Random.Below(IsCalm ? 4 : 2)),
-            FailureCountMax = Random.Below(3) == 0 ? new(1 + Random.Below(2)) : null,
+            BatchSize = new(1 + Random.Below(IsCalm && !IsStrict ? 4 : 2)),
+            FailureCountMax = Sick.Count == 0 && Random.Below(3) == 0 ? new(1 + Random.Below(2)) : null,
             Pause = TimeSpan.FromSeconds(Random.Below(5) == 0 ? 1 : 0),
             BatchTimeout = timeout,
             Health = awaited != NodeReturn.None || check.Length > 0 ? new(check, awaited, timeout) : null,
@@ -84,10 +96,16 @@ internal sealed class RolloutClients
 
     private void Examine(RolloutPart part, RolloutClient client)
     {
+        if (part.Rollout.Options.IsRollback && client.Planner is { IsPlanned: true } planner)
+        {
+            Scenarios.Require(_rollbacks.Examine(part, planner));
+        }
+
         if (client.Failure is { } failure)
         {
             _cluster.See($"rollout failed: {part.Rollout.Kind}");
-            Scenarios.Require(IsCalm ? $"{part} fails without any fault: {failure}" : null);
+            bool passesSick = client.MayKeep && client.Planner!.Sick.TrueForAll(node => Sick.Any(one => one.HasHad(node)));
+            Scenarios.Require(IsCalm && !passesSick ? $"{part} fails without any fault: {failure}" : null);
             return;
         }
 

@@ -12,9 +12,24 @@ internal static class RolloutExcuses
         nameof(ShortLivedNodeNotCounted), "docs/protocol/rollouts.md",
         "is ephemeral, and vanishes in its batch before it reports anything", Clients, 0.005);
 
-    /// <summary>Nodes that had a version catch up beside each other, or beside a batch.</summary>
-    public static readonly Excuse CatchUpsIgnoreBatch = new(
-        nameof(CatchUpsIgnoreBatch), "docs/protocol/kept.md", "returning nodes do not catch up in batches", Clients, 0.01);
+    /// <summary>A cut, a freeze or a restart has come between the servers that are out of service, or their clients.</summary>
+    public static readonly Excuse TurnUnreachable = new(
+        nameof(TurnUnreachable), "docs/protocol/turns.md", "Those that cannot reach each other take no turns", Clients, 0.01);
+
+    /// <summary>Without the batches of rollbacks and of <c>-overlap</c>, few enough servers are out of service.</summary>
+    public static readonly Excuse TurnNotAwaited = new(
+        nameof(TurnNotAwaited), "docs/protocol/turns.md",
+        "Those that never wait add their batch to that of a rollout under way.", Clients, 0.02);
+
+    /// <summary>A batch has begun after its client had ended, or after a newer one of its name had started.</summary>
+    public static readonly Excuse BatchOutlivesTurn = new(
+        nameof(BatchOutlivesTurn), "docs/protocol/turns.md",
+        "The batch of a client that has ended, or is being displaced, counts only from its start.", Clients, 0.02);
+
+    /// <summary>The disk of the client's agent was full, and no other node has confirmed the record.</summary>
+    public static readonly Excuse RecordUnconfirmed = new(
+        nameof(RecordUnconfirmed), "docs/protocol/kept.md",
+        "Without any, the client exits with 1, although the version may yet be kept.", Clients, 0.002);
 
     /// <summary>A node has succeeded, begun a newer rollout, and then not answered the client's last question.</summary>
     public static readonly Excuse NewerRolloutUnseen = new(

@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -46,6 +47,38 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
     /// <summary>The nodes that have answered that.</summary>
     public HashSet<string> Surveyed { get; } = [];
 
+    public Instant BegunAt { get; } = entry.Cluster.World.Now;
+
+    public Instant EndedAt { get; set; } = Instant.Never;
+
+    /// <summary>For a rollback: the machines that were out of service, or had failed, before their batch.</summary>
+    public HashSet<Machine> Sick { get; } = [];
+
+    /// <summary>Those of them whose last run had failed before the client asked them, and sent their batch.</summary>
+    public HashSet<Machine> HadFailed { get; } = [];
+
+    /// <summary>For a deploy: the machines that have shown neither a version nor a failure of an earlier name.</summary>
+    public HashSet<Machine> Unprepared { get; } = [];
+
+    public bool HasSentTo(Machine machine) => _sent.Any(machine.HasHad);
+
+    public void ObserveMachines()
+    {
+        foreach (Machine machine in entry.Cluster.Machines.Where(one => rollout.Options.Keeps && !HasSentTo(one)))
+        {
+            if (rollout.Options.IsRollback && !IsHealthy(machine))
+            {
+                Sick.Add(machine);
+            }
+
+            if (rollout.Options.IsCommand && machine.Agent is { } agent
+                && agent.Host.Serf.Kept.Table.Entries.Exists(one => IsUntried(agent, one.Record)))
+            {
+                Unprepared.Add(machine);
+            }
+        }
+    }
+
     public void BeginSurvey(Instant now)
     {
         SurveyedAt = now;
@@ -68,10 +101,20 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
             }
         }
 
+        HadFailed.UnionWith(Sick.Where(machine => batch.Exists(one => NameOf(one) == machine.Name)
+            && Surveyed.Contains(machine.Name) && machine.Runs.FindLast(rollout.Concerns) is { Failure: SimRun.ExitFailure } last
+            && last.SeenAt < SurveyedAt));
         MembersAtBatch = Members;
         _sent.UnionWith(batch.Select(NameOf));
         SentWhileDown.UnionWith(batch.Where(static one => !IsAlive(one)).Select(NameOf));
     }
 
     public override string ToString() => $"client {number} of {rollout}";
+
+    private bool IsHealthy(Machine machine) => machine.Agent?.KeptTagOf(rollout.Options.Name).Length > 0
+        && machine.Runs.FindLast(run => run.Event.Name == rollout.Options.Name) is { HasSucceeded: true };
+
+    private bool IsUntried(SimAgent agent, UserEvent? record) => record is { IsDeploy: true }
+        && record.Details!.FirstSerial < rollout.Options.Target.Details!.FirstSerial
+        && agent.KeptTagOf(record.Name).Length == 0 && !agent.ShowsFailureOf(record.Name);
 }

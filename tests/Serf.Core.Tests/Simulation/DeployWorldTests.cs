@@ -1,0 +1,35 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Simulation.Kept;
+using Serf.Simulation.Reports;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+public sealed class DeployWorldTests
+{
+    private static readonly string[] _expected =
+    [
+        "turns: servers return together", "turns: server leaves a version to catch up", "rollback: passes a sick server",
+        "rollback: node unchanged", "rollout: client vanished", "rollout: failure tolerated", "deploy: failed batch repeated",
+        "deploy: early failure reported", "kept: version before signed again",
+    ];
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public void Deploys_take_turns_and_rollbacks_pass_sick_servers()
+    {
+        SortedDictionary<string, int> sights = [];
+        ExcuseTally excuses = new();
+
+        for (ulong seed = 1; seed <= 9 || (seed <= 60 && Unseen().Any()); seed++)
+        {
+            Assert.Null(new DeployWorld(seed, sights, excuses).Run());
+        }
+
+        Assert.Empty(excuses.Overused());
+        Assert.Empty(Unseen());
+
+        IEnumerable<string> Unseen() => _expected.Where(sight => sights.GetValueOrDefault(sight) == 0);
+    }
+}

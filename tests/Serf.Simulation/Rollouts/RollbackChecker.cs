@@ -1,0 +1,78 @@
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Rollouts;
+using Serf.Simulation.Agents;
+
+namespace Serf.Simulation.Rollouts;
+
+/// <summary>
+/// A rollback reaches every healthy server and is kept, whatever the sick ones do (<c>docs/protocol/kept.md#rollbacks</c>).
+/// Only another rollout, the client's end, or a healthy server that fails in its batch may stop it.
+/// </summary>
+internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollouts) : AgentObserver
+{
+    // The machines that have failed or refused a step of a rollout, and those that could not start its process.
+    private readonly HashSet<(Machine, ulong Serial)> _unable = [];
+    private readonly HashSet<(Machine, ulong Serial)> _failedStarts = [];
+
+    public override void OnOutcome(
+        SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
+    {
+        if (invocation.Event is UserEvent { Keep.Step: KeepStep.Batch } batch && !outcome.IsSuccess)
+        {
+            (outcome.Failure == AgentProcesses.StartFailure ? _failedStarts : _unable).Add((agent.Machine, batch.Keep.Serial));
+        }
+    }
+
+    /// <returns>Null, or why the rollback must not end like this.</returns>
+    public string? Examine(RolloutPart part, RolloutPlanner planner)
+    {
+        if (planner.Stop?.Reason is StopReason.Abandoned or StopReason.AgentLost or StopReason.Conflict)
+        {
+            return null;
+        }
+
+        List<string> succeeded = planner.Succeeded;
+        List<Machine> lacking = cluster.Machines.FindAll(machine => !succeeded.Exists(machine.HasHad));
+        if (lacking.Exists(machine => MayStop(machine, part)))
+        {
+            return null;
+        }
+
+        cluster.See("rollback: passes a sick server", planner is { MayKeep: true, HasSucceeded: false });
+        if (cluster.Machines.Find(machine => IsHealthy(machine, part) && !HasRun(machine, part)) is { } missed)
+        {
+            return $"{part} does not reach {missed}, and no healthy server has failed";
+        }
+
+        bool mustKeep = succeeded.Count >= part.Rollout.Options.Expectation.NeededOf(1);
+        return mustKeep && !planner.MayKeep ? $"{part} is not kept, and no healthy server has failed" : null;
+    }
+
+    private static ulong SerialOf(RolloutPart part) => part.Rollout.Options.Target.Keep!.Serial;
+
+    private static bool HasRun(Machine machine, RolloutPart part)
+    {
+        List<SimRun> runs = machine.Runs.FindAll(part.Rollout.Concerns);
+        SimRun? before = runs.FindLast(run => run.StartedAt < part.BegunAt);
+        return runs.Exists(run => (run == before || run.StartedAt >= part.BegunAt) && part.Rollout.IsVersionOf(run));
+    }
+
+    private bool IsHealthy(Machine machine, RolloutPart part) =>
+        RolloutChecker.Counts(machine, part) && !part.Sick.Contains(machine) && machine.DiskFullUntil < part.BegunAt
+        && (part.Rollout.Options.IsCommand || part.Handlers[machine].Count > 0)
+        && !_unable.Contains((machine, SerialOf(part))) && !Reach.WasBroken(part.Entry, machine, part.BegunAt);
+
+    // The version itself may be what has failed there, or hangs. Only a refusal that the client can hear rules that out.
+    private bool MayStop(Machine machine, RolloutPart part)
+    {
+        if (!part.HasSentTo(machine) || part.HadFailed.Contains(machine))
+        {
+            return false;
+        }
+
+        return machine.Runs.Exists(run => rollouts.PartOf(run) == part) || _failedStarts.Contains((machine, SerialOf(part)))
+            || !_unable.Contains((machine, SerialOf(part))) || Reach.WasBroken(part.Entry, machine, part.BegunAt);
+    }
+}
