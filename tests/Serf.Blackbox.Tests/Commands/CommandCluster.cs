@@ -65,11 +65,13 @@ public abstract class CommandCluster : FileCluster
     protected static void AwaitText(Func<string> read, string text) =>
         Eventually.True(text, Patience, () => read().Contains(text, StringComparison.Ordinal));
 
-    protected static bool IsRunning(string process)
+    protected static bool IsRunning(string process) => HasProgram(process, "sleep");
+
+    protected static bool HasProgram(string process, string program)
     {
         try
         {
-            return File.ReadAllText($"/proc/{process}/cmdline").StartsWith("sleep", StringComparison.Ordinal);
+            return File.ReadAllText($"/proc/{process}/cmdline").StartsWith(program, StringComparison.Ordinal);
         }
         catch (IOException)
         {

@@ -120,6 +120,23 @@ public sealed class DeployTests : DeployCluster
     }
 
     [Fact]
+    public void A_script_does_not_run_if_its_agent_is_killed_before_it_is_guarded()
+    {
+        Require.Tool("strace");
+        Machine ops = Server("ops");
+        Machine web = Prepare("web", Web);
+
+        // The agent makes this call just after the start of a process.
+        Boot(web, "strace", "-D", "-f", "-o", "/dev/null", "-e", "trace=pidfd_open", "-e", "inject=pidfd_open:signal=KILL");
+        int tracer = web.Process.Tracer;
+        _ = BeginAs("anna", ops, Words("v1", [Web]));
+
+        Eventually.True("the agent and all its children end", Patience, () => !HasProgram($"{tracer}", "strace"));
+        Assert.Single(Directory.GetFiles(PathOf("web/events/commands")));
+        Assert.Empty(Recorded("web.build"));
+    }
+
+    [Fact]
     public void A_success_is_neither_reported_nor_remembered_before_the_disks_are_synced()
     {
         Require.Tool("strace");

@@ -45,7 +45,7 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
                 && int.TryParse(process, NumberStyles.None, CultureInfo.InvariantCulture, out int number)
                 && ulong.TryParse(start, NumberStyles.None, CultureInfo.InvariantCulture, out ulong ticks))
             {
-                // The agent has ended between the start of the process and its record.
+                // Before 1.21, a command could run before its process was recorded.
                 int found = number != 0 ? 0
                     : ProcessTable.FindSession([$"SERF_EVENT_ID={id}", $"SERF_SELF_NAME={nodeName}"]);
                 orphans.Add(found == 0 ? (number, ticks) : (found, ProcessTable.StartOf(found)));

@@ -15,7 +15,7 @@ internal sealed partial class HandlerLoop : ICommandHost
 {
     // The runner logs each command itself, and a metric for each would grow without limit.
     private static readonly ProcessRules _commandRules =
-        new(GetsInput: false, IsReported: false, EndsSession: true, KeepsOutput: true);
+        new(AwaitsPermission: true, IsReported: false, EndsSession: true, KeepsOutput: true);
 
     private readonly CommandGuard _guard = new();
 
@@ -54,11 +54,15 @@ internal sealed partial class HandlerLoop : ICommandHost
     void ICommandHost.Start(CommandRun run, HandlerInvocation invocation)
     {
         _isRunning = true;
-        RecordCommand(run, invocation, process: 0);
+        CommandDirectories.Record(invocation.Directory!, process: 0, run.Command);
         if (StartProcess(run, _commandRules, invocation) is { } process)
         {
             _guarded.Add(process);
-            RecordCommand(run, invocation, process.Process);
+            CommandDirectories.Record(invocation.Directory!, process.Process, run.Command);
+            GuardCommands();
+
+            // If the agent is killed before this, the command does not run. Afterwards the guard ends it.
+            process.Permit();
         }
     }
 
@@ -97,12 +101,6 @@ internal sealed partial class HandlerLoop : ICommandHost
 
     private List<HandlerProcess> CommandsThatRun(Predicate<List<string>> isProgram) =>
         _guarded.FindAll(process => process.Process > 0 && ProcessTable.SessionRuns(process.Process, isProgram));
-
-    private void RecordCommand(CommandRun run, HandlerInvocation invocation, int process)
-    {
-        CommandDirectories.Record(invocation.Directory!, process, run.Command);
-        GuardCommands();
-    }
 
     private void Unguard(HandlerProcess process)
     {

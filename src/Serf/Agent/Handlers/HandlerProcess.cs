@@ -104,6 +104,13 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         return null;
     }
 
+    /// <summary>Lets a process run that <see cref="ProcessRules.AwaitsPermission"/>. Before the next poll.</summary>
+    public void Permit()
+    {
+        _input.WriteByte((byte)'\n');
+        WriteInput();
+    }
+
     public void Describe(Span<PollEntry> entries)
     {
         entries[0] = new() { Descriptor = _exitDescriptor, Events = Libc.PollIn };
@@ -261,12 +268,12 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
 
         // The pipe is filled before the start, so that writing does not fail if the handler ends without
         // reading.
-        if (_rules.GetsInput)
+        if (!_rules.AwaitsPermission)
         {
             HandlerInput.Write(Invocation.Event, _input);
+            WriteInput();
         }
 
-        WriteInput();
         CommandStart start = new()
         {
             Environment = environment.Block,
@@ -275,6 +282,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
             LeadsGroup = IsLimited || Invocation.Directory is not null,
             Directory = Invocation.Directory,
             Umask = Invocation.Directory is null ? environment.Umask : CommandUmask,
+            AwaitsPermission = _rules.AwaitsPermission,
         };
         error = start.Start(Script.CommandBytes, out _process, out _hasShell);
         Descriptors.Close(ref input);

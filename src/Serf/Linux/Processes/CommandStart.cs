@@ -35,6 +35,9 @@ internal readonly unsafe struct CommandStart
     /// <summary>The line names a program that keeps running, so it is never a builtin of the shell.</summary>
     public bool IsWorker { get; init; }
 
+    /// <summary>The command runs only after a line on its input, and never if that is closed without one.</summary>
+    public bool AwaitsPermission { get; init; }
+
     /// <param name="command">Ends with a NUL byte.</param>
     /// <param name="hasShell">False if the process is the program itself.</param>
     /// <returns>An error number, or 0.</returns>
@@ -77,7 +80,7 @@ internal readonly unsafe struct CommandStart
 
     private bool NeedsShell(ReadOnlySpan<byte> command)
     {
-        if (command.ContainsAny(_shellCharacters))
+        if (AwaitsPermission || command.ContainsAny(_shellCharacters))
         {
             return true;
         }
@@ -125,12 +128,14 @@ internal readonly unsafe struct CommandStart
     /// <param name="umask">For a further shell to set; null for none.</param>
     private int StartShell(ReadOnlySpan<byte> command, string? umask, out int process)
     {
-        ReadOnlySpan<byte> setsMask = "umask \"$1\" && exec /bin/sh -c \"$0\"\0"u8;
-        fixed (byte* shell = "/bin/sh\0"u8, option = "-c\0"u8, line = command, first = setsMask, mask = BytesOf(umask))
+        string steps = (AwaitsPermission ? "read -r serf_permission && " : "")
+            + (umask is null ? "" : "umask \"$1\" && ");
+        byte[]? wrapper = steps.Length == 0 ? null : BytesOf(steps + "exec /bin/sh -c \"$0\"");
+        fixed (byte* shell = "/bin/sh\0"u8, option = "-c\0"u8, line = command, first = wrapper, mask = BytesOf(umask))
         {
             byte** direct = stackalloc byte*[] { shell, option, line, null };
             byte** wrapped = stackalloc byte*[] { shell, option, first, line, mask, null };
-            return Execute(umask is null ? direct : wrapped, Environment, out process);
+            return Execute(wrapper is null ? direct : wrapped, Environment, out process);
         }
     }
 
