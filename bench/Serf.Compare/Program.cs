@@ -27,7 +27,7 @@ internal static class Program
         new EventLatency(30, isProduction: true), new EventRate(isProduction: true), new ProductionAgents(),
         new RunCost(), new LibraryRate(), new HostedHandler(),
         new FileSpread(7, megabits: 40), new FileSpread(30, megabits: 40), new SmallFile(), new LargeFile(),
-        new EventSpeed(), new SteadyDelay(), new JobSpeed(5, options.Release), new JobSpeed(30, options.Release),
+        new EventSpeed(options.Release), new SteadyDelay(), new JobSpeed(5, options.Release), new JobSpeed(30, options.Release),
         new UnhandledEvents(), new AwaitedEvent(), new ThirtyNodes(), new DistantWorkers(), new ShellEvents(),
         new RolloutWithFullStore(), new RolloutThroughSsh(),
     ];

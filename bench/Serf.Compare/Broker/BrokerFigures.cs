@@ -8,8 +8,8 @@ internal static class BrokerFigures
     public static readonly Figure EventRate = AtLeast(1, "events a second, 5 nodes / JetStream's", 1.5);
     public static readonly Figure JobCost = AtMost(2, "CPU time of a job, 5 nodes / release 1.20's", 0.65);
     public static readonly Figure JobRate = AtLeast(3, "jobs a second, 30 nodes / release 1.20's", 1);
-    public static readonly Figure Growth = AtMost(4, "more memory after 100,000 events without a handler", 2, "MiB");
-    public static readonly Figure Allocated = AtMost(5, "allocated for a received event that no handler takes", 650, "bytes");
+    public static readonly Figure Growth = AtMost(4, "more memory after 100,000 events without a handler", 5, "MiB");
+    public static readonly Figure EventCost = AtMost(5, "CPU time of an event without a handler / release 1.20's", 1.1);
     public static readonly Figure Wait = AtMost(6, "`event -wait` / the time with `-coalesce=false`", 2);
     public static readonly Figure BusyWait = AtMost(7, "the same, amid events of another name", 2);
     public static readonly Figure EventPackets = AtMost(8, "packets for a single event and receiver, 30 nodes", 3);

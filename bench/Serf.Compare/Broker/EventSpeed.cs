@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Compare.Agents;
 using Serf.Compare.Measures;
 using Serf.Compare.Report;
@@ -6,8 +7,9 @@ using Serf.Compare.Rpc;
 
 namespace Serf.Compare.Broker;
 
-/// <summary>A burst of events from one sender to four subscribers, beside JetStream and Valkey or Redis streams.</summary>
-internal sealed class EventSpeed : Measure
+/// <summary>A burst of events from one sender to four subscribers, beside release 1.20, JetStream and Valkey or Redis streams.</summary>
+/// <param name="releasePath">The program of release 1.20, which may be missing.</param>
+internal sealed class EventSpeed(string releasePath) : Measure
 {
     private const int ReceiverCount = 4;
     private const int TrialCount = 10_000;
@@ -18,16 +20,24 @@ internal sealed class EventSpeed : Measure
     private static readonly BurstFigures _jetStream = BurstFigures.OfJetStream(Subject);
     private static readonly BurstFigures _redis = BurstFigures.OfRedis(Subject);
 
+    private readonly EarlierRelease _release = new(releasePath);
+
     public override string Name => "broker-speed-events";
 
     public override bool NeedsNative => true;
 
     public override IReadOnlyList<Figure> Figures =>
-        [BrokerFigures.EventRate, _toRedis, .. _agents.All, .. _jetStream.All, .. _redis.All];
+        [BrokerFigures.EventRate, BrokerFigures.EventCost, _toRedis, .. _agents.All, .. _jetStream.All, .. _redis.All];
 
     public override void Run(Binary binary, Round round)
     {
-        double rate = _agents.Add(round, MeasureAgents(binary));
+        Burst ours = MeasureAgents(binary);
+        double rate = _agents.Add(round, ours);
+        if (_release.Find(round) is { } release)
+        {
+            round.Add(BrokerFigures.EventCost, ours.Costs.Sum() / MeasureAgents(release).Costs.Sum());
+        }
+
         if (JetStreamCluster.IsInstalled)
         {
             round.Add(BrokerFigures.EventRate, rate / _jetStream.Add(round, MeasureJetStream()));

@@ -26,8 +26,7 @@ internal sealed class JobSpeed(int nodeCount, string releasePath) : Measure
     private readonly BurstFigures _plain = BurstFigures.OfAgents($"jobs, {nodeCount} nodes");
     private readonly BurstFigures _released = BurstFigures.OfRelease($"jobs, {nodeCount} nodes");
     private readonly BurstFigures _jetStream = BurstFigures.OfJetStream($"jobs, {nodeCount} nodes");
-
-    private Binary? _release;
+    private readonly EarlierRelease _release = new(releasePath);
 
     public override string Name => $"broker-speed-jobs-{nodeCount}";
 
@@ -69,14 +68,12 @@ internal sealed class JobSpeed(int nodeCount, string releasePath) : Measure
 
     private void MeasureRelease(Burst ours, Round round)
     {
-        if (!File.Exists(releasePath))
+        if (_release.Find(round) is not { } release)
         {
-            round.Remark($"release 1.20 is left out: {releasePath} is missing; `make {Options.DefaultRelease}` builds it");
             return;
         }
 
-        _release ??= new Binary("release", releasePath);
-        Burst released = MeasureAgents(_release, options: "");
+        Burst released = MeasureAgents(release, options: "");
         _ = _released.Add(round, released);
         round.Add(ToRelease, IsSmall ? ours.Costs.Sum() / released.Costs.Sum() : ours.PerSecond / released.PerSecond);
     }

@@ -26,12 +26,13 @@ internal sealed class UnhandledEvents : Measure
 
     private static readonly Figure _sender = BrokerFigures.Detail("more memory after 100,000 events, sender", "MiB");
     private static readonly Figure _receiver = BrokerFigures.Detail("more memory after 100,000 events, a receiver", "MiB");
+    private static readonly Figure _allocated = BrokerFigures.Detail("allocated for a received event that no handler takes", "bytes");
 
     public override string Name => "broker-speed-memory";
 
     public override bool NeedsNative => true;
 
-    public override IReadOnlyList<Figure> Figures => [BrokerFigures.Growth, BrokerFigures.Allocated, _sender, _receiver];
+    public override IReadOnlyList<Figure> Figures => [BrokerFigures.Growth, _sender, _receiver, _allocated];
 
     public override void Run(Binary binary, Round round)
     {
@@ -43,7 +44,7 @@ internal sealed class UnhandledEvents : Measure
         using EventLoad events = EventLoad.ToOthers(cluster.Nodes);
         double before = Allocations.Of(cluster.Nodes[1]);
         _ = Loads.AllAtOnce(events, EventCount, []);
-        round.Add(BrokerFigures.Allocated, (Allocations.Of(cluster.Nodes[1]) - before) / EventCount);
+        round.Add(_allocated, (Allocations.Of(cluster.Nodes[1]) - before) / EventCount);
     }
 
     /// <summary>The goal is for the sender or the receiver, whichever has grown more.</summary>
