@@ -30,6 +30,16 @@ internal static partial class ProcessTable
     /// <returns>0 if it has ended, or if /proc is not mounted.</returns>
     public static ulong StartOf(int process) => FieldOf(process, StartField);
 
+    /// <summary>The present, in the unit of <see cref="StartOf"/>; 0 if it is not known.</summary>
+    public static ulong CurrentTick() => (ulong)(Libc.TimeSinceBoot().TotalSeconds * TicksPerSecond);
+
+    /// <summary>
+    /// The start of a new child. Mostly the clock tells it, and /proc would add a twentieth to the cost of a short run.
+    /// </summary>
+    /// <param name="tickBefore">The <see cref="CurrentTick"/> before the child was started.</param>
+    public static ulong StartOfChild(int process, ulong tickBefore) =>
+        tickBefore != 0 && tickBefore == CurrentTick() ? tickBefore : StartOf(process);
+
     /// <returns>0 if the process has ended, or if /proc is not mounted.</returns>
     public static int ParentOf(int process) => (int)FieldOf(process, ParentField);
 
