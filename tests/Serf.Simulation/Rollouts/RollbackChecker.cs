@@ -12,16 +12,19 @@ namespace Serf.Simulation.Rollouts;
 /// </summary>
 internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollouts) : AgentObserver
 {
-    // The machines that have failed or refused a step of a rollout, and those that could not start its process.
+    // The machines that have failed or refused a step of a rollout.
     private readonly HashSet<(Machine, ulong Serial)> _unable = [];
-    private readonly HashSet<(Machine, ulong Serial)> _failedStarts = [];
+
+    // Those that have had a later rollout, or on which the process could not be started.
+    private readonly HashSet<(Machine, ulong Serial)> _stopping = [];
 
     public override void OnOutcome(
         SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
     {
         if (invocation.Event is UserEvent { Keep.Step: KeepStep.Batch } batch && !outcome.IsSuccess)
         {
-            (outcome.Failure == AgentProcesses.StartFailure ? _failedStarts : _unable).Add((agent.Machine, batch.Keep.Serial));
+            bool stops = outcome.IsReplaced || outcome.Failure == AgentProcesses.StartFailure;
+            (stops ? _stopping : _unable).Add((agent.Machine, batch.Keep.Serial));
         }
     }
 
@@ -72,7 +75,7 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
             return false;
         }
 
-        return machine.Runs.Exists(run => rollouts.PartOf(run) == part) || _failedStarts.Contains((machine, SerialOf(part)))
+        return machine.Runs.Exists(run => rollouts.PartOf(run) == part) || _stopping.Contains((machine, SerialOf(part)))
             || !_unable.Contains((machine, SerialOf(part))) || Reach.WasBroken(part.Entry, machine, part.BegunAt);
     }
 }

@@ -29,21 +29,19 @@ namespace Serf.Simulation.Rollouts;
 /// </summary>
 internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
 {
-    private readonly List<RolloutPart> _parts = [];
-
-    public List<RolloutPart> Parts => _parts;
+    public List<RolloutPart> Parts { get; } = [];
 
     private ExcuseTally Excuses => cluster.World.Report.Excuses;
 
     public RolloutPart Begin(SentRollout rollout, Machine entry)
     {
         Excuses.Count(RolloutExcuses.Clients);
-        _parts.Add(new RolloutPart(rollout, (ulong)_parts.Count + 1, entry));
-        return _parts[^1];
+        Parts.Add(new RolloutPart(rollout, (ulong)Parts.Count + 1, entry));
+        return Parts[^1];
     }
 
     /// <returns>Null unless the process is for a batch.</returns>
-    public RolloutPart? PartOf(SimRun run) => _parts.Find(part => part.Number == run.Event.Rollout.Hash);
+    public RolloutPart? PartOf(SimRun run) => Parts.Find(part => part.Number == run.Event.Rollout.Hash);
 
     public override void OnRunStarted(SimRun run)
     {
