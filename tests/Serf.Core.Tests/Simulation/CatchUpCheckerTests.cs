@@ -88,6 +88,19 @@ public sealed class CatchUpCheckerTests
         AssertFound("does not reach n1", rollback);
     }
 
+    [Fact]
+    public void A_server_that_cannot_record_a_deploy_keeps_its_version()
+    {
+        Machine full = _cluster.Machines[1];
+        Await(Deploy(_subject, version: 1));
+        _cluster.Observers.Add(new FullDiskAtStart(full));
+
+        AssertFound("cannot save the record of the deploy", Deploy(_subject, version: 2));
+
+        Assert.Single(full.Runs);
+        Assert.Equal("v1", _subject.TagOf(full.Agent!));
+    }
+
     private KeptChecker CheckerOf(KeptSubject subject) => new(_cluster, subject, new KeptRunChecker(_cluster, subject));
 
     private void Await(KeptClient client) =>
@@ -114,6 +127,18 @@ public sealed class CatchUpCheckerTests
             return new KeptRelease(version, Files: null, new SentRollout(change?.Invoke(options) ?? options), _cluster.Machines[0]);
         }));
         return client;
+    }
+
+    // The event is stored by then, and the record is not.
+    private sealed class FullDiskAtStart(Machine machine) : AgentObserver
+    {
+        public override void OnDirectoryMade(SimAgent agent)
+        {
+            if (agent.Machine == machine)
+            {
+                machine.FillDisk(DiskParts.Store, seconds: 60);
+            }
+        }
     }
 
     private sealed class SlowRuns : AgentObserver

@@ -139,7 +139,11 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
     {
         _directoryCount++;
         double seconds = World.Chaos.IsOn && World.Random.Below(5) == 0 ? World.Random.Between(0, 10) : 0;
-        Cluster.After(seconds, () => Post(() => onCompleted(id.ToString(), null)));
+        Cluster.After(seconds, () => Post(() =>
+        {
+            Cluster.Tell(observer => observer.OnDirectoryMade(_agent));
+            onCompleted(id.ToString(), null);
+        }));
     }
 
     void ICommandHost.RemoveDirectory(string path) => _directoryCount--;

@@ -63,6 +63,11 @@ internal abstract class AgentObserver
     {
     }
 
+    /// <summary>A run has its directory, and is about to be recorded.</summary>
+    public virtual void OnDirectoryMade(SimAgent agent)
+    {
+    }
+
     /// <summary>A process starts. The workload that owns its handler decides here what it will do.</summary>
     public virtual void OnRunStarted(SimRun run)
     {

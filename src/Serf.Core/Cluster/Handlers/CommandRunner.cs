@@ -106,6 +106,12 @@ internal sealed class CommandRunner(
             return RunOutcome.Refused(FailureText.OlderRolloutRuns) with { IsFinal = true };
         }
 
+        // After a crash, the node would show the version that this one has replaced, and a rollback would skip it.
+        if (script is { IsRecorded: true, Event.IsDeploy: true } && Records.WriteError is { } error)
+        {
+            return RunOutcome.Refused("cannot save the record of the deploy: " + error) with { IsFinal = true };
+        }
+
         // Once it is recorded, the deploy would be compared with itself.
         return script.Event.IsDeploy && !script.IsRecorded ? kept().Check(queue: null, invocation) : null;
     }

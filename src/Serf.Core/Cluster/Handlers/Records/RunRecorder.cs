@@ -31,6 +31,12 @@ internal sealed class RunRecorder(
     private IRecordHost? _node;
     private long _saveAt = long.MaxValue;
 
+    // The disk's thread sets it.
+    private volatile string? _writeError;
+
+    /// <summary>Null unless the last write of the records has failed.</summary>
+    public string? WriteError => _writeError;
+
     /// <summary>The node may have run events that no record shows.</summary>
     public bool MayLackRecords => _file is null || _table.HasUnrecordedPast;
 
@@ -391,7 +397,7 @@ internal sealed class RunRecorder(
         }
     }
 
-    // A failed write stops no run, because a rollout may be what makes room on the disk.
+    // A failed write stops only deploys, because another rollout may be what makes room on the disk.
     private Action? Snapshot()
     {
         _saveAt = long.MaxValue;
@@ -403,7 +409,8 @@ internal sealed class RunRecorder(
         byte[] body = _table.Encode();
         return () =>
         {
-            if (file.Replace(body) is { } error)
+            _writeError = file.Replace(body);
+            if (_writeError is { } error)
             {
                 host.Post(() => OnWriteFailed(error));
             }
