@@ -20,16 +20,24 @@ internal sealed class ClientTurn(
     // A claim should fit into a packet. A longer target stands for all nodes, so others only wait more often.
     private const int TargetSizeMax = 400;
 
+    // As long as a node may take for a reboot by default.
+    private static readonly TimeSpan _agentTimeMax = TimeSpan.FromMinutes(10);
+
     private readonly TurnSurvey _turns = new();
     private TurnClaim _own = NewClaim(options, selection.Target, number);
     private List<TurnClaim> _others = [];
     private string _awaited = "";
+    private Instant _agentSeenAt;
+    private string? _readError;
 
     /// <summary>The selected servers that are out of service for something else, or about to be.</summary>
     public List<TurnClaim> Busy => _others.FindAll(other => TurnRules.TakesPlace(_own, other, Waits));
 
     /// <summary>Null, or a rollout that must end before the next batch.</summary>
     public TurnClaim? AheadOfBatch => Waits ? TurnRules.AheadOfBatch(_own, _others).FirstOrDefault() : null;
+
+    /// <summary>The deploy waits for its turn, and the rollout before it may restart its agent.</summary>
+    public bool IsQueued { get; private set; }
 
     private bool Waits => options is { Target.IsDeploy: true, IsRollback: false, Overlaps: false };
 
@@ -57,6 +65,7 @@ internal sealed class ClientTurn(
         _own = _own with { Order = new(last + 1, number) };
         for (string? ahead = Ahead(); ahead is not null || _own.Stage == TurnStage.Waiting; ahead = Ahead())
         {
+            IsQueued = true;
             _own = _own with { Stage = ahead is null ? TurnStage.Active : TurnStage.Waiting, WaitsFor = ahead ?? "" };
             yield return new NestedSteps(Claim());
             if (ahead is not null)
@@ -65,8 +74,11 @@ internal sealed class ClientTurn(
             }
 
             yield return new NestedSteps(survey.Renew());
+            yield return new NestedSteps(Claim());
             yield return new NestedSteps(Read());
         }
+
+        IsQueued = false;
     }
 
     /// <summary>Tells the agent the claim, as after a change, or after the agent's restart.</summary>
@@ -89,11 +101,14 @@ internal sealed class ClientTurn(
             yield break;
         }
 
-        yield return new ReadStep(RecordProbe.Turns, ReadPurpose.Internal, waits: false, (node, report) =>
+        ReadStep probe = new(RecordProbe.Turns, ReadPurpose.Internal, waits: false, (node, report) =>
         {
             _turns.Take(node, report.Results);
             return false;
         });
+        yield return probe;
+
+        _readError = probe.AgentError;
         _turns.EndRound(clock());
         List<RpcMember> selected = survey.Members.FindAll(selection.Matches);
         _others = _turns.Claims.FindAll(
@@ -164,6 +179,15 @@ internal sealed class ClientTurn(
     /// <returns>What the deploy must wait for, in words; null for nothing.</returns>
     private string? Ahead()
     {
+        if ((survey.Error ?? _readError) is { } error)
+        {
+            TimeSpan away = clock() - _agentSeenAt;
+            return away < _agentTimeMax && away < options.BatchTimeout
+                ? $"the return of the agent on {options.EntryNode}"
+                : throw new RolloutRefusedException($"{options.EntryNode} is not back ({error}). No node has changed");
+        }
+
+        _agentSeenAt = clock();
         if (_others.Find(other => TurnRules.IsDisplacedBy(other, _own)) is { } newer)
         {
             throw new RolloutRefusedException($"{newer.Title} is newer, and takes over. No node has changed");

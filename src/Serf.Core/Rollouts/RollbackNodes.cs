@@ -1,4 +1,6 @@
+using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Handlers.Records;
@@ -40,7 +42,11 @@ internal sealed class RollbackNodes(RolloutOptions options, FleetSurvey survey)
     public void RecordBatch(RpcMember member, bool isUnhealthy)
     {
         string node = MemberSelection.NameOf(member);
-        if (isUnhealthy)
+
+        // What has failed another name there, such as a locked package database, fails this one too.
+        string[] failed = member.Tags[ByteString.FromText(KeptEntry.FailedTag).Span].ToString().Split(',');
+        bool failsOther = Array.Exists(failed, name => name.Length > 0 && name != options.Name.ToString());
+        if (failsOther || (isUnhealthy && !MayBeOutage(node)))
         {
             _sick.Add(node);
         }
@@ -103,6 +109,12 @@ internal sealed class RollbackNodes(RolloutOptions options, FleetSurvey survey)
     /// <summary>The deploy that is being undone has reached an unchanged member after all.</summary>
     public bool HasLostVersion(RpcMember member) =>
         survey.Records.TryGetValue(MemberSelection.NameOf(member), out RecordAnswer? answer) && !Shows(answer);
+
+    // The check of this very version has failed there, and has passed nowhere. If the node counted as sick, each repeat
+    // of the rollback during an outage would take one more out of service.
+    private bool MayBeOutage(string node) =>
+        survey.LastOf(node) is { HasFailedCheck: true } last && last.Mark.Content == options.Content
+        && !survey.Records.Values.Any(Shows);
 
     private bool Shows(RecordAnswer answer)
     {

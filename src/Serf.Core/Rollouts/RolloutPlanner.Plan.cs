@@ -124,7 +124,8 @@ internal sealed partial class RolloutPlanner
             Warn($"unless they are back for their batch, these members will not {what}", down.ConvertAll(NameOf));
         }
 
-        if (_rest.FindAll(GoesFirst) is { } first && first.Count < _rest.Count)
+        if (_rest.FindAll(one => GoesFirst(one) && !IsInstalling(NameOf(one))) is { } first
+            && first.Count < _rest.Count)
         {
             Warn("these members go first, because their last run has not succeeded", first.ConvertAll(NameOf));
         }

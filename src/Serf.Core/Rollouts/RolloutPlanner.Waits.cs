@@ -67,8 +67,7 @@ internal sealed partial class RolloutPlanner
     // The refused batch has told an older rollout of this name about this one, so that one starts no further command.
     private IEnumerable<RolloutStep> AwaitOlderCommand()
     {
-        bool mayPostpone = _options.IsRollback && !_blocked.IsSubsetOf(_postponed);
-        Instant end = _now + (mayPostpone ? _rollbackPatience : _options.BatchTimeout);
+        Instant end = _now + (MayPassBlocked() ? _rollbackPatience : _options.BatchTimeout);
         EventId? awaited = null;
         for (int round = 0; round == 0 || _blocked.Any(IsRunning); round++)
         {
@@ -96,6 +95,23 @@ internal sealed partial class RolloutPlanner
         _blocked.Clear();
 
         bool IsRunning(string node) => CommandOn(node) is not null;
+    }
+
+    private bool MayPassBlocked()
+    {
+        if (!_options.IsRollback)
+        {
+            return false;
+        }
+
+        // All others are done. The record must not wait for another name, and brings the version when that has ended.
+        if (_blocked.IsSubsetOf(_postponed) || _rest.Count == _blocked.Count)
+        {
+            return !_blocked.Any(node => _survey.LastOf(node) is { State: RecordState.Running });
+        }
+
+        // The command may only be slow, and the next batch must not take the last nodes out of service.
+        return _nodes.Except(_blocked).Except(Sick).Count(_survey.IsAlive) > _size;
     }
 
     /// <returns>The command that keeps the node from a batch; null for none.</returns>

@@ -114,7 +114,7 @@ internal sealed partial class RolloutPlanner
     {
         get
         {
-            if (_held?.Holds(_options.EntryNode) == true)
+            if (_turn.IsQueued || _held?.Holds(_options.EntryNode) == true)
             {
                 return true;
             }

@@ -130,7 +130,7 @@ internal abstract class Command(FlagSet flags)
             error ??= !TakesProgram && Flags.FindMisplaced("rpc-auth", "sign") is not null
                 ? "The arguments contain a flag that may have a secret."
                 : null;
-            int status = error is not null ? throw Misuse(error) : Run(context);
+            int status = error is not null ? RejectFlag(error, context) : Run(context);
             return FailsWithoutOutput ? context.ConfirmOutput(status) : status;
         }
         catch (CommandException failure) when (failure.IsUsage && misplaced is not null)
@@ -157,6 +157,9 @@ internal abstract class Command(FlagSet flags)
     /// <returns>The exit code.</returns>
     /// <exception cref="CommandException">The command failed.</exception>
     protected virtual int Run(CliContext context) => 0;
+
+    /// <summary>In place of a run. <see cref="FlagSet.Arguments"/> has the words after the wrong flag.</summary>
+    protected virtual int RejectFlag(string error, CliContext context) => throw Misuse(error);
 
     protected static CommandException Misuse(string text) => new(text, isUsage: true);
 

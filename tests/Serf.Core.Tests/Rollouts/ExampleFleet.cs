@@ -224,6 +224,7 @@ internal sealed class ExampleFleet
                 return Ended(fails ? FailureText.Exit(1) : "");
             }
 
+            Record = Record with { HasFailedCheck = Record.State == RecordState.Failed };
             Record = Record with { Failure = Record.State == RecordState.Failed ? HealthWait.NotPassed : "" };
             return new(RunState.Ended, [ResultOf("install", ""), ResultOf(HealthWait.VerdictName, FailureText.Unchecked)]);
         }

@@ -26,6 +26,13 @@ internal sealed record TurnReport(List<TurnClaim> Claims, List<ByteString> Stopp
 
         foreach (KeptStatus status in after.FindAll(one => one.IsUnfinished && !report.HasClient(one.Name)))
         {
+            // The client's own agent may be in the restart that its batch has caused.
+            if (status.History is [{ Record.Details.Health.AwaitsReturn: true }, ..]
+                && status.Nodes.Exists(static one => one is { State: KeptNode.Down or KeptNode.Pending, Version: "" }))
+            {
+                continue;
+            }
+
             // A rollout that has begun during the round may be missing from the answers.
             if (before.Exists(one => one.Name == status.Name && one.Serial == status.Serial && one.IsUnfinished))
             {

@@ -108,6 +108,24 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         }
     }
 
+    protected override int RejectFlag(string error, CliContext context)
+    {
+        List<string> errors = [error];
+        while (Flags.Parse(Flags.Arguments) is { } next)
+        {
+            errors.Add(next);
+        }
+
+        // The user may have meant another cluster, or no change at all.
+        if (!errors.Exists(static one => one.Length == 0
+            || one.Contains("-rpc", StringComparison.Ordinal) || one.Contains("-dry", StringComparison.Ordinal)))
+        {
+            ReportFailure(context);
+        }
+
+        return base.RejectFlag(error, context);
+    }
+
     // A script may roll back next, and must not undo the deploy before this one.
     private void ReportFailure(CliContext context)
     {

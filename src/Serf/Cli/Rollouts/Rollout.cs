@@ -350,7 +350,9 @@ internal sealed class Rollout(
                 string state = _options.Target.Details is { IsRollback: true }
                     ? "The rollback is not complete"
                     : "This version is not kept";
-                Print($"{state}. To resume, repeat the command; see also 'serf kept'");
+
+                // A repeat would displace the rollout that has taken over.
+                Print(_planner.HasConflict ? state : $"{state}. To resume, repeat the command; see also 'serf kept'");
             }
         }
         else if (_planner.HasConflict)
