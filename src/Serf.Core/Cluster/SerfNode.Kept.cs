@@ -68,6 +68,7 @@ internal sealed partial class SerfNode
         {
             Attempt = entry.NeverKept is { } attempt ? Remembered(attempt) : null,
             Undone = entry.Undone,
+            Unselected = KeptNode.Unselected(entry, members, nodes),
             IsSynced = Kept.IsSynced,
             UndoSerial = KeptStatus.UndoTargetOf(entry, nodes)?.Keep!.Serial ?? 0,
             LacksFiles = entry.Record?.Files is { } files && !Kept.Copies.HasSource(files.Id)

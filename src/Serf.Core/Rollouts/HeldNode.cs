@@ -21,6 +21,12 @@ internal sealed class HeldNode(string name, EventId batch, EventReport report, s
     /// <summary>The node's release does not check, so the client must.</summary>
     public bool IsCheckedByClient { get; set; }
 
+    /// <summary>Its success before the pause, if this is the check after that; otherwise null.</summary>
+    public EventReport? Earlier { get; set; }
+
+    /// <summary>The last line of a failed check that the user has seen.</summary>
+    public string ShownLine { get; set; } = "";
+
     /// <summary>It was seen to leave since its run.</summary>
     public bool HasLeft { get; set; }
 

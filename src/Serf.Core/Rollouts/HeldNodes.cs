@@ -64,10 +64,19 @@ internal sealed class HeldNodes(
         return true;
     }
 
+    /// <summary>The node that is held has succeeded before, with this report, and only repeats its check.</summary>
+    public void MarkRepeat(string node, EventReport earlier, Instant now)
+    {
+        HeldNode held = _held.Find(one => one.Name == node)!;
+        held.Earlier = earlier;
+        held.ReturnedAt = now;
+    }
+
     public void BeginWait(Instant now)
     {
         _held.Sort(static (one, other) => string.CompareOrdinal(one.Name, other.Name));
-        reporter.Progress("Waiting " + health.Describe(NameList.Of(_held.ConvertAll(static one => one.Name))));
+        string names = NameList.Of(_held.ConvertAll(static one => one.Name));
+        reporter.Progress(_held[0].Earlier is null ? "Waiting " + health.Describe(names) : $"Checking {names} again");
         _begunAt = now;
         _remindAt = now + _reminderInterval;
         _tryAt = now;
@@ -128,6 +137,14 @@ internal sealed class HeldNodes(
     {
         node.IsJudging = false;
         node.HasLeft |= survey.Find(node.Name)?.Status is "left" or "leaving";
+
+        // A node that has succeeded, and then stops, fails no deploy.
+        if (node is { Earlier: not null, HasLeft: true })
+        {
+            Succeed(node, now);
+            return;
+        }
+
         if (!survey.IsAlive(node.Name))
         {
             node.Explain(HealthWait.NotBack, survey.Error ?? "");
@@ -175,6 +192,17 @@ internal sealed class HeldNodes(
         {
             node.IsJudging = record.State == RecordState.Unchecked;
             node.Explain(record.Failure.Length > 0 ? record.Failure : "not finished");
+            ShowFailure(node);
+        }
+    }
+
+    private void ShowFailure(HeldNode node)
+    {
+        string line = RecordSummary.LastLineOf(node.Output);
+        if (options.Target.IsDeploy && line.Length > 0 && line != node.ShownLine)
+        {
+            node.ShownLine = line;
+            reporter.Progress($"{node.Name}: the check fails so far: {line}");
         }
     }
 
@@ -277,6 +305,13 @@ internal sealed class HeldNodes(
 
     private void Succeed(HeldNode node, Instant now)
     {
+        if (node.Earlier is { } earlier)
+        {
+            _held.Remove(node);
+            outcome.Add(node.Name, earlier);
+            return;
+        }
+
         if (!IsBack(node))
         {
             reporter.Progress($"{node.Name}: already has this version");
@@ -292,6 +327,12 @@ internal sealed class HeldNodes(
 
     private void Fail(HeldNode node, string failure, Instant now)
     {
+        if (node.Earlier is { } earlier)
+        {
+            node.Report = earlier;
+            failure = "after the pause: " + failure;
+        }
+
         string step = health.Return == NodeReturn.Reboot ? "-reboot" : "-restart";
         if (IsBack(node) && health.Check.Length > 0)
         {

@@ -53,8 +53,17 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
 
     public UserEvent Version => new(0, Target.AddTo(name), _wanted!.Payload, coalesce: false);
 
-    /// <summary>A batch for named nodes repairs them, and changes nothing in the table.</summary>
-    public bool IsRepair => Target.Nodes.Count > 0;
+    /// <summary>The kept version for named nodes repairs them, and changes nothing in the table.</summary>
+    public bool IsRepair => Target.Nodes.Count > 0 && RepeatsKept;
+
+    /// <summary>Another version for named nodes is a deploy that stops after them, and has no record.</summary>
+    public bool IsTrial => Target.Nodes.Count > 0 && !RepeatsKept;
+
+    /// <summary>The command that runs once before the batches; empty for none.</summary>
+    public string Before => RepeatsKept ? "" : _wanted!.Before;
+
+    /// <summary>The time since the command's start, in words; null if the host does not tell it.</summary>
+    public Func<string>? Elapsed { get; init; }
 
     /// <summary>The record of this rollout is confirmed.</summary>
     public bool HasKept { get; private set; }
@@ -81,9 +90,11 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         hasBatchFlag ? expectation ?? Expectation.All : null;
 
     /// <summary>A forgotten <c>-tag</c> must not install the version on all nodes.</summary>
-    public EventTarget WithKeptFilters(EventTarget given)
+    /// <param name="label">Of a remembered version; null for a new one.</param>
+    public EventTarget WithKeptFilters(EventTarget given, string? label = null)
     {
-        UserEvent? last = status?.Record ?? status?.Attempt?.Record;
+        UserEvent? trial = status?.Trial is { } tried && status.NameOf(tried) == label ? tried.Record : null;
+        UserEvent? last = trial ?? status?.Record ?? status?.Attempt?.Record;
         if (given.Filters.Count > 0 || last?.Target is not { } kept)
         {
             return given;
@@ -104,11 +115,10 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
             throw new RolloutRefusedException($"'{name}' is kept as {kind}. Use another name");
         }
 
-        if (IsRepair && !RepeatsKept)
+        CheckNamedNodes(wanted.Details);
+        if (Before != wanted.Before)
         {
-            throw new RolloutRefusedException(
-                "-node only runs the kept version again, and this one has another label, command or files. "
-                + "To install it on all its nodes, leave out -node");
+            reporter.Hint($"-before does not run, because {KeptEntry.LabelOf(version)} is already kept");
         }
 
         TargetSelection selection = new(Target);
@@ -134,10 +144,23 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         }
     }
 
+    /// <summary>After <see cref="Plan"/>: one for each selected node that is alive or expected back.</summary>
+    public List<VersionChange> Changes()
+    {
+        TargetSelection selection = new(Target);
+        return new KeptReview(reporter, status, _members)
+            .ChangesOf(Version, _members.FindAll(member => selection.Matches(member) && selection.IsRequired(member)));
+    }
+
     /// <summary>From here on, a rollback restores the kept version, even if no node has begun.</summary>
     public IEnumerable<RolloutStep> Begin()
     {
         Invariant.Holds(_wanted is not null, "a rollout begins after its plan");
+        if (_wanted.Payload is not null)
+        {
+            new KeptReview(reporter, status, _members).MentionReplaced(Version);
+        }
+
         if (Target.Details is not null && !IsRepair)
         {
             PublishStep attempt = new(TargetOf(KeepStep.Attempt), _wanted.Payload);
@@ -183,6 +206,12 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
             yield break;
         }
 
+        if (IsTrial)
+        {
+            yield return new NestedSteps(SurveyFailure(batches));
+            yield break;
+        }
+
         yield return new NestedSteps(Confirm(RecordOf(batches), nodes));
         if (Stop is not null)
         {
@@ -201,7 +230,7 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         ReportKept();
     }
 
-    /// <summary>Finds out who runs what after the batches have failed.</summary>
+    /// <summary>Finds out who runs what after the batches have failed, or after a trial.</summary>
     public IEnumerable<RolloutStep> SurveyFailure(RolloutPlanner batches)
     {
         string label = KeptEntry.LabelOf(Version);
@@ -243,7 +272,29 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         }
     }
 
-    private EventTarget TargetOf(KeepStep step) => Target.With(Target.Keep! with { Step = step });
+    private void CheckNamedNodes(KeptDetails details)
+    {
+        if (IsTrial && details.IsForced)
+        {
+            throw new RolloutRefusedException(
+                "with -force, -node only runs the kept version again, and this one has another label, command or "
+                + "files. For a trial, leave out -force");
+        }
+
+        if (IsTrial && status?.Record is null)
+        {
+            throw new RolloutRefusedException(
+                $"-node needs -force for a repair, or a kept version for a trial, and '{name}' has none yet. "
+                + "To select nodes, use -tag");
+        }
+
+        if (IsRepair && !details.IsForced)
+        {
+            throw new RolloutRefusedException("-node needs -force to run the kept version again");
+        }
+    }
+
+    private EventTarget TargetOf(KeepStep step) => Target.WithNodes([]).With(Target.Keep! with { Step = step });
 
     private IEnumerable<RolloutStep> ListMembers()
     {
@@ -407,6 +458,11 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
     private void ReportKept()
     {
         string text = $"Kept {name} {KeptEntry.LabelOf(Version)}. New nodes run it when they join.";
+        if (Elapsed is not null && Target.IsDeploy)
+        {
+            text += $" Took {Elapsed()}.";
+        }
+
         List<RpcMember> selected = _members.FindAll(new TargetSelection(Target).Matches);
         if (selected.FindAll(static member => !IsAlive(member) && member.IsExpected) is [_, ..] down)
         {

@@ -58,6 +58,37 @@ internal sealed class KeptReview(IProgressReporter reporter, KeptStatus? status,
         List<string> gained = has.FindAll(node => !had.Contains(node));
         change += $", and will be for {Describe(after)}: it gains {NamesOf(gained)} and loses {NamesOf(lost)}";
         reporter.Progress(change);
+        if (lost.Count > 0 && gained.Count == 0 && target is { IsDeploy: true, Details.IsRollback: false })
+        {
+            reporter.Hint("the narrower filter stays for new nodes and later deploys. To try a version, use -node");
+        }
+    }
+
+    public List<VersionChange> ChangesOf(UserEvent version, List<RpcMember> selected)
+    {
+        RememberedVersion? known = status?.History.Find(one => one.Content == ContentHash.OfVersion(version));
+        List<KeptNode> having = known is null || version.Details is { IsForced: true } ? [] : status!.NodesOf(known);
+        ByteString tag = ByteString.FromText(KeptEntry.TagPrefix + version.Name);
+        return selected.ConvertAll(member => new VersionChange(
+            member.Name.ToString(), member.Tags[tag.Span].ToString(), KeptEntry.LabelOf(version),
+            Runs: !having.Exists(node => node.Name == member.Name.ToString())));
+    }
+
+    /// <summary>A CI job that is repeated, or late, may bring back an old version.</summary>
+    public void MentionReplaced(UserEvent version)
+    {
+        if (status?.Versions is not [{ } kept, ..] || version is not { IsDeploy: true, Details.IsRollback: false }
+            || kept.Content == ContentHash.OfVersion(version))
+        {
+            return;
+        }
+
+        string label = KeptEntry.LabelOf(version);
+        reporter.Progress($"Deploying {status.Name} {label} in place of {kept.Label}");
+        if (label != kept.Label && status.Versions.Exists(one => one.Label == label))
+        {
+            reporter.Progress($"Warning: {label} is an earlier version: it was kept before {kept.Label}");
+        }
     }
 
     /// <summary>A rollback after a rebuild leads to the first build, which may not be what the user expects.</summary>

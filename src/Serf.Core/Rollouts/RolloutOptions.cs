@@ -54,6 +54,9 @@ internal sealed record RolloutOptions(ByteString Name, EventTarget Target, byte[
     /// <summary>The rollout ends when it has its plan.</summary>
     public bool IsDryRun { get; init; }
 
+    /// <summary>A <see cref="BeforeStep"/> comes before the first batch.</summary>
+    public bool HasBefore { get; init; }
+
     /// <summary>A deploy does not wait for other names.</summary>
     public bool Overlaps { get; init; }
 

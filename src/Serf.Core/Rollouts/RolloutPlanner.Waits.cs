@@ -33,6 +33,7 @@ internal sealed partial class RolloutPlanner
             _reporter.Progress($"Pausing for {GoDuration.ToText(_options.Pause)} before the next batch");
             yield return new SleepStep(_options.Pause);
             yield return Do(Review(updates: true));
+            yield return Do(CheckAgain());
         }
     }
 

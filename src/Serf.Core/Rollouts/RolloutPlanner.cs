@@ -223,6 +223,7 @@ internal sealed partial class RolloutPlanner
 
         // A command excludes the members that are down at its signing, which a transfer may have delayed.
         yield return Do(Review(updates: !_options.IsQuery));
+        yield return Do(RunBefore());
         while (_rest.Count > 0)
         {
             yield return Do(RunNextBatch(_begunBatchCount + 1));

@@ -90,6 +90,9 @@ internal enum ReadPurpose : byte
     /// <summary>The event is the batch that was sent last.</summary>
     Batch,
 
+    /// <summary>The event was sent last, and only has its nodes repeat their check.</summary>
+    Check,
+
     /// <summary>The event is an earlier batch. The user sees the reports that the planner takes.</summary>
     LateResults,
 }
@@ -118,6 +121,20 @@ internal sealed class CheckStep(List<string> nodes, TimeSpan timeout) : RolloutS
 
     /// <summary>The last report of each node.</summary>
     public Dictionary<string, EventReport> Reports { get; } = [];
+}
+
+/// <summary>Signs and sends the command of <c>-before</c>, and waits for its result. The user sees it.</summary>
+internal sealed class BeforeStep(RpcMember member, EventTarget target) : RolloutStep
+{
+    public RpcMember Member => member;
+
+    /// <summary>That of a plain command, so nothing keeps or repeats it.</summary>
+    public EventTarget Target => target;
+
+    public EventId Id { get; set; }
+
+    /// <summary>Null for none.</summary>
+    public EventReport? Report { get; set; }
 }
 
 internal sealed class SleepStep(TimeSpan time) : RolloutStep

@@ -9,6 +9,9 @@ internal enum StopReason : byte
     /// <summary>Too many nodes could not fetch the files.</summary>
     FilesMissing,
 
+    /// <summary>The command of <c>-before</c> has failed, or its result is unknown.</summary>
+    BeforeFailed,
+
     /// <summary>Nodes without a result fill the batch.</summary>
     BatchFull,
 

@@ -35,7 +35,7 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
     /// <param name="target">The nodes that are to run it.</param>
     public WantedVersion ToRepeat(string name, EventTarget target)
     {
-        RememberedVersion version = Named(name);
+        RememberedVersion version = status.Trial is { } trial && status.NameOf(trial) == name ? trial : Named(name);
         WantedVersion wanted = Prepare(version, target, isRollback: false);
 
         // This is how a key is replaced, and a rollback must work without the old one.

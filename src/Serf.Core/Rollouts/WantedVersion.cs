@@ -8,6 +8,9 @@ namespace Serf.Rollouts;
 /// <param name="Target">The filters, the files, and the options of a deploy's command.</param>
 internal sealed record WantedVersion(byte[]? Payload, EventTarget Target, KeptDetails Details)
 {
+    /// <summary>The command of <c>-before</c>; empty for none. It is no part of the version.</summary>
+    public string Before { get; init; } = "";
+
     /// <summary>The cluster has this version, and its files.</summary>
     public bool IsRemembered { get; init; }
 

@@ -34,13 +34,15 @@ public sealed class RecoveryTests : DeployCluster
         Assert.DoesNotContain("not finished", AwaitRow(web1, 1, "app v1 - 2 of 3; web2: failed").Error, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void After_a_missing_file_a_rollback_needs_its_version()
+    [Theory]
+    [InlineData("-file=absent.tar", "absent.tar")]
+    [InlineData("-bacth=1", "not defined: -bacth")]
+    public void After_a_missing_file_or_a_typo_a_rollback_needs_its_version(string flag, string error)
     {
         Machine web = Server("web", Web);
         Ship(web, "v1");
         Ship(web, "v2");
-        AssertEnds(1, "absent.tar", Try(web, "v3", $"-file={PathOf("absent.tar")}"));
+        AssertEnds(1, error, Try(web, "v3", flag));
 
         AssertEnds(1, "v2 stays. To go back to v1: serf rollback app v1\n", Anna(web, "rollback", "app"));
 

@@ -112,7 +112,7 @@ public sealed class RollbackTests : DeployCluster
         AssertEnds(0, "^app is already rolled back to v1", Anna(web1, "kept", "-rollback", "app"));
 
         Assert.Equal(["web2 v1", "web1 v1"], Recorded("runs").Skip(4));
-        Assert.Equal(["web2", "web1", "web2", "web1"], Recorded("checks"));
+        Assert.Equal(["web2", "web2", "web1", "web2", "web2", "web1"], Recorded("checks"));
     }
 
     [Fact]

@@ -87,7 +87,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         VersionChoice choice = new(fleet.Status, isOwn: static _ => false, this);
         WantedVersion? version = line.Command switch
         {
-            "deploy" => NewVersion(),
+            "deploy" => NewVersion() with { Before = line.Has("-before") ? "migrate" : "" },
             "sign" => choice.ToRepeat(line.Words[1], EventTarget.Of([], [])),
             _ => choice.ToRollBack(line.Value("to"), fleet.Members),
         };
@@ -100,6 +100,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         DoSteps(kept.Begin());
         RolloutPlanner batches = RunBatches(OptionsOf(version, kept.Target, KeptPlanner.Expectation) with
         {
+            HasBefore = kept.Before.Length > 0,
             KeptExpectation = KeptPlanner.GuardOf(line.Value("-batch") is not null, Expected),
         });
         if (batches.MayKeep)

@@ -81,6 +81,11 @@ internal sealed class ExampleFleet
                 }
 
                 break;
+            case BeforeStep before:
+                Output.Add($"before {before.Member.Name}");
+                before.Id = new(++_lamportTime, 1);
+                before.Report = Ended(_nodes[$"{before.Member.Name}"].Traits.Has("fails") ? FailureText.Exit(1) : "");
+                break;
             case UploadStep:
                 Output.Add("upload");
                 break;
@@ -212,6 +217,11 @@ internal sealed class ExampleFleet
             if (Traits.Has("gets-newer"))
             {
                 Record = Record with { Mark = Record.Mark with { Rollout = new(batch.LamportTime + 100, 1) } };
+            }
+
+            if (Traits.Has("then-crashes"))
+            {
+                Traits = new(["fails-check"]);
             }
 
             if (Traits.Has("then-stops"))

@@ -101,6 +101,13 @@ internal sealed class CommandRunner(
             return outdated;
         }
 
+        // Once it is recorded, the deploy would be compared with itself.
+        RunOutcome? skip = script.Event.IsDeploy && !script.IsRecorded ? kept().Check(queue: null, invocation) : null;
+        if (skip is { IsUnchanged: true })
+        {
+            return skip;
+        }
+
         if (RecordProbe.Counts(script.Event) && _runs.Exists(other => Excludes(other, script)))
         {
             return RunOutcome.Refused(FailureText.OlderRolloutRuns) with { IsFinal = true };
@@ -112,8 +119,7 @@ internal sealed class CommandRunner(
             return RunOutcome.Refused("cannot save the record of the deploy: " + error) with { IsFinal = true };
         }
 
-        // Once it is recorded, the deploy would be compared with itself.
-        return script.Event.IsDeploy && !script.IsRecorded ? kept().Check(queue: null, invocation) : null;
+        return skip;
     }
 
     protected override void Launch(CommandRun script, HandlerInvocation invocation)
@@ -189,7 +195,8 @@ internal sealed class CommandRunner(
 
     private void Remove(CommandRun run)
     {
-        if (_runs.Remove(run) && run.RunningInvocation!.Directory is { } directory)
+        if (_runs.Remove(run) && run.RunningInvocation!.Directory is { } directory
+            && !Records.TryPassOnDirectory(run.RunningInvocation))
         {
             CommandHost!.RemoveDirectory(directory);
         }

@@ -21,6 +21,11 @@ internal interface ICommandHost
     /// <summary>The command has ended, or will not start.</summary>
     void RemoveDirectory(string path);
 
+    /// <summary>The command has ended, and its check goes on in its directory.</summary>
+    void KeepDirectory(string path)
+    {
+    }
+
     /// <summary>Waits until all file systems have written what programs have changed so far.</summary>
     /// <param name="onSynced">Runs on the handler thread.</param>
     void SyncDisks(Action onSynced);

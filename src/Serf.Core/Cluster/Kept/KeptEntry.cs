@@ -58,6 +58,9 @@ internal sealed class KeptEntry(ByteString name)
     /// <summary><see cref="LastDeploy"/>, if no version has its content; otherwise null.</summary>
     public UserEvent? NeverKept => LastDeploy is { } last && Find(ContentHash.OfVersion(last)) is null ? last : null;
 
+    /// <summary>The open attempt, if this node has its version, and so the files to finish it; else null.</summary>
+    public UserEvent? OwnTrial => OpenAttempt is { } tried && ContentHash.OfVersion(tried) == Content ? tried : null;
+
     /// <summary><see cref="LastDeploy"/>, if a rollback has followed it; otherwise null.</summary>
     public UserEvent? Undone =>
         Record is { Details.IsRollback: true } && LastDeploy?.Keep!.Serial < Serial ? LastDeploy : null;

@@ -95,10 +95,11 @@ internal sealed class KeptEvents : NodePart
         }
     }
 
-    /// <summary>The IDs of the files that are never dropped: of the kept versions, and of those before.</summary>
+    /// <summary>The IDs of the files that are never dropped: of the kept versions, those before, and trials.</summary>
     public void AddFiles(HashSet<ByteString> ids)
     {
-        foreach (UserEvent record in Table.Entries.SelectMany(static entry => entry.Needed))
+        IEnumerable<UserEvent> trials = Table.Entries.Select(static entry => entry.OwnTrial).OfType<UserEvent>();
+        foreach (UserEvent record in Table.Entries.SelectMany(static entry => entry.Needed).Concat(trials))
         {
             if (record.Files is { } files)
             {

@@ -56,6 +56,16 @@ internal sealed record KeptNode(string Name, string State, string Version)
         return nodes;
     }
 
+    /// <param name="nodes">From <see cref="Of"/>.</param>
+    /// <inheritdoc cref="KeptStatus.Unselected"/>
+    public static List<string> Unselected(KeptEntry entry, List<MemberInfo> members, List<KeptNode> nodes)
+    {
+        ByteString tag = ByteString.FromText(KeptEntry.TagPrefix + entry.Name);
+        HashSet<string> listed = [.. nodes.ConvertAll(static node => node.Name)];
+        return members.FindAll(member => member.Status == MemberStatus.Alive && !member.Tags[tag.Span].IsEmpty)
+            .ConvertAll(static member => member.Name.ToString()).FindAll(listed.Add);
+    }
+
     private static bool Counts(MemberInfo member, KeptEntry entry, bool canRun, bool hasRun)
     {
         bool isPresent = member.Status == MemberStatus.Alive || member.IsExpected;

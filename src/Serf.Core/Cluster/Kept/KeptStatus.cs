@@ -64,6 +64,13 @@ internal sealed record KeptStatus(
 
     public bool IsDeleted => Record is null && !IsUnfinished;
 
+    /// <summary>The attempt, if it has succeeded on some node, and so is past its <c>-before</c>; else null.</summary>
+    public RememberedVersion? Trial =>
+        Attempt is { Record.Payload.Length: > 0 } tried && NodesOf(tried).Count > 0 ? tried : null;
+
+    /// <summary>The live members that have a version, and that no filter selects any more.</summary>
+    public List<string> Unselected { get; init; } = [];
+
     /// <summary>The names of the nodes that are <see cref="KeptNode.Stranded"/>.</summary>
     public List<string> Stranded =>
         Nodes.FindAll(static node => node.State == KeptNode.Stranded).ConvertAll(static node => node.Name);

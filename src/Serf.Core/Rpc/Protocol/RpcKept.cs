@@ -70,6 +70,7 @@ internal record struct RpcKept : IRecord
     private bool _lacksFiles;
     private bool _isSynced;
     private long _undoSerial;
+    private IReadOnlyList<ByteString> _unselected;
 
     // The remembered versions, and then the attempt.
     private IReadOnlyList<RpcKeptVersion> _versions;
@@ -82,6 +83,7 @@ internal record struct RpcKept : IRecord
         (_name, _serial, _warning) = (status.Name, (long)status.Serial, status.Warning);
         (_isUnfinished, _lacksFiles, _undoSerial) = (status.IsUnfinished, status.LacksFiles, (long)status.UndoSerial);
         _isSynced = status.IsSynced;
+        _unselected = status.Unselected.ConvertAll(ByteString.FromText);
         _kept = RpcKeptVersion.Of(status.Versions.ElementAtOrDefault(0));
         _before = RpcKeptVersion.Of(status.Versions.ElementAtOrDefault(1));
         _undone.Record = status.Undone?.WireName.Span.ToArray();
@@ -121,6 +123,7 @@ internal record struct RpcKept : IRecord
                 isOfEarlierRelease ? versions.ElementAtOrDefault(_goesBack ? 1 : 0)?.Serial ?? 0 : (ulong)_undoSerial,
             LacksFiles = _lacksFiles,
             IsSynced = _isSynced,
+            Unselected = [.. (_unselected ?? []).Select(static node => node.ToString())],
         };
     }
 
@@ -141,6 +144,7 @@ internal record struct RpcKept : IRecord
         _undoSerial = fields.Number(13, "UndoSerial"u8, _undoSerial);
         _undone.Record = fields.Bytes(15, "Undone"u8, _undone.Record);
         _isUnfinished = fields.Flag(10, "Unfinished"u8, _isUnfinished);
+        _unselected = fields.Texts(20, "Unselected"u8, _unselected);
         _versions = fields.Records(14, "Versions"u8, _versions);
         _warning = fields.Text(11, "Warning"u8, _warning);
     }

@@ -106,9 +106,16 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
         Descriptors.Close(ref file);
     }
 
+    /// <summary>The name under which a check in this directory is recorded. It has the Lamport time 0.</summary>
+    public static string OfCheck(string directory) =>
+        $"{directory[..directory.LastIndexOf('/')]}/0{directory[directory.LastIndexOf('-')..]}";
+
+    public static void RemoveRecord(string directory) => Libc.RemoveFile(directory + RecordSuffix);
+
     public void Remove(string directory)
     {
-        Libc.RemoveFile(directory + RecordSuffix);
+        RemoveRecord(directory);
+        RemoveRecord(OfCheck(directory));
         if (Libc.RemoveDirectory(directory) is not (0 or Libc.ErrorNotFound))
         {
             _disk.Run(() => DirectoryTree.Remove(directory));

@@ -37,6 +37,7 @@ internal sealed unsafe class HandlerEnvironment
         "SERF_EVENT_ID"u8.ToArray(), "SERF_EVENT_ATTEMPT"u8.ToArray(), "SERF_EVENT_TIME"u8.ToArray(),
         "SERF_QUERY_NAME"u8.ToArray(), "SERF_QUERY_LTIME"u8.ToArray(), "SERF_SENDER"u8.ToArray(),
         "SERF_SIGNER"u8.ToArray(), "SERF_RETRY_SIGNER"u8.ToArray(), "SERF_FILE"u8.ToArray(),
+        "SERF_DEPLOY_NAME"u8.ToArray(), "SERF_DEPLOY_VERSION"u8.ToArray(),
         "NOTIFY_SOCKET"u8.ToArray(), "WATCHDOG_USEC"u8.ToArray(), "WATCHDOG_PID"u8.ToArray(),
 
         Encoding.ASCII.GetBytes(AgentOptions.EventStoreVariable),
@@ -195,6 +196,7 @@ internal sealed unsafe class HandlerEnvironment
         UserEvent user => Add("SERF_USER_EVENT="u8, user.Name.Span)
             && AddNumber("SERF_USER_LTIME="u8, user.LamportTime)
             && AddSender(user.Sender.Span)
+            && (!user.IsDeploy || AddDeploy(user))
             && (invocation.FilePath is not { } file || Add("SERF_FILE="u8, ByteText.ToBytes(file)))
             && (!invocation.HasAttempts || AddStored(user, invocation.Attempt)),
         QueryEvent query => Add("SERF_QUERY_NAME="u8, query.Name.Span)
@@ -202,6 +204,9 @@ internal sealed unsafe class HandlerEnvironment
             && AddSender(query.SourceNode.Span),
         _ => true,
     };
+
+    private bool AddDeploy(UserEvent deploy) =>
+        Add("SERF_DEPLOY_NAME="u8, deploy.Name.Span) && AddText("SERF_DEPLOY_VERSION="u8, deploy.Details!.Label);
 
     // A name that is invalid in a variable must not keep the handler from running.
     private bool AddSender(ReadOnlySpan<byte> name) =>

@@ -54,11 +54,12 @@ internal sealed partial class HandlerLoop : ICommandHost
     void ICommandHost.Start(CommandRun run, HandlerInvocation invocation)
     {
         _isRunning = true;
-        CommandDirectories.Record(invocation.Directory!, process: 0, run.Command);
+        string name = invocation.IsCheck ? CommandDirectories.OfCheck(invocation.Directory!) : invocation.Directory!;
+        CommandDirectories.Record(name, process: 0, run.Command);
         if (StartProcess(run, _commandRules, invocation) is { } process)
         {
             _guarded.Add(process);
-            CommandDirectories.Record(invocation.Directory!, process.Process, run.Command);
+            CommandDirectories.Record(name, process.Process, run.Command);
             GuardCommands();
 
             // If the agent is killed before this, the command does not run. Afterwards the guard ends it.
@@ -88,6 +89,8 @@ internal sealed partial class HandlerLoop : ICommandHost
             Directories!.Remove(path);
         }
     }
+
+    void ICommandHost.KeepDirectory(string path) => CommandDirectories.RemoveRecord(path);
 
     void ICommandHost.SyncDisks(Action onSynced)
     {

@@ -19,6 +19,13 @@ internal static class KeptJson
             json.Key("unfinished"u8).Bool(status.IsUnfinished).Key("uniform"u8).Bool(status.IsUniform);
             json.Key("deploy"u8).Bool(status.IsDeploy).Key("lacks_files"u8).Bool(status.LacksFiles);
             json.Key("healthy"u8).Bool(status.IsHealthy);
+            if (status.Unselected.Count > 0)
+            {
+                json.Key("unselected"u8).BeginArray();
+                status.Unselected.ForEach(node => json.Text(node));
+                json.EndArray();
+            }
+
             json.Text("signer"u8, status.Signer).Text("warning"u8, status.Warning).Key("nodes"u8).BeginArray();
             foreach (KeptNode node in status.Nodes)
             {

@@ -26,6 +26,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(5);
 
     private readonly Flag<bool> _autoRollback = flags.AddBool("auto-rollback");
+    private readonly Flag<string> _before = flags.AddText("before");
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly HealthFlags _health = new(flags, hasCheck: true) { HasOwnArguments = true };
     private readonly Flag<bool> _overlap = flags.AddBool("overlap");
@@ -42,8 +43,8 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
           Runs a signed shell command on a few nodes at a time, and stops if it fails.
           If it succeeds, the cluster keeps it with its files, and each node that joins
           or returns runs it too, even years later. Nodes must list your key in
-          "run_signers". Without COMMAND, it deploys a remembered version again, with
-          your signature.
+          "run_signers". Without COMMAND, it finishes a trial, or deploys a remembered
+          version again with your signature.
 
         Options:
 
@@ -51,10 +52,14 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
                                     exit code is still 1. Default: false.
           -batch=NUMBER             Run on at most this many nodes at a time: a number
                                     or a percentage. Default: 25%, and at least one.
-          -pause=TIME               Wait this long between batches. Default: 0s.
-          -check=COMMAND            After the command, repeat this one until it
-                                    succeeds. New nodes and rollbacks run it too.
-                                    Default: none.
+          -before=COMMAND           Run this once, on one node with the files, before
+                                    the first batch, as for a migration. New nodes and
+                                    rollbacks do not run it. Default: none.
+          -pause=TIME               Wait this long between batches, and then try their
+                                    check once more. Default: 0s.
+          -check=COMMAND            After the command, and in its directory, repeat this
+                                    one until it succeeds. New nodes and rollbacks run
+                                    it too. Default: none.
           -restart                  Wait until each node's agent has started anew.
                                     Restarts nothing. Default: false.
           -reboot                   Wait until each node has booted anew. Reboots
@@ -63,8 +68,9 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
                                     check within this time. Default: 10m.
           -file=PATH                Put this file into the command's directory. May be
                                     repeated. Default: none.
-          -node=NODE                With -force, run the kept version again only on this
-                                    node. May be repeated. Default: none.
+          -node=NODE                Try the version only on this node, and keep nothing.
+                                    With -force, run the kept version again there. May
+                                    be repeated. Default: none.
           -overlap                  Do not wait for the deploys of other names, nor for
                                     "serf run -batch". Default: false.
           -tag=KEY=EXPRESSION       Deploy only to nodes with a matching tag. Must match
@@ -80,6 +86,8 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
           Deploy to the web servers, and to those that come later:
             $ serf deploy -tag=role=web -file=deploy.sh app v4 -- sh deploy.sh
 
+          Try a version on one server:
+            $ serf deploy -node=web2 -file=deploy.sh app v5 -- sh deploy.sh
           Repair a server that has lost the application:
             $ serf deploy -force -node=web2 app v4
 
@@ -164,7 +172,8 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         ByteString name = ByteString.FromText(Flags.Arguments[0]);
         KeptRollout kept = ReadKept(context, client, name);
         kept.RollsBack = _autoRollback.Value;
-        EventTarget target = kept.Planner.WithKeptFilters(_target.Read(client.MembersOfCluster()));
+        EventTarget target = kept.Planner.WithKeptFilters(
+            _target.Read(client.MembersOfCluster()), HasCommand ? null : Flags.Arguments[1]);
         if (!HasCommand)
         {
             VersionFlags.Sign.IsRequired = FindKept(kept).IsDeploy;
@@ -174,7 +183,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         _key = VersionFlags.IsDryRun.Value ? null : kept.OpenKey();
         using FileUpload? upload = _files.IsSet ? new(_files.Value, context, client, isCommand: true) : null;
         VersionRollout rollout = NewRollout(context, client, _patience);
-        rollout.Overlaps = _overlap.Value;
+        rollout.Overlaps = _overlap.Value || IsStartedByCommand(context);
         WantedVersion version =
             HasCommand ? NewVersion(context, target, upload) : kept.ToRepeat(Flags.Arguments[1], target, _key);
         bool hasVerdict = false;
@@ -182,7 +191,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         int status = 1;
         try
         {
-            status = rollout.Run(kept, version, upload);
+            status = rollout.Run(kept, version with { Before = _before.Value }, upload);
             hasVerdict = !client.IsInterrupted;
             if (status != 0 && _autoRollback.Value && hasVerdict)
             {
@@ -217,6 +226,11 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
 
         return Encoding.UTF8.GetString(json.EndObject().Written) + "\n";
     }
+
+    // It would wait for the rollout that waits for it.
+    private static bool IsStartedByCommand(CliContext context) =>
+        context.Environment("SERF_DEPLOY_NAME") is { Length: > 0 }
+        || context.Environment("SERF_USER_EVENT") == RemoteCommand.EventName.ToString();
 
     private KeptStatus FindKept(KeptRollout kept) => kept.Status is { Record: not null } status
         ? status
@@ -292,9 +306,14 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
             throw Misuse("-file, -check, -restart, -reboot and -timeout need a command, after --.");
         }
 
-        if (_target.Read().Nodes.Count > 0 && (!VersionFlags.IsForced.Value || _autoRollback.Value))
+        if (_before.IsSet && string.IsNullOrWhiteSpace(_before.Value))
         {
-            throw Misuse("-node needs -force, and cannot be used with -auto-rollback. To select nodes, use -tag.");
+            throw Misuse("-before needs a command. Is a variable empty?");
+        }
+
+        if (_target.Read().Nodes.Count > 0 && VersionFlags.IsForced.Value && _autoRollback.Value)
+        {
+            throw Misuse("-node with -force cannot be used with -auto-rollback.");
         }
     }
 }

@@ -62,6 +62,16 @@ internal sealed class KeptAftermath(KeptStatus? status, NextCommands next)
         return $"{version.Name} {label} has stopped. Last known: {Describe([.. reached, .. others])}.";
     }
 
+    /// <returns>Where a trial stands, and both ways on.</returns>
+    public string OfTrial(UserEvent version, List<string> nodes)
+    {
+        RememberedVersion tried =
+            status!.Versions.Find(one => one.Content == ContentHash.OfVersion(version)) ?? new(version, "");
+        string kept = status.Versions is [{ } first, ..] ? $"; {first.Label} stays kept" : "";
+        return $"{status.Name} {tried.Label} is on trial on {NameList.Of(nodes)}{kept}. "
+            + $"Finish: {next.Deploy(ArgumentsOf(tried))}    Undo: {next.Rollback(ShellWord.Of($"{status.Name}"))}";
+    }
+
     /// <returns>What to do after a rollout of this version has failed.</returns>
     public List<string> AdviceOn(UserEvent version)
     {

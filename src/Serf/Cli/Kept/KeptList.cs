@@ -55,7 +55,13 @@ internal static class KeptList
     public static IEnumerable<string> WarningsOf(KeptStatus status, TurnReport turns)
     {
         string name = ShellWord.Of(status.Name.ToString());
-        if (turns.HasStopped(status))
+        bool hasFailure = status.Nodes.Exists(static node => node.State == KeptNode.Failed);
+        if (turns.HasStopped(status) && !hasFailure && status is { IsDeploy: true, Record: not null, Trial: { } trial })
+        {
+            yield return $"a rollout of {status.Name} has not finished, and has stopped or is a trial. "
+                + $"Finish: serf deploy {name} {ShellWord.Of(status.NameOf(trial))}    Undo: serf rollback {name}";
+        }
+        else if (turns.HasStopped(status))
         {
             string undo = status.Record is null ? "kept -delete" : "rollback";
             yield return $"a rollout of {status.Name} has not finished, and has stopped. "
@@ -64,6 +70,12 @@ internal static class KeptList
         else if (status.IsUnfinished && !turns.HasClient(status.Name))
         {
             yield return $"a rollout of {status.Name} has not finished, and may still run";
+        }
+
+        if (status.Unselected.Count > 0)
+        {
+            yield return $"{status.Name} was installed on {NameList.Of(status.Unselected)}, which it no longer "
+                + "selects. Nothing updates or removes it there";
         }
 
         if (status.Warning.Length > 0)

@@ -34,7 +34,11 @@ internal sealed class KeptRollout : IProgressReporter
     public KeptRollout(CliContext context, RpcClient client, SignFlag sign, ByteString name)
     {
         (_context, _client, _sign) = (context, client, sign);
-        Planner = new KeptPlanner(name, client.Kept(out _cluster).Find(one => one.Name == name), this);
+        long start = Environment.TickCount64;
+        Planner = new KeptPlanner(name, client.Kept(out _cluster).Find(one => one.Name == name), this)
+        {
+            Elapsed = () => GoDuration.ToText(TimeSpan.FromMilliseconds((Environment.TickCount64 - start) / 100 * 100)),
+        };
     }
 
     public KeptPlanner Planner { get; }
@@ -127,6 +131,12 @@ internal sealed class KeptRollout : IProgressReporter
         {
             ExplainFailure(rollout, Planner.Version, next);
             return status;
+        }
+
+        if (Planner.IsTrial)
+        {
+            Print(new KeptAftermath(Planner.After ?? Status, next).OfTrial(Planner.Version, rollout.Succeeded));
+            return 0;
         }
 
         return ReportStranded(Planner.After, next);
@@ -237,6 +247,12 @@ internal sealed class KeptRollout : IProgressReporter
             KeptAftermath.CausesOf(rollout.Planner, rollout.Failed).ForEach(Print);
             Print($"No node has changed. If no live node has the files of {label}, start one that has them, or deploy "
                 + $"{label} again with its files");
+            return;
+        }
+
+        if (rollout.Planner.Stop is { Reason: StopReason.BeforeFailed })
+        {
+            Print("No node has changed. Mend the cause, and repeat the command, which runs -before again");
             return;
         }
 

@@ -56,7 +56,7 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         upload?.Check(target);
         if (flags.IsDryRun.Value)
         {
-            return Preview(request, selection, version, upload);
+            return Preview(kept.Planner, request, selection, version, upload);
         }
 
         kept.Begin(upload);
@@ -68,12 +68,15 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
 
     private static long NanosecondsOf(TimeSpan time) => time.Ticks * TimeSpan.NanosecondsPerTick;
 
-    private int Preview(EventRequest request, ClusterSelection selection, WantedVersion version, FileUpload? upload)
+    private int Preview(
+        KeptPlanner kept, EventRequest request, ClusterSelection selection, WantedVersion version, FileUpload? upload)
     {
         EventBatches batches = new(context, client, request, default, flags.Sign, IsJson);
         return new DryRun(context, IsJson, request, flags.Sign.Size)
         {
             Files = upload?.Manifest,
+            Before = kept.Before,
+            Changes = kept.Changes(),
             Label = request.Target!.IsDeploy ? ("Command", "command") : null,
             Health = version.Details.Health,
         }.Print(selection, NewRollout(selection, batches, version));
@@ -105,6 +108,7 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
             Upload = upload,
             Output = output,
             Commands = sender,
+            Before = kept.Planner.Before,
         };
         bool isCutShort = true;
         try

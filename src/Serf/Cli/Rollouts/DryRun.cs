@@ -8,6 +8,7 @@ using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Rollouts;
@@ -30,6 +31,12 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
 
     /// <summary>Null for none.</summary>
     public HealthWait? Health { get; init; }
+
+    /// <inheritdoc cref="KeptPlanner.Before"/>
+    public string Before { get; init; } = "";
+
+    /// <summary>Empty unless the version would be kept.</summary>
+    public List<VersionChange> Changes { get; init; } = [];
 
     /// <summary>Asks whether the name is a queue; null for a command.</summary>
     public Func<bool>? IsJob { get; init; }
@@ -89,6 +96,12 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
             lines.AddRange(health.Check.Length > 0 ? ["Check: " + health.Check] : []);
         }
 
+        if (Before.Length > 0)
+        {
+            lines.Add("Before, on one node: " + Before);
+        }
+
+        lines.AddRange(Changes.ConvertAll(static change => change.ToString()));
         for (int index = 0; index < plan.Count; index++)
         {
             List<string> names = plan[index].ConvertAll(
@@ -116,6 +129,14 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
         {
             json.Text("check"u8, health.Check).Key("restart"u8).Bool(health.AwaitsReturn);
             json.Key("reboot"u8).Bool(health.Return == NodeReturn.Reboot);
+        }
+
+        if (Changes.Count > 0)
+        {
+            json.Text("before"u8, Before).Key("changes"u8).BeginArray();
+            Changes.ForEach(change => json.BeginObject().Text("node"u8, change.Node).Text("from"u8, change.From)
+                .Text("to"u8, change.To).Key("runs"u8).Bool(change.Runs).EndObject());
+            json.EndArray();
         }
 
         json.Key("files"u8).BeginArray();

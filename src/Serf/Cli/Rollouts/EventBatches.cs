@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Diagnostics;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
+using Serf.Cli.Formatting;
 using Serf.Cli.Results;
 using Serf.Cli.Run;
 using Serf.Cli.Signing;
@@ -46,6 +47,7 @@ internal sealed class EventBatches(
             {
                 NameRoom = EventRoom - RolloutMark.Size - sign.Size - request.Name.Length - filters.Bytes.Length
                     - payloadSize + (filters.Details is { } details ? details.Size + KeptNameRoom : 0),
+                HasBefore = Before.Length > 0,
                 BatchTimeout = TimeSpan.FromTicks(follow.Timeout / TimeSpan.NanosecondsPerTick),
             };
         }
@@ -65,6 +67,9 @@ internal sealed class EventBatches(
     /// <summary>The command of <c>-check</c>; empty for none.</summary>
     public string Check { get; init; } = "";
 
+    /// <summary>The command of <c>-before</c>; empty for none.</summary>
+    public string Before { get; init; } = "";
+
     public void Do(RolloutStep step, RolloutPlanner planner)
     {
         switch (step)
@@ -78,6 +83,9 @@ internal sealed class EventBatches(
                 break;
             case ReadStep read:
                 Read(read, planner);
+                break;
+            case BeforeStep before:
+                RunBefore(before);
                 break;
             case CheckStep check:
                 RunCheck(check);
@@ -171,6 +179,35 @@ internal sealed class EventBatches(
             if (read.Take(node, report))
             {
                 printer.Print(node, report);
+            }
+        });
+        if (read.Purpose == ReadPurpose.Check)
+        {
+            _command!.IsOver = true;
+        }
+    }
+
+    // As a plain command it has no version, so its text sets the variables.
+    private void RunBefore(BeforeStep before)
+    {
+        string text = $"export SERF_DEPLOY_NAME={ShellWord.Of(request.Name.ToString())} "
+            + $"SERF_DEPLOY_VERSION={ShellWord.Of(request.Target!.Details!.Label)}; {Before}";
+        SentCommand command = Commands!.Send(
+            request with { Name = RemoteCommand.EventName, Payload = ByteText.ToBytes(text), Target = before.Target },
+            [before.Member]);
+        before.Id = IdIn(command.Id);
+        List<string> nodes = AliveIn([before.Member]);
+        ResultPrinter printer = new(context, isJson, isRetry: false, Expectation.All)
+        {
+            Expected = nodes,
+            Output = new OutputPrinter(context, isJson, false),
+            Style = command,
+        };
+        printer.Follow(client, follow with { Id = command.Id }, (node, report) =>
+        {
+            if (nodes.Contains(node))
+            {
+                before.Report = report;
             }
         });
     }

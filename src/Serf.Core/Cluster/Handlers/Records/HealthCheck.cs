@@ -13,7 +13,7 @@ namespace Serf.Cluster.Handlers.Records;
 /// <param name="onEnded">Runs when the record has its verdict.</param>
 internal sealed class HealthCheck(
     RecordTable.Slot slot, IHandlerHost host, CommandRunner commands, ICommandHost? processes, IRecordHost node,
-    Action<HealthCheck> onEnded)
+    IHandlerObserver observer, Action<HealthCheck> onEnded)
     : IRunOwner
 {
     // The pause grows, so a quick application delays the rollout little, and a slow one costs few processes.
@@ -29,6 +29,10 @@ internal sealed class HealthCheck(
     private CommandRun? _running;
 
     public RecordTable.Slot Slot => slot;
+
+    /// <summary>Null if the host starts no commands.</summary>
+    public CheckDirectory? Directory { get; } =
+        processes is null ? null : new(slot.Run.Event!, observer, host, processes);
 
     /// <returns>When to call this again; <see cref="long.MaxValue"/> if the end of a try comes first.</returns>
     public long Advance()
@@ -96,12 +100,15 @@ internal sealed class HealthCheck(
         {
             processes!.Stop(_running, failure);
         }
+        else
+        {
+            Directory?.Remove();
+        }
     }
 
     void IRunOwner.Complete(Script script, HandlerInvocation invocation, RunOutcome outcome)
     {
         _running = null;
-        processes!.RemoveDirectory(invocation.Directory!);
         Tried(outcome);
     }
 
@@ -126,21 +133,18 @@ internal sealed class HealthCheck(
             return;
         }
 
-        // No event has the Lamport time 0, so nobody takes the directory for that of a command.
-        EventId directoryId = new(0, _event.Id.Hash + (ulong)host.Now);
-        processes!.MakeDirectory(directoryId, [], (directory, error) =>
+        Directory!.Prepare(error =>
         {
             if (error is not null || _isEnded || commands.IsClosed)
             {
-                processes.RemoveDirectory(directory);
                 Tried(RunOutcome.Refused(error ?? ""));
                 return;
             }
 
             TimeSpan time = HealthWait.TryTimeOf(TimeSpan.FromMilliseconds(slot.Run.Deadline - host.Now));
-            HandlerInvocation check = invocation with { Options = new(time), Directory = directory, IsCheck = true };
+            HandlerInvocation check = Directory.Enter(invocation with { Options = new(time), IsCheck = true });
             _running = new CommandRun(_event, _health.Check) { Owner = this, RunningInvocation = check };
-            processes.Start(_running, check);
+            processes!.Start(_running, check);
         });
     }
 
@@ -163,6 +167,11 @@ internal sealed class HealthCheck(
     private void Tried(RunOutcome outcome)
     {
         _isTrying = false;
+        if (_isEnded || !_event.IsDeploy || commands.IsClosed)
+        {
+            Directory?.Remove();
+        }
+
         if (_isEnded)
         {
             return;
@@ -184,9 +193,11 @@ internal sealed class HealthCheck(
         slot.Run.Output = outcome.Output ?? slot.Run.Output;
         string state = $"{HealthWait.NotPassed} ({outcome.Failure})";
 
-        // The node goes on with the command, and the whole timeout follows that.
+        // After a failed check, the node goes on with the command. After a pause, it loses the version that it has run.
         if (slot.Run.IsRecheck)
         {
+            slot.Run.HasFailedCheck = !slot.Run.HasStarted;
+            slot.Run.HasStarted = true;
             End(state);
             return;
         }

@@ -36,8 +36,7 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
         if (run.State == RecordState.Failed)
         {
             string failure = Shorten(ByteText.ToBytes(run.Failure ?? ""));
-            ReadOnlySpan<byte> output = run.Output.AsSpan().TrimEnd(" \t\r\n"u8);
-            string line = Shorten(output[(output.LastIndexOf((byte)'\n') + 1)..]);
+            string line = LastLineOf(run.Output);
             summary = summary with { Failure = line.Length == 0 ? failure : $"{failure}: {line}" };
         }
 
@@ -64,6 +63,12 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
         Filters = ByteString.Copy(fields.Text()),
         IsRecent = fields.Number() != 0,
     };
+
+    public static string LastLineOf(ReadOnlySpan<byte> output)
+    {
+        output = output.TrimEnd(" \t\r\n"u8);
+        return Shorten(output[(output.LastIndexOf((byte)'\n') + 1)..]);
+    }
 
     /// <summary>The start of a text, on one line. Bytes that are not UTF-8 are replaced.</summary>
     public static string Shorten(ReadOnlySpan<byte> text)

@@ -209,6 +209,21 @@ internal sealed class RunRecorder(
         }
     }
 
+    /// <summary>Call this after <see cref="End"/>.</summary>
+    /// <returns>Whether the check of a deploy goes on in the command's directory, and removes that.</returns>
+    public bool TryPassOnDirectory(HandlerInvocation command)
+    {
+        // The next agent copies the files anew.
+        if (command.Event is not UserEvent { IsDeploy: true, Health.AwaitsReturn: false } deploy || commands.IsClosed)
+        {
+            return false;
+        }
+
+        CheckDirectory? directory = _checks.Find(check => check.Slot.Run.Event == deploy)?.Directory;
+        directory?.TakeOver(command);
+        return directory is not null;
+    }
+
     /// <summary>Runs the checks and the write that are due.</summary>
     /// <returns>When to call this again; <see cref="long.MaxValue"/> for never.</returns>
     public long Advance()
@@ -306,7 +321,17 @@ internal sealed class RunRecorder(
         }
 
         // A handler that has a kept version already succeeds without a start.
-        return outcome.IsUnchanged && userEvent.Rollout != default ? Take(userEvent) : null;
+        if (!outcome.IsUnchanged || userEvent.Rollout == default)
+        {
+            return null;
+        }
+
+        // A rollout sends a node its batch again when the pause after it is over.
+        bool isAfterPause = slot is { Run: { Exists: true, HasStarted: true, IsOfDeploy: true } }
+            && slot.Run.Mark.Rollout == userEvent.Rollout;
+        slot = Take(userEvent)!;
+        slot.Run.IsRecheck = isAfterPause;
+        return slot;
     }
 
     private void Conclude(RecordTable.Slot slot, UserEvent userEvent)
@@ -322,7 +347,7 @@ internal sealed class RunRecorder(
 
         run.State = RecordState.Unchecked;
         run.Deadline = host.Now + (long)health.Timeout.TotalMilliseconds;
-        run.HasReturned = run.IsRecheck;
+        run.HasReturned = run is { IsRecheck: true, HasStarted: true };
         Watch(slot);
         SaveBeforeReport(userEvent.Id);
     }
@@ -352,7 +377,7 @@ internal sealed class RunRecorder(
     private HealthCheck Watch(RecordTable.Slot slot)
     {
         Invariant.Holds(slot.Run.State == RecordState.Unchecked, "only an unchecked run has a check");
-        HealthCheck check = new(slot, host, commands, processes, _node!, OnChecked);
+        HealthCheck check = new(slot, host, commands, processes, _node!, observer, OnChecked);
         _checks.Add(check);
         return check;
     }

@@ -1,0 +1,108 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Rollouts;
+
+// The steps that only a deploy has: its -before, and the check after a pause.
+internal sealed partial class RolloutPlanner
+{
+    private IEnumerable<RolloutStep> RunBefore()
+    {
+        // In those cases no batch follows.
+        if (!_options.HasBefore || _rest.Count == 0 || HasTooManyFailures)
+        {
+            yield break;
+        }
+
+        Invariant.Holds(Batches.Count == 0 && !_options.IsRollback, "-before precedes the batches of a deploy");
+
+        // The nodes that go first may be broken.
+        RpcMember member = _rest.OrderBy(GoesFirst).First();
+        string node = MemberSelection.NameOf(member);
+        EventTarget target = EventTarget.Of([member.Name], []).With(_options.Target.Command!);
+        BeforeStep before = new(member, _options.Target.Files is { } files ? target.With(files) : target);
+        _reporter.Progress($"Running -before on {node}");
+        yield return before;
+
+        _rivals.RecordSent(before.Id);
+        if (before.Report is { IsSuccess: true })
+        {
+            yield return Do(Review(updates: true));
+            yield break;
+        }
+
+        string cause = HeldNode.FailureOf(before.Report);
+        StopFor(StopReason.BeforeFailed, before.Report is { State: RunState.Ended }
+            ? $"-before has failed on {node} ({cause}), so nothing was deployed"
+            : $"the result of -before on {node} is unknown ({cause}), so nothing was deployed. It may still run");
+    }
+
+    // A release may crash soon after its first check. A node that has the version only runs the check for a batch.
+    private IEnumerable<RolloutStep> CheckAgain()
+    {
+        if (_options is not { Target.IsDeploy: true, Health.Check.Length: > 0 })
+        {
+            yield break;
+        }
+
+        List<RpcMember> batch = _survey.Members.FindAll(IsToCheckAgain);
+        if (batch.Count == 0)
+        {
+            yield break;
+        }
+
+        SendStep send = new(batch, TargetOf(batch).With(_options.Target.Details! with { IsForced = false }));
+        yield return send;
+
+        Dictionary<string, EventReport> reports = [];
+        yield return new ReadStep(send.Id, ReadPurpose.Check, waits: true, (node, report) =>
+        {
+            reports[node] = report;
+            return false;
+        });
+        foreach (RpcMember member in batch)
+        {
+            TakeRepeat(member, send.Id, reports.GetValueOrDefault(MemberSelection.NameOf(member)));
+        }
+
+        yield return Do(AwaitHealth());
+        yield return Do(Review(updates: !HasTooManyFailures));
+    }
+
+    private bool IsToCheckAgain(RpcMember member)
+    {
+        // A node that has succeeded, and then stops or changes its tags, fails no deploy.
+        if (!MemberSelection.IsAlive(member) || !_selection.Matches(member))
+        {
+            return false;
+        }
+
+        string node = MemberSelection.NameOf(member);
+        return _sent.GetValueOrDefault(node).Id == Batches[^1] && Succeeded.Contains(node);
+    }
+
+    private void TakeRepeat(RpcMember member, EventId batch, EventReport? report)
+    {
+        if (report is null or { State: RunState.Down }
+            or { Results: [{ Kind: FailureKind.RefusedByStoppingAgent or FailureKind.RefusedByNewAgent }] })
+        {
+            return;
+        }
+
+        string node = MemberSelection.NameOf(member);
+        EventReport earlier = Outcome.Reports[node];
+        if (_held!.TryHold(node, batch, report, mayBeAway: false, member.Release))
+        {
+            _held.MarkRepeat(node, earlier, _now);
+            return;
+        }
+
+        Outcome.Add(node, EventReport.FailureOfCommand($"no check after the pause ({HeldNode.FailureOf(report)})"));
+        _reporter.Checked(node, isCutOff: false);
+    }
+}
