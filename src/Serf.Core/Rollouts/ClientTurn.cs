@@ -36,6 +36,12 @@ internal sealed class ClientTurn(
     /// <summary>Null, or a rollout that must end before the next batch.</summary>
     public TurnClaim? AheadOfBatch => Waits ? TurnRules.AheadOfBatch(_own, _others).FirstOrDefault() : null;
 
+    /// <summary>Null, or the <c>-before</c> of an earlier deploy of this name that still runs, on any node.</summary>
+    public TurnClaim? EarlierBefore => Waits ? _turns.Claims.Find(one => one.IsBefore && one.Name == _own.Name) : null;
+
+    /// <summary>Null, or a rollout of this name that takes over.</summary>
+    public TurnClaim? Newer => _others.Find(other => TurnRules.IsDisplacedBy(other, _own));
+
     /// <summary>The deploy waits for its turn, and the rollout before it may restart its agent.</summary>
     public bool IsQueued { get; private set; }
 
@@ -188,7 +194,7 @@ internal sealed class ClientTurn(
         }
 
         _agentSeenAt = clock();
-        if (_others.Find(other => TurnRules.IsDisplacedBy(other, _own)) is { } newer)
+        if (Newer is { } newer)
         {
             throw new RolloutRefusedException($"{newer.Title} is newer, and takes over. No node has changed");
         }

@@ -331,6 +331,7 @@ internal sealed class HeldNodes(
         {
             node.Report = earlier;
             failure = "after the pause: " + failure;
+            reporter.Hint("after a pause, the check has new copies of the files, and none that the command has made");
         }
 
         string step = health.Return == NodeReturn.Reboot ? "-reboot" : "-restart";

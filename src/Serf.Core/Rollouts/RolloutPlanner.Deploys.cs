@@ -3,6 +3,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
@@ -13,9 +14,23 @@ internal sealed partial class RolloutPlanner
 {
     private IEnumerable<RolloutStep> RunBefore()
     {
+        while (_turn.EarlierBefore is { } earlier)
+        {
+            yield return _turn.WaitFor(earlier.Title);
+            yield return Do(Review(updates: true));
+        }
+
+        yield return Do(_turn.EndWait());
+
         // In those cases no batch follows.
         if (!_options.HasBefore || _rest.Count == 0 || HasTooManyFailures)
         {
+            yield break;
+        }
+
+        if (_turn.Newer is { } newer)
+        {
+            StopFor(StopReason.Conflict, $"stopped by {newer.Title}");
             yield break;
         }
 
@@ -24,7 +39,7 @@ internal sealed partial class RolloutPlanner
         // The nodes that go first may be broken.
         RpcMember member = _rest.OrderBy(GoesFirst).First();
         string node = MemberSelection.NameOf(member);
-        EventTarget target = EventTarget.Of([member.Name], []).With(_options.Target.Command!);
+        EventTarget target = EventTarget.Of([member.Name], [BeforeMark.Of(_options.Name)]).With(_options.Target.Command!);
         BeforeStep before = new(member, _options.Target.Files is { } files ? target.With(files) : target);
         _reporter.Progress($"Running -before on {node}");
         yield return before;
@@ -37,9 +52,11 @@ internal sealed partial class RolloutPlanner
         }
 
         string cause = HeldNode.FailureOf(before.Report);
-        StopFor(StopReason.BeforeFailed, before.Report is { State: RunState.Ended }
+        bool isKnown = before.Report is
+            { State: RunState.Ended, Results: [.., { Kind: not (FailureKind.Interrupted or FailureKind.NewAgent) }] };
+        StopFor(StopReason.BeforeFailed, isKnown
             ? $"-before has failed on {node} ({cause}), so nothing was deployed"
-            : $"the result of -before on {node} is unknown ({cause}), so nothing was deployed. It may still run");
+            : $"the result of -before on {node} is unknown ({cause}), so nothing was deployed. It may be half done");
     }
 
     // A release may crash soon after its first check. A node that has the version only runs the check for a batch.
@@ -72,6 +89,18 @@ internal sealed partial class RolloutPlanner
 
         yield return Do(AwaitHealth());
         yield return Do(Review(updates: !HasTooManyFailures));
+    }
+
+    // The node of a trial only runs its check, which shows whether the version has held since.
+    private bool IsOnTrial(RpcMember member)
+    {
+        if (_options is not { Target.IsDeploy: true, Target.Details.IsForced: false, Health.Check.Length: > 0 })
+        {
+            return false;
+        }
+
+        return _survey.LastOf(MemberSelection.NameOf(member))?.Mark.Content == _options.Content
+            && _survey.Records.Values.Any(other => other.Last is { } last && last.Mark.Content != _options.Content);
     }
 
     private bool IsToCheckAgain(RpcMember member)

@@ -170,6 +170,12 @@ internal sealed partial class RolloutPlanner
         }
 
         Warn("a conflict with another rollout may be missed, because these members keep no record of it", earlier);
+        if (_options.Target.IsDeploy)
+        {
+            Warn(
+                "these members of 1.20 set no SERF_DEPLOY_NAME or SERF_DEPLOY_VERSION, and give a check no files",
+                _rest.FindAll(static one => !FleetSurvey.TakesTurns(one)).ConvertAll(NameOf));
+        }
     }
 
     /// <param name="earlier">The nodes whose release keeps no records.</param>
@@ -262,7 +268,7 @@ internal sealed partial class RolloutPlanner
     }
 
     // Such a node may be out of service already, and the others may be all that still serve.
-    private bool GoesFirst(RpcMember member) => RankOf(member) < Rank.Healthy;
+    private bool GoesFirst(RpcMember member) => RankOf(member) < Rank.OnTrial;
 
     private Rank RankOf(RpcMember member)
     {
@@ -284,6 +290,11 @@ internal sealed partial class RolloutPlanner
         if (_unhealthy.Contains(NameOf(member)))
         {
             return IsEntry(member) ? Rank.UnhealthyEntry : Rank.Unhealthy;
+        }
+
+        if (IsOnTrial(member))
+        {
+            return Rank.OnTrial;
         }
 
         return IsEntry(member) ? Rank.HealthyEntry : Rank.Healthy;
@@ -360,6 +371,7 @@ internal sealed partial class RolloutPlanner
         Installing,
         Unhealthy,
         UnhealthyEntry,
+        OnTrial,
         Healthy,
         HealthyEntry,
         Postponed,

@@ -12,6 +12,9 @@ namespace Serf.Rollouts;
 /// <param name="isOwn">Whether the client's key has signed a record; null if the client signs nothing.</param>
 internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isOwn, IProgressReporter reporter)
 {
+    /// <summary>Asks whether a deploy of the name is under way. A rollback stops that one.</summary>
+    public Func<bool> IsDeployRunning { get; init; } = static () => false;
+
     /// <param name="after">The status after the failure; null for a new name.</param>
     /// <param name="serial">Of the deploy that has failed.</param>
     /// <returns>The version that <c>-auto-rollback</c> restores; null for none.</returns>
@@ -91,7 +94,7 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
 
         bool hasChanged = status.IsUnfinished
             || status.Nodes.Exists(static node => node.State is KeptNode.Differs or KeptNode.Failed);
-        if (status.Serial > kept.Serial && !hasChanged)
+        if (status.Serial > kept.Serial && !hasChanged && !IsDeployRunning())
         {
             throw new RolloutRefusedException($"the last deploy has changed no node, so {kept.Label} stays")
             {
@@ -128,6 +131,11 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
 
         string known =
             status.Versions.Count == 0 ? "none" : string.Join(", ", status.Versions.ConvertAll(status.NameOf));
+        if (status.Nodes.Exists(node => node.Version == version))
+        {
+            known += $". To finish the deploy of {version}, repeat its whole command, without -node";
+        }
+
         throw new RolloutRefusedException($"{status.Name} has no version '{version}'. It remembers: {known}");
     }
 

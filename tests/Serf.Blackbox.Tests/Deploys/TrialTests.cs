@@ -54,6 +54,24 @@ public sealed class TrialTests : DeployCluster
     }
 
     [Fact]
+    public void A_deploy_waits_for_the_migration_of_a_killed_client()
+    {
+        string hold = Write("hold", "");
+        string before = $"-before=cd {Folder}; echo begin >> steps; while [ -e hold ]; do sleep 0.05; done; echo end >> steps";
+        Machine web = Server("web", Web);
+        SerfProcess killed = BeginAs("anna", web, Words("v1", [Web, before]));
+        AwaitRecorded("steps", 1);
+        killed.Send(Signal.Kill);
+
+        SerfProcess next = BeginAs("anna", web, Words("v1", [Web, before]));
+        AwaitText(() => next.Error, "Waiting for the -before of app on web");
+        File.Delete(hold);
+
+        AssertEnds(0, "Kept app v1", ResultOf(next));
+        Assert.Equal(["begin", "end", "begin", "end"], Recorded("steps"));
+    }
+
+    [Fact]
     public void A_check_has_its_files_after_a_restart_and_a_failure_after_the_pause_stops_the_deploy()
     {
         string script = Write("check.sh", $"""

@@ -93,7 +93,7 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
 
         if (probe == RecordProbe.Turns)
         {
-            found(new EventReport(RunState.NotRun, [node.AnswerTurns(clock.Now).ToResult()], IsDurable));
+            found(new EventReport(RunState.NotRun, [AnswerTurns().ToResult()], IsDurable));
             return;
         }
 

@@ -49,6 +49,9 @@ internal sealed record TurnClaim(TurnKind Kind, ByteString Name, string Label, T
 
     public bool IsOfServer { get; init; }
 
+    /// <summary>See <see cref="BeforeMark"/>.</summary>
+    public bool IsBefore => IsOfServer && Kind == TurnKind.Command;
+
     public bool IsRollback { get; init; }
 
     /// <summary>Orders clients: a place above all that this one has seen, and its random number.</summary>
@@ -74,6 +77,11 @@ internal sealed record TurnClaim(TurnKind Kind, ByteString Name, string Label, T
     {
         get
         {
+            if (IsBefore)
+            {
+                return $"the -before of {Name} on {Node}, which is the command {Label}";
+            }
+
             if (IsOfServer)
             {
                 return $"the installation of {Name} {Label} on {Node}";

@@ -26,7 +26,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(5);
 
     private readonly Flag<bool> _autoRollback = flags.AddBool("auto-rollback");
-    private readonly Flag<string> _before = flags.AddText("before");
+    private readonly Flag<List<string>> _before = flags.AddList("before");
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly HealthFlags _health = new(flags, hasCheck: true) { HasOwnArguments = true };
     private readonly Flag<bool> _overlap = flags.AddBool("overlap");
@@ -88,6 +88,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
 
           Try a version on one server:
             $ serf deploy -node=web2 -file=deploy.sh app v5 -- sh deploy.sh
+
           Repair a server that has lost the application:
             $ serf deploy -force -node=web2 app v4
 
@@ -191,9 +192,9 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         int status = 1;
         try
         {
-            status = rollout.Run(kept, version with { Before = _before.Value }, upload);
+            status = rollout.Run(kept, version with { Before = string.Concat(_before.Value) }, upload);
             hasVerdict = !client.IsInterrupted;
-            if (status != 0 && _autoRollback.Value && hasVerdict)
+            if (status != 0 && kept.RollsBack && hasVerdict)
             {
                 restored = Undo(ReadKept(context, client, name), rollout);
             }
@@ -306,7 +307,12 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
             throw Misuse("-file, -check, -restart, -reboot and -timeout need a command, after --.");
         }
 
-        if (_before.IsSet && string.IsNullOrWhiteSpace(_before.Value))
+        if (_before.Value.Count > 1)
+        {
+            throw Misuse("-before may be given only once. Join the commands with &&.");
+        }
+
+        if (_before.Value.Exists(string.IsNullOrWhiteSpace))
         {
             throw Misuse("-before needs a command. Is a variable empty?");
         }

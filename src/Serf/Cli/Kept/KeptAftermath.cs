@@ -67,6 +67,7 @@ internal sealed class KeptAftermath(KeptStatus? status, NextCommands next)
     {
         RememberedVersion tried =
             status!.Versions.Find(one => one.Content == ContentHash.OfVersion(version)) ?? new(version, "");
+        nodes = [.. nodes.Union(status.NodesOf(tried).ConvertAll(static node => node.Name))];
         string kept = status.Versions is [{ } first, ..] ? $"; {first.Label} stays kept" : "";
         return $"{status.Name} {tried.Label} is on trial on {NameList.Of(nodes)}{kept}. "
             + $"Finish: {next.Deploy(ArgumentsOf(tried))}    Undo: {next.Rollback(ShellWord.Of($"{status.Name}"))}";

@@ -175,7 +175,10 @@ internal sealed class KeptRollout : IProgressReporter
         && Sodium.Verify(key.PublicKey, signature.Message(record.Content), signature.Proof);
 
     private VersionChoice ChoiceWith(SigningKey? key) =>
-        new(Status!, key is null ? null : record => IsSignedBy(record, key), this);
+        new(Status!, key is null ? null : record => IsSignedBy(record, key), this)
+        {
+            IsDeployRunning = () => _client.Turns().Claims.Exists(one => !one.IsOfServer && one.IsFor(Planner.Name)),
+        };
 
     private ClientFacts Facts() => new(
         _client.OwnName() ?? "", _cluster, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), (ulong)Random.Shared.Next());
@@ -252,6 +255,8 @@ internal sealed class KeptRollout : IProgressReporter
 
         if (rollout.Planner.Stop is { Reason: StopReason.BeforeFailed })
         {
+            // A rollback would only undo a trial that stands.
+            RollsBack = false;
             Print("No node has changed. Mend the cause, and repeat the command, which runs -before again");
             return;
         }
