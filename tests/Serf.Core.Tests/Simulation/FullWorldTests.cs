@@ -24,7 +24,7 @@ public sealed class FullWorldTests
         "kept: node caught up", "kept: handler skipped", "kept: record confirmed", "kept: rollout stopped",
         "kept: rolled back", "kept: version forced", "kept: record replayed", "kept: record of another cluster",
         "kept: record forged", "kept: batch forged", "kept: request forged", "rollback in calm: deploy",
-        "kept: plain event ran", "deploy: one node repaired", "deploy: signer removed",
+        "kept: plain event ran", "deploy: one node repaired", "deploy: batch after -before", "deploy: signer removed",
         "deploy: node caught up", "deploy: node skipped", "deploy: catch-up repeated", "deploy: second name caught up",
         "kept: name deleted", "kept: ran after a deletion", "kept: refused", "deploy: rolled back by itself",
         "kept: serial ahead of the clock", "rollout: client died", "rollout: client outlives its agent",

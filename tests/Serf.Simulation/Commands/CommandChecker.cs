@@ -8,6 +8,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
+using Serf.Simulation.Rollouts;
 
 namespace Serf.Simulation.Commands;
 
@@ -70,7 +71,7 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
         }
 
         // What a batch or a deploy runs, and where, belongs to their checkers.
-        if (run.IsCommand && !run.Event.IsDeploy && run.Event.Rollout == default)
+        if (run.IsCommand && !run.Event.IsDeploy && run.Event.Rollout == default && !BeforeChecker.IsBefore(run))
         {
             run.Agent.Host.Require(
                 run.Script is not CommandRun ? $"the handler '{run.Handler}' receives a command" : null);

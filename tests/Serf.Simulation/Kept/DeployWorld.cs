@@ -126,7 +126,15 @@ internal sealed class DeployWorld(ulong seed, SortedDictionary<string, int> sigh
     {
         KeptWorkload app = _names[0];
         SimAgent entry = _cluster.AnyAgent()!;
-        DeployTogether();
+        string kept = app.Subject.TagOf(entry);
+        for (int step = 0; step < 2; step++)
+        {
+            Scenarios.Require(app.Subject.StatusOn(entry)!.Versions[0].Label == kept ? null : "a trial is kept");
+            app.Try(entry);
+            AwaitRest();
+        }
+
+        Scenarios.Require(app.Subject.StatusOn(entry) is { IsUniform: true, Before: not null } ? null : "a trial is not finished");
         app.SignAgain(entry);
         AwaitRest();
         app.FailEarly(entry);

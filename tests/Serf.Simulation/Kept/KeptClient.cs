@@ -129,6 +129,14 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
 
         DoSteps(Planner.Keep(batches.Planner!), () =>
         {
+            if (Planner.IsTrial)
+            {
+                cluster.See("deploy: trial succeeded");
+                Scenarios.Require(_release!.HasSucceeded ? $"the trial {_release} has a record" : null);
+                End(failure: null);
+                return;
+            }
+
             cluster.See(Planner.IsRepair ? "deploy: one node repaired" : "kept: record confirmed");
             bool isKept = cluster.Machines.Exists(machine => subject.SerialOn(machine) >= _release!.Serial);
             Scenarios.Require(isKept || Planner.IsRepair ? null : $"{_release} succeeds, and is on no disk");

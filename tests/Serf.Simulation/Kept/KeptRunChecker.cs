@@ -357,7 +357,10 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     {
         if (subject.IsDeploy)
         {
-            return WitnessOf(last, run.StartedAt + -_threadDelayMax) == run.Agent;
+            // The check after a pause takes the version away if it fails.
+            bool hasCrashed = last.Event.Rollout != default && run.Machine.Runs.Exists(one => one.Event.Id != last.Event.Id
+                && one.Event.Rollout == last.Event.Rollout && one is { Invocation.IsCheck: true, HasSucceeded: false });
+            return !hasCrashed && WitnessOf(last, run.StartedAt + -_threadDelayMax) == run.Agent;
         }
 
         // Such a run has not succeeded while its agent goes on, so a batch that expects the return too must repeat it.

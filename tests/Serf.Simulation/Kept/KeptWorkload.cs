@@ -66,6 +66,7 @@ internal sealed class KeptWorkload : Workload
         Cluster.Repeat(pace * Share * 0.3, Send);
         Cluster.Repeat(pace * Share * 0.1, RollBack);
         Cluster.Repeat(pace * Share * 0.05, Repair);
+        Cluster.Repeat(pace * Share * 0.1, Try);
         Cluster.Repeat(pace * Share * 0.05, SignAgain);
         Cluster.Repeat(pace * Share * 0.05, FailEarly);
         Cluster.Repeat(_subject.IsDeploy ? 0 : Random.Swarm(0.1, 0.3), SendPlain);
@@ -117,6 +118,25 @@ internal sealed class KeptWorkload : Workload
         EventTarget target = client.Planner.WithKeptFilters(EventTarget.Of([node.Host.Name], []));
         WantedVersion version = client.Choice.ToRepeat(kept.Label, target);
         Repeat(client, version with { Details = version.Details with { IsForced = true } });
+    });
+
+    /// <summary>Finishes the trial that stands, or else tries a new version on one node.</summary>
+    public void Try(SimAgent agent) => Start(agent, client =>
+    {
+        if (client.Planner.Status is not { IsDeploy: true, Record: not null } status)
+        {
+            return;
+        }
+
+        if (status.Trial is { } trial)
+        {
+            Cluster.See("deploy: trial taken up");
+            Repeat(client, client.Choice.ToRepeat(trial.Label, client.Planner.WithKeptFilters(EventTarget.Of([], []))));
+        }
+        else if (Cluster.AnyAgent() is { Machine.ChangesName: false } node && MayRunOn(node.Machine))
+        {
+            RollOut(client, NewVersion() with { Nodes = [node.Host.Name] });
+        }
     });
 
     public void SendNew(SimAgent agent) => Start(agent, client => RollOut(client, NewVersion()));
@@ -273,7 +293,7 @@ internal sealed class KeptWorkload : Workload
     private void RollOut(KeptClient client, Build build, bool isForced = false)
     {
         string label = KeptRelease.LabelOf(build.Version);
-        EventTarget target = EventTarget.Of([], [KeptRelease.Tag]);
+        EventTarget target = EventTarget.Of(build.Nodes, [KeptRelease.Tag]);
         if (build.Files is not null)
         {
             target = target.With(new EventFiles(build.Files.Id));
@@ -294,7 +314,8 @@ internal sealed class KeptWorkload : Workload
             Label = _subject.IsDeploy ? label : "",
             IsForced = isForced,
         };
-        RollOut(client, new WantedVersion(payload, target, details), build, flags);
+        string before = _subject.IsDeploy && _rollouts.Sick.Count == 0 && Random.Below(4) == 0 ? "migrate" : "";
+        RollOut(client, new WantedVersion(payload, target, details) { Before = before }, build, flags);
     }
 
     // The version's own batch, pause and check apply.
@@ -326,7 +347,7 @@ internal sealed class KeptWorkload : Workload
     private void RollOut(KeptClient client, WantedVersion version, Build build, RolloutOptions flags) =>
         client.RollOut(version, target =>
         {
-            RolloutOptions options = flags with { Target = target };
+            RolloutOptions options = flags with { Target = target, HasBefore = client.Planner.Before.Length > 0 };
             SentRollout rollout = build.IsBroken
                 ? new(options) { IsSigned = _subject.IsSigned, FailingRuns = 1 }
                 : _rollouts.DrawPrograms(options, _subject.IsSigned);
@@ -338,5 +359,8 @@ internal sealed class KeptWorkload : Workload
     {
         /// <summary>Each run fails.</summary>
         public bool IsBroken { get; init; }
+
+        /// <summary>Those of a trial; otherwise empty.</summary>
+        public List<ByteString> Nodes { get; init; } = [];
     }
 }

@@ -165,6 +165,9 @@ internal sealed class RolloutClient : IRolloutReporter
                     Advance();
                 });
                 break;
+            case BeforeStep before:
+                RunBefore(before);
+                break;
             case ReadStep read:
                 Read(read);
                 break;
@@ -189,6 +192,25 @@ internal sealed class RolloutClient : IRolloutReporter
             spread.Id = id;
             _connection.Read(id, _options.BatchTimeout, spread.Reports.Take, Then(Advance));
         });
+
+    private void RunBefore(BeforeStep before)
+    {
+        byte[] command = BeforeChecker.CommandOf(_part);
+        SentRollout plain = new(_options with { Name = RemoteCommand.EventName });
+        _connection.Send(before.Target, plain.WireNameOf(before.Target, command, Agent.RightTime), command, (id, refusal) =>
+        {
+            before.Id = id;
+            Then(() => _connection.Read(id, _options.BatchTimeout, Take, Then(Advance)))(refusal);
+        });
+
+        void Take(string node, EventReport report)
+        {
+            if (node == NameOf(before.Member))
+            {
+                before.Report = report;
+            }
+        }
+    }
 
     private void Send(EventTarget target, List<RpcMember> members, Action<EventId> sent)
     {

@@ -22,7 +22,7 @@ internal sealed class RolloutClients
         Programs = new RolloutPrograms(cluster, _checker);
         _rollbacks = new RollbackChecker(cluster, _checker);
         _turns = new TurnChecker(cluster, _checker);
-        cluster.Observers.AddRange([_checker, _rollbacks, _turns, Programs]);
+        cluster.Observers.AddRange([_checker, _rollbacks, _turns, new BeforeChecker(cluster, _checker), Programs]);
     }
 
     /// <summary>The faults are over, and only one rollout of a name runs at a time. It must succeed.</summary>

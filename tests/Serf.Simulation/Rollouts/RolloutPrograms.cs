@@ -34,7 +34,12 @@ internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker
         {
             bool isBroken = rollout.BrokenSlots.Contains(run.Machine.Slot);
             cluster.See("rollout: check of a broken version", isBroken);
-            run.Failure = isBroken || Random.Below(3) == 0 ? SimRun.ExitFailure : null;
+
+            // An application takes its time to start. Once it is up, only a fault brings it down.
+            bool isUp = run.Machine.Runs.Exists(
+                one => one is { Invocation.IsCheck: true, HasSucceeded: true } && one.Event.Rollout == run.Event.Rollout);
+            cluster.See("deploy: checked after the pause", isUp);
+            run.Failure = isBroken || ((isChaotic || !isUp) && Random.Below(3) == 0) ? SimRun.ExitFailure : null;
             return;
         }
 

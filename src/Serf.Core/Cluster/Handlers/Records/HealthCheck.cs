@@ -194,7 +194,7 @@ internal sealed class HealthCheck(
         string state = $"{HealthWait.NotPassed} ({outcome.Failure})";
 
         // After a failed check, the node goes on with the command. After a pause, it loses the version that it has run.
-        if (slot.Run.IsRecheck)
+        if (slot.Run.IsRecheck && outcome is { IsAttempt: true, Kind.IsRefusal: false })
         {
             slot.Run.HasFailedCheck = !slot.Run.HasStarted;
             slot.Run.HasStarted = true;
