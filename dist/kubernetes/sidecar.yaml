@@ -1,7 +1,7 @@
 # An application with the agent as its sidecar, which joins the agents of cluster.yaml. It needs Kubernetes 1.29.
 # After the first command, every pod serves "v2" on port 8080, also a later one. The second has one pod work for 3 s:
 #
-#     kubectl exec serf-0 -- serf event -keep -tag role=web deploy v2
+#     kubectl exec serf-0 -- serf event -keep -tag 'role=^web$' deploy v2
 #     kubectl exec serf-0 -- serf event -wait work 3
 apiVersion: apps/v1
 kind: Deployment

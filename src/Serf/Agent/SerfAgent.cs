@@ -143,7 +143,7 @@ internal sealed class SerfAgent
         ReloadRequests = new ReloadRequests(notices, work => _loop.Post(work));
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
         _api = new ClientApi(options, _router, _tags, _leave, LiveSettings, ReloadRequests, stats, log, metrics);
-        _router.Invites = InviteRegistry.Open(options, () => LiveSettings.Protection.Commands, keyring, _router, log);
+        _router.Invites = InviteRegistry.Open(options, () => LiveSettings.Protection, keyring, _router, log);
         _effects.Intercept = keyring is null ? null : new InviteServer(_router.Invites, _mailbox).Intercept;
         MemberFile.Open(options.Config, _node, files, NewDiskRunner("members"));
     }
@@ -302,7 +302,7 @@ internal sealed class SerfAgent
     /// <summary>Looks at the commands that delay the end of the agent. A notice names them.</summary>
     public void ReviewCommands()
     {
-        Handlers.AdviseCommands();
+        Handlers.UnblockCommands();
         _loop.Post(now =>
             _notices.Post(new AgentNotice(AgentNoticeKind.CommandsAwaited, _node.Commands.Awaited(now) ?? "")));
     }

@@ -58,6 +58,9 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
 
     public override int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
+        context.IdentityAgent = () => UsesSsh(context)
+            ? new SshDialer(new(GivenAddress(context)!), context.Error, mayPrompt: false).IdentityAgent()
+            : null;
         try
         {
             return base.Run(arguments, context);

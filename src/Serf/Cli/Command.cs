@@ -31,6 +31,9 @@ internal sealed class CliContext
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public required Func<string, string?> Environment { get; init; }
 
+    /// <summary>Returns the <c>IdentityAgent</c> of the command's login through ssh, or null.</summary>
+    public Func<string?> IdentityAgent { get; set; } = static () => null;
+
     /// <summary>Whether stderr goes to another place than stdout; null if the system does not tell.</summary>
     public bool? IsErrorApart { get; init; } = false;
 

@@ -92,6 +92,17 @@ public sealed class StoppingAgentTests : CommandCluster
     }
 
     [Fact]
+    public void A_command_that_waits_for_the_service_goes_on_before_the_agent_stops()
+    {
+        Agent web = Webs(1)[0];
+        File.CreateSymbolicLink(PathOf("systemctl"), "/bin/sh");
+        File.WriteAllText(PathOf("restart"), $"kill -INT $2; {Await("never")}");
+
+        AssertEnds(0, @"web1 \| the rest", RunAsAnna(web, $"cd {Folder}; ./systemctl restart serf $PPID; echo the rest"));
+        _ = web.Process.WaitForExit(Patience);
+    }
+
+    [Fact]
     [Trait("Client", "Native")]
     public void A_leave_waits_for_commands_but_not_for_the_one_that_has_asked_for_it()
     {

@@ -100,6 +100,64 @@ public sealed class TeamTests : DeployCluster
         Assert.Equal("ann bob", PeopleOf(web1));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_new_server_keeps_a_removed_person_out_until_a_new_deploy(bool isDamaged)
+    {
+        string bob = $"bob:{NewKey("bob")}";
+        Machine web1 = Server("web1");
+        AssertEnds(0, "Kept team v1", DeployTeam("anna", web1, "v1", AnnasLine, bob));
+        if (isDamaged)
+        {
+            Write("web1/keyring.removed-signers", "garbage");
+        }
+
+        Machine.Succeed(web1.Init("-remove-signer=bob"));
+        Machine web2 = Server("web2");
+
+        AwaitMatch(web1, 0, "2 of 2", "kept");
+        Assert.Equal("anna", PeopleOf(web2));
+        AssertEnds(0, "web2 .*bob was removed, and this deploy lets it in", DeployTeam("anna", web1, "v2", AnnasLine, bob));
+        Assert.Equal("anna bob", PeopleOf(web2));
+    }
+
+    [Fact]
+    public void A_rollback_does_all_but_let_a_removed_person_in_and_a_later_deploy_reaches_a_server_that_was_down()
+    {
+        string bob = $"bob:{NewKey("bob")}";
+        Machine web1 = Server("web1");
+        Machine web2 = Server("web2");
+
+        // Without the variables, as under sudo.
+        string file = $"-file={Write("team", $"{AnnasLine}\n{bob}")}";
+        AssertEnds(0, "Kept team v1", Anna(web1, "deploy", file, "team", "v1", "--", $"env -i {Command}; exit"));
+        AssertEnds(0, "Kept team v2", DeployTeam("anna", web1, "v2", AnnasLine, $"cleo:{NewKey("cleo")}"));
+
+        AssertEnds(0, "bob was removed, and stays out", Anna(web1, "rollback", "team"));
+        Assert.Equal("anna", PeopleOf(web2));
+
+        ShutDown(web2, web1);
+        AssertEnds(0, "Kept team v3", DeployTeam("anna", web1, "v3", AnnasLine, bob));
+        Boot(web2);
+        AwaitRow(web2, 0, "team v3 v1 2 of 2");
+        Assert.Equal("anna bob", PeopleOf(web2));
+    }
+
+    [Fact]
+    public void No_key_is_lost_to_a_missing_line_break()
+    {
+        const string Ssh = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINdamAGCsQq31Uv+08lkBzoO4XLz2qYjJa8CGmj3B1Ea ci";
+        Machine web1 = Server("web1");
+
+        Machine.Fail(Replace(web1, $"{AnnasLine}\n# The team{Ssh}"), "key 2", "part of a comment");
+        Machine.Fail(Replace(web1, $"{Ssh}\n# The team{AnnasLine}"), "part of a comment");
+        Machine.Fail(Replace(web1, Ssh + AnnasLine), "a second key");
+        Machine.Fail(Replace(web1, $"{Ssh}ssh-rsa AAAAB3NzaC1yc2E{new string('A', 357)} bob"), "a second key");
+        AssertEnds(0, "Warning: .*part of a comment", Replace(web1, $"{AnnasLine}\n# {Ssh}"));
+        Assert.Equal("anna", PeopleOf(web1));
+    }
+
     private static string PeopleOf(Machine server) => string.Join(
         ' ', JsonNode.Parse(server.Run("info", "-format=json"))!["run_signers"]!.AsObject().Select(person => person.Key));
 

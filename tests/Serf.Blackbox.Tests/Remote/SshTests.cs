@@ -33,6 +33,11 @@ public sealed class SshTests : BlackboxTest
     }
 
     [Fact]
+    public void The_agent_that_the_ssh_configuration_names_signs_if_the_usual_one_is_empty() => Expect(
+        @"2 of 2 nodes succeeded (?!.*status)",
+        "echo 'IdentityAgent ~/agent' >>anna/.ssh/config; anna ssh-agent -a /home/anna/empty serf run -- true");
+
+    [Fact]
     public void Of_several_keys_in_the_ssh_agent_the_listed_one_signs() => Expect(
         @"2 of 2 nodes succeeded (?!.*status)",
         "anna ssh-keygen -q -t ed25519 -N '' -f other; anna ssh-add -q other; anna serf run -- true");

@@ -39,7 +39,7 @@ start_over() {
 
 follow_readme
 is_untouched=true
-[ $# -gt 0 ] || set -- lifetime reboots balancer turns application guide
+[ $# -gt 0 ] || set -- patching lifetime reboots balancer turns application guide
 for part; do
     . "$parts/$part.sh"
     is_untouched=false

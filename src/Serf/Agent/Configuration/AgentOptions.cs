@@ -88,6 +88,8 @@ internal sealed record AgentOptions
     /// <summary>The keys in <see cref="Signers"/>, with the files that list them.</summary>
     public List<SignerListing> SignerListings { get; init; } = [];
 
+    public RemovedSigners RemovedSigners { get; init; } = new();
+
     public HandlerRetryPolicy HandlerRetries => new(
         Get(Settings.HandlerRetries), Get(Settings.HandlerRetryOrder), Get(Settings.HandlerAgeMax));
 
@@ -160,7 +162,11 @@ internal sealed record AgentOptions
 
         try
         {
-            return Complete(config, handlers, machine, warnings.Warnings) with { SignerListings = listings };
+            return Complete(config, handlers, machine, warnings.Warnings) with
+            {
+                SignerListings = listings,
+                RemovedSigners = RemovedSigners.Load(config.Get(Settings.KeyringFile)),
+            };
         }
         catch (SerfException exception)
         {

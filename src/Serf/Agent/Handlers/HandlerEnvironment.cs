@@ -41,6 +41,7 @@ internal sealed unsafe class HandlerEnvironment
         "NOTIFY_SOCKET"u8.ToArray(), "WATCHDOG_USEC"u8.ToArray(), "WATCHDOG_PID"u8.ToArray(),
 
         Encoding.ASCII.GetBytes(AgentOptions.EventStoreVariable),
+        Encoding.ASCII.GetBytes(DeployStep.Variable),
 
         // Secrets of the agent.
         Encoding.ASCII.GetBytes(AgentSecrets.KeyVariable),
@@ -195,6 +196,7 @@ internal sealed unsafe class HandlerEnvironment
     {
         UserEvent user => Add("SERF_USER_EVENT="u8, user.Name.Span)
             && AddNumber("SERF_USER_LTIME="u8, user.LamportTime)
+            && (DeployStep.TextOf(user) is not { } step || AddText("SERF_DEPLOY_STEP="u8, step))
             && AddSender(user.Sender.Span)
             && (!user.IsDeploy || AddDeploy(user))
             && (invocation.FilePath is not { } file || Add("SERF_FILE="u8, ByteText.ToBytes(file)))

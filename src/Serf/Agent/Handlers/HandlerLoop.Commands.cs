@@ -22,8 +22,8 @@ internal sealed partial class HandlerLoop : ICommandHost
     // The running processes of commands. None may outlive the agent.
     private readonly List<HandlerProcess> _guarded = [];
 
-    // The commands that have been told that they and the agent wait for each other.
-    private readonly List<Script> _advised = [];
+    // The calls of systemctl that wait for the agent, and how often each has been seen.
+    private Dictionary<int, int> _waiters = [];
 
     // A thread of its own, because a file system that hangs must hold up nothing else.
     private DiskWorker? _sync;
@@ -31,17 +31,27 @@ internal sealed partial class HandlerLoop : ICommandHost
     /// <summary>Null without an event store. Set before the thread starts.</summary>
     public CommandDirectories? Directories { get; set; }
 
-    /// <inheritdoc cref="HandlerRunner.AdviseCommands"/>
-    public void AdviseCommands()
+    /// <inheritdoc cref="HandlerRunner.UnblockCommands"/>
+    public void UnblockCommands()
     {
-        foreach (HandlerProcess process in CommandsThatRun(AgentWaiters.IsServiceStop))
+        // systemctl first needs time to hand all its units to systemd, which finishes them without it.
+        const int SightingCount = 3;
+        string service = AgentWaiters.OwnService();
+        Dictionary<int, int> waiters = [];
+        foreach (HandlerProcess command in _guarded)
         {
-            if (!_advised.Contains(process.Script))
+            foreach (int waiter in ProgramsOf(command, words => AgentWaiters.IsServiceStop(words, service)))
             {
-                _advised.Add(process.Script);
-                process.Print(ByteText.ToBytes(AgentWaiters.Advice));
+                waiters[waiter] = _waiters.GetValueOrDefault(waiter) + 1;
+                if (waiters[waiter] == SightingCount)
+                {
+                    bool hasEnded = Libc.SendSignal(waiter, Libc.SignalKill) == 0;
+                    command.Print(ByteText.ToBytes(hasEnded ? AgentWaiters.Unblocked : AgentWaiters.Advice));
+                }
             }
         }
+
+        _waiters = waiters;
     }
 
     /// <inheritdoc cref="HandlerRunner.CloseCommands"/>
@@ -103,7 +113,10 @@ internal sealed partial class HandlerLoop : ICommandHost
     }
 
     private List<HandlerProcess> CommandsThatRun(Predicate<List<string>> isProgram) =>
-        _guarded.FindAll(process => process.Process > 0 && ProcessTable.SessionRuns(process.Process, isProgram));
+        _guarded.FindAll(process => ProgramsOf(process, isProgram).Count > 0);
+
+    private static List<int> ProgramsOf(HandlerProcess command, Predicate<List<string>> isProgram) =>
+        command.Process > 0 ? ProcessTable.FindInSession(command.Process, isProgram) : [];
 
     private void Unguard(HandlerProcess process)
     {

@@ -143,8 +143,8 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
     /// <param name="isLeaving">Receives each command that is such a client, on the handler thread.</param>
     public void CloseCommands(Action<EventId> isLeaving) => _inbox.Post(() => Loop.CloseCommands(isLeaving));
 
-    /// <summary>Tells the commands that wait for the agent's service that it waits for them. Any thread.</summary>
-    public void AdviseCommands() => _inbox.Post(Loop.AdviseCommands);
+    /// <summary>Ends the programs with which commands wait for the stopping agent. Any thread.</summary>
+    public void UnblockCommands() => _inbox.Post(Loop.UnblockCommands);
 
     /// <summary>
     /// Ends the runs of jobs as their timeout would, so that no run overlaps with its retry on another node.

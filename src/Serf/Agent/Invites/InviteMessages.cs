@@ -1,6 +1,7 @@
 using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
+using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -137,8 +138,11 @@ internal sealed record AdmissionResponse(string Refusal)
     /// <summary>Whether the inviter has a member of the node's name; null if its release does not tell.</summary>
     public bool? KnowsName { get; set; }
 
-    /// <summary>Empty if the inviter has none. It is sent last.</summary>
+    /// <summary>Empty if the inviter has none.</summary>
     public ByteString ClusterId { get; set; }
+
+    /// <summary>It is sent last, unless it is empty.</summary>
+    public RemovedSigners Removed { get; set; } = new();
 
     /// <param name="nonce">The nonce of the request.</param>
     /// <returns>Null if the content is damaged, or belongs to another request.</returns>
@@ -166,6 +170,7 @@ internal sealed record AdmissionResponse(string Refusal)
         {
             response.KnowsName = reader.Number() == 1;
             response.ClusterId = ByteString.Copy(reader.Text());
+            response.Removed = reader.Rest.IsEmpty ? new() : RemovedSigners.Read(ref reader);
         }
 
         foreach (ByteString text in signers)
@@ -219,6 +224,10 @@ internal sealed record AdmissionResponse(string Refusal)
             {
                 Varint.Write(knowsName ? 1u : 0, output);
                 Varint.WriteText(ClusterId.Span, output);
+                if (!Removed.IsEmpty)
+                {
+                    Removed.Write(output);
+                }
             }
         }
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Agent.Configuration;
+using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
@@ -18,9 +19,9 @@ namespace Serf.Agent.Invites;
 /// <summary>Makes and cancels invites, and decides whom they admit. Node thread.</summary>
 /// <param name="file">Null if the node has no place for invites.</param>
 /// <param name="keyring">Null without encryption.</param>
-/// <param name="signers">Returns the setting <c>run_signers</c> in effect.</param>
+/// <param name="signers">Returns the signers in effect.</param>
 internal sealed class InviteRegistry(
-    InviteFile? file, Keyring? keyring, AgentOptions options, Func<List<string>> signers, EventRouter router)
+    InviteFile? file, Keyring? keyring, AgentOptions options, Func<Protection> signers, EventRouter router)
 {
     private const int InviteCountMax = 256;
     private const int AddressCountMax = 5;
@@ -53,7 +54,7 @@ internal sealed class InviteRegistry(
 
     /// <summary>Reads the invites of an agent. Main thread, before the node starts.</summary>
     public static InviteRegistry Open(
-        AgentOptions options, Func<List<string>> signers, Keyring? keyring, EventRouter router, ILog log)
+        AgentOptions options, Func<Protection> signers, Keyring? keyring, EventRouter router, ILog log)
     {
         string path = options.Config.Has(Settings.KeyringFile) ? options.Get(Settings.KeyringFile) + InviteFile.Suffix
             : options.Config.Has(Settings.EventStore) ? options.Get(Settings.EventStore) + "/invites"
@@ -289,7 +290,7 @@ internal sealed class InviteRegistry(
 
         List<MemberInfo> others = router.Node.Members()
             .FindAll(member => member.Status == MemberStatus.Alive && member.Name != router.Node.Name);
-        List<string> people = signers();
+        List<string> people = signers().Commands;
         return new AdmissionResponse("")
         {
             Keys = keys,
@@ -303,6 +304,7 @@ internal sealed class InviteRegistry(
             Advertised = router.Node.Swim.Address,
             KnowsName = router.Node.MembersOfCluster(MonotonicClock.Now).Exists(member => member.Name == name),
             ClusterId = ClusterId,
+            Removed = signers().Removed,
         };
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Keys;
+using Serf.Agent.Signing;
 using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Primitives;
@@ -104,6 +105,10 @@ internal sealed record TokenAdmission(InviteToken Token, string KeyringPath)
 
         sent.Add(Settings.RunSigners, config.Get(Settings.JoinNoSigners) ? [] : admission.Signers);
         Write(KeyringPath + SettingsSuffix, ByteText.ToBytes(sent.ToFile()));
+        if (!admission.Removed.IsEmpty)
+        {
+            Write(KeyringPath + RemovedSigners.Suffix, admission.Removed.ToFile());
+        }
 
         // The tokens of an earlier cluster would get the keys of this one.
         Libc.RemoveFile(KeyringPath + InviteFile.Suffix);

@@ -40,7 +40,11 @@ internal sealed class Protection
         }
 
         CommandSection = AgentOptions.ToTags(people);
+        Removed = options.RemovedSigners;
     }
+
+    /// <summary>What this node passes on to those that it admits.</summary>
+    public RemovedSigners Removed { get; }
 
     /// <inheritdoc cref="Rpc.Server.IClientAgent.CommandSigners"/>
     public List<string> Commands { get; } = [];
@@ -57,6 +61,11 @@ internal sealed class Protection
     /// <param name="previous">What a reload replaces; null at the start.</param>
     public void WriteTo(ILog log, Protection? previous = null)
     {
+        if (Removed.Flaw is { } flaw)
+        {
+            log.Write(LogLevel.Err, "agent: " + flaw);
+        }
+
         if (Commands.Count > 0 || previous?.Commands.Count > 0)
         {
             int more = Commands.Count - Limits.ShownSignerCountMax;

@@ -19,6 +19,9 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
     // By default, sshd gives a person two minutes to answer its prompts.
     private const int LoginMilliseconds = 180_000;
 
+    // A "Match exec" in the configuration may take a while.
+    private const int ConfigMilliseconds = 10_000;
+
     // Text after which ssh waits this long is an instruction, such as to touch a security key, and no error.
     private const int InstructionMilliseconds = 1000;
     private const int TextLengthMax = 16 * 1024;
@@ -70,6 +73,31 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
         }
     }
 
+    /// <summary>Asks ssh which <c>IdentityAgent</c> its configuration has for the server. That is no login.</summary>
+    /// <returns>Null for none.</returns>
+    /// <exception cref="RpcClientException">ssh did not start.</exception>
+    public string? IdentityAgent()
+    {
+        using SshProcess ssh = new(address.Name, ["-G", .. address.Arguments()], hasTerminal: false);
+        byte[] output = new byte[TextLengthMax];
+        int size = 0;
+        int count = -1;
+        for (long end = Environment.TickCount64 + ConfigMilliseconds; count != 0 && Environment.TickCount64 < end;)
+        {
+            _ = ssh.TakeErrors();
+            if (ssh.AwaitOutput(InstructionMilliseconds))
+            {
+                count = ssh.ReadOutput(output.AsSpan(size));
+                size += count;
+            }
+        }
+
+        ssh.Abort();
+        ssh.EndLogin();
+        string[] parts = ByteText.FromBytes(output.AsSpan(0, size)).Split("\nidentityagent ");
+        return parts.Length > 1 ? parts[1].Split('\n')[0] : null;
+    }
+
     private SshProcess LogIn()
     {
         bool hasTerminal = Terminal.HasControlling();
@@ -86,7 +114,10 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
         arguments.AddRange(mayPrompt ? [] : ["-oBatchMode=yes"]);
 
         // The limit would include a person's answer to the prompt of a jump host.
-        arguments.AddRange(hasTerminal && mayPrompt && _agentAddress is null ? [] : ["-oConnectTimeout=10"]);
+        bool mayAsk = hasTerminal && mayPrompt && _agentAddress is null;
+
+        // Before version 8.5, the ssh of Windows always waits for the whole limit.
+        arguments.AddRange(mayAsk || OperatingSystem.IsWindows() ? [] : ["-oConnectTimeout=10"]);
         arguments.AddRange(address.Arguments());
         _unreaped.RemoveAll(static one => one.Reap());
         SshProcess ssh = new(address.Name, arguments, hasTerminal);

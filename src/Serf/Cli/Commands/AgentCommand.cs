@@ -57,7 +57,7 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
 
         Examples:
 
-          $ serf agent -bind=10.0.0.11 -event-handler='user:deploy=/opt/deploy.sh'
+          $ serf agent -bind=10.0.0.11 -event-handler='user:purge=/opt/purge.sh'
           $ serf agent -join=10.0.0.11 -tag role=web -event-handler='query:load=uptime'
         """;
 

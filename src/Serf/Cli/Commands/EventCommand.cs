@@ -106,23 +106,23 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         Examples:
 
-          Deploy a commit everywhere and see where it fails:
+          Purge a page from all caches, and see where that fails:
 
-          $ serf event -wait deploy 1a2b3c4
+          $ serf event -wait purge /index.html
 
-          Watch the output of a deploy on all nodes:
-            $ serf event -follow deploy 1a2b3c4
+          Watch the output of a handler on all nodes:
+            $ serf event -follow reindex
 
-          Ship an archive, which the handler finds at $SERF_FILE:
-            $ serf event -file=app.tar.gz -wait deploy v1.2.3
+          Send a file, which the handler finds at $SERF_FILE:
+            $ serf event -file=prices.csv -wait import
 
-          Deploy to three web servers at a time, stopping if one fails:
+          Run a handler on three web servers at a time, stopping if one fails:
 
-          $ serf event -tag='role=^web$' -batch=3 deploy 1a2b3c4
+          $ serf event -tag='role=^web$' -batch=3 reindex
 
-          Deploy to all web servers, and to those that come later:
+          Tell all web servers, and those that come later:
 
-            $ serf event -keep -tag='role=^web$' -file=app.tar.gz deploy v4
+            $ serf event -keep -tag='role=^web$' log-level debug
 
           Add a job to a work queue, then one whose payload looks like a flag:
 
@@ -211,6 +211,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         if (!_target.HasLists && !target.IsPacked && !_files.IsSet && !_dryRun.Value && !_keep.Value)
         {
+            AmbiguousFilter.Refuse(context, target, () => SharedClient(context, "Error sending event: "));
             using SigningKey? atHand = OpenKeyAtHand(context, target);
             return waits ? SendAndWait(context, target, null, expectation, timeout, isJson) : Send(context, target);
         }
@@ -226,6 +227,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
         List<RpcMember> members = new ClusterSelection(context, client, target).All();
         target = _target.Read(members);
+        AmbiguousFilter.Refuse(context, target, () => client);
         new ClusterSelection(context, client, target).RequireReadableTarget(members);
         if (_keep.Value)
         {

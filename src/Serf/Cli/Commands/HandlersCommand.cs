@@ -39,7 +39,7 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
 
           Skip its backlog:
 
-          $ serf handlers -skip=./deploy.sh
+          $ serf handlers -skip=./purge.sh
         """;
 
     protected override int Run(CliContext context)

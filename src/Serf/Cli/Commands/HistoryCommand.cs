@@ -67,9 +67,9 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 
         Examples:
 
-          List the deploys of the past week:
+          List the deploys of "app" in the past week:
 
-          $ serf history -since=168h -name=deploy
+          $ serf history -since=168h -name=app
 
           Show the result of one deploy on every node:
 

@@ -54,7 +54,7 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
             $ ssh web1 sudo serf init -only-key=- < new.key
 
           Start the agent yourself:
-            $ serf init -event-handler=user:deploy=/opt/deploy.sh
+            $ serf init -event-handler=user:purge=/opt/purge.sh
         """;
 
     protected override bool FailsOnStderr => true;

@@ -74,9 +74,9 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf once -daily=02:30 backup -- /usr/local/bin/backup
 
-          Migrate a database once per release:
+          Announce a release from only one of the servers that try:
 
-          $ serf once migrate-v12 -- ./migrate.sh v12
+          $ serf once announce-v12 -- ./announce.sh v12
         """;
 
     /// <summary>The key with the local date on which the job was due last.</summary>

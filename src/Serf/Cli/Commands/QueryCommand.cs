@@ -110,6 +110,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         bool isRollout = _rollout.IsWanted();
         using SigningKey? key = _sign.Open(context, () => SharedClient(context, Failure));
         RpcClient client = SharedClient(context, "Error sending query: ");
+        AmbiguousFilter.Refuse(context, request.Target, () => client);
         using SigningKey? atHand = _sign.OpenAtHand(context, client, request.Name, request.Target);
         using Interrupt interrupt = new(client.Interrupt, onAnySignal: isRollout);
         if (_format.Value is not ("text" or "json"))

@@ -92,8 +92,8 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
           Run a local script on all nodes:
             $ serf run -stdin -- sh < check.sh
 
-          Deploy to one node at a time, stopping if one fails:
-            $ serf run -batch=1 -file=deploy.sh -file=app.tar.gz -- sh deploy.sh
+          Restart a service on one node at a time, stopping if one fails:
+            $ serf run -batch=1 -- systemctl restart myapp
 
           Upgrade Serf, and go on only when the agents are back:
             $ serf run -batch=10% -restart -file=serf -- ./serf install
@@ -122,6 +122,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         ClusterSelection.AwaitJoin(context, client, _joinTimeout, PollInterval);
         List<RpcMember> members = new ClusterSelection(context, client, target).All();
         CommandWords.CheckFirstWord(Flags, members, _files.Value, context);
+        AmbiguousFilter.Refuse(context, _target.Read(members), () => client);
         target = _target.Read(members).With(new RemoteCommand((int)Math.Ceiling(_timeout.Value.TotalSeconds)));
         ClusterSelection selection = new(context, client, target);
         selection.RequireLiveOutput(members, "serf run");

@@ -33,6 +33,7 @@ internal sealed class FileUpload : IDisposable
     private readonly List<(string Path, int Descriptor, FileStat Stat)> _files = [];
     private readonly byte[] _piece = new byte[FileManifest.PieceSize];
     private readonly ManifestReaders _readers;
+    private readonly bool _isDeploy;
     private long _shownAt = Environment.TickCount64;
 
     // The bytes that the agent has confirmed; null unless an upload is in progress.
@@ -41,11 +42,13 @@ internal sealed class FileUpload : IDisposable
     /// <param name="client">Is asked what the agent and the members can take. Nothing is uploaded yet.</param>
     /// <param name="isCommand">The files are for <c>serf run</c>.</param>
     /// <param name="input">One more file, which stays the caller's; null for none.</param>
+    /// <param name="isDeploy">A script that could hide its failure is refused, because it would be kept.</param>
     /// <exception cref="CommandException">A file cannot be sent.</exception>
     public FileUpload(
-        List<string> paths, CliContext context, RpcClient client, bool isCommand, SpooledFile? input = null)
+        List<string> paths, CliContext context, RpcClient client, bool isCommand, SpooledFile? input = null,
+        bool isDeploy = false)
     {
-        _context = context;
+        (_context, _isDeploy) = (context, isDeploy);
         try
         {
             paths.ForEach(path => Open(SigningKey.ExpandHome(path, context)));
@@ -221,6 +224,12 @@ internal sealed class FileUpload : IDisposable
         for (long offset = 0; offset < file.Stat.Size; offset += FileManifest.PieceSize)
         {
             byte[] piece = Read(file, offset);
+            if (offset == 0 && _isDeploy && ScriptHint.LosesFirstLine(file.Path, piece))
+            {
+                throw Error(file.Path, "it begins with a byte-order mark (BOM), so a shell would lose its first line, "
+                    + "such as 'set -eu'. Save it as UTF-8 without BOM, or convert it with dos2unix");
+            }
+
             if (offset == 0 && ScriptHint.For(Path.GetFileName(file.Path), piece) is { } flaw)
             {
                 _context.Error.Write(Erase());

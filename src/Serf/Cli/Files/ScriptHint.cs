@@ -1,4 +1,6 @@
 using System;
+using System.IO;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Files;
 
@@ -6,6 +8,30 @@ namespace Serf.Cli.Files;
 internal static class ScriptHint
 {
     private static ReadOnlySpan<byte> ByteOrderMark => [0xEF, 0xBB, 0xBF];
+
+    /// <summary>
+    /// Whether the file is a shell script with a byte-order mark. A shell fails on its first line and goes on, without
+    /// the <c>set -e</c> or the interpreter that the line has named.
+    /// </summary>
+    /// <inheritdoc cref="For" path="/param"/>
+    public static bool LosesFirstLine(string name, ReadOnlySpan<byte> start)
+    {
+        bool hasShellName = Path.GetExtension(name) is ".sh" or ".bash";
+        if (!start.StartsWith(ByteOrderMark))
+        {
+            return hasShellName && start is [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..];
+        }
+
+        ReadOnlySpan<byte> text = start[ByteOrderMark.Length..];
+        if (hasShellName || text.StartsWith("set -"u8))
+        {
+            return true;
+        }
+
+        return text.StartsWith("#!"u8) && Array.Exists(
+            ByteText.FromBytes(text).Split('\n', 2)[0].Split(' ', '\t', '\r', '/'),
+            static word => word is "sh" or "bash" or "dash" or "ash" or "ksh" or "zsh");
+    }
 
     /// <param name="start">The first bytes of the file.</param>
     /// <returns>Null, or what is wrong with it.</returns>

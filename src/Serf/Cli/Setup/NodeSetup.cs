@@ -95,6 +95,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
                 admission = Enter(files, client, token.Address);
                 _signers.ThrowIfIn(admission.ToKeyring());
                 files.DataOf(options).Enter(admission, client.Inviter, context.Output);
+                Readmission.Save(files, admission.Removed);
                 files.Write(admission.ToKeyring());
             });
         }

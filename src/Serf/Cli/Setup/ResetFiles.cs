@@ -38,7 +38,7 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
         foreach (string keyring in moved == place.KeyringPath ? [moved] : (string[])[moved, place.KeyringPath])
         {
             files.AddRange([keyring, keyring + InviteFile.Suffix, keyring + RemovedKeys.Suffix]);
-            files.Add(keyring + ClusterFile.Suffix);
+            files.AddRange([keyring + ClusterFile.Suffix, keyring + RemovedSigners.Suffix]);
         }
 
         if (Exists(place.ConfigPath))

@@ -25,7 +25,7 @@ internal sealed class SetupFlags(FlagSet flags)
                                     address is. Default: none.
           -node=NAME                Name of this node. Default: the host name.
           -remove-handler=SPEC      Remove this handler, or those with this filter,
-                                    such as user:deploy. May be repeated.
+                                    such as user:purge. May be repeated.
                                     Default: none.
           -remove-signer=NAME       Take all rights from this person. May be repeated.
                                     Default: none.

@@ -104,13 +104,19 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
     /// <param name="hasNewRights">The node is new, or runs as root from now on.</param>
     public void Write(SetupFiles files, bool isRoot, bool hasNewRights)
     {
+        Readmission readmission = new(files, context);
+        List<string> admitted =
+            [.. readmission.Filter(own), .. _inherited.FindAll(entry => !removed.Contains(Signer.Of(entry).Name))];
+        List<Signer> lost = _lost.ConvertAll(static listing => listing.Signer);
+        lost.AddRange(_inherited.ConvertAll(Signer.Of).FindAll(signer => removed.Contains(signer.Name)));
+        readmission.Record(lost, admitted, isWholeList: false);
         foreach ((string name, string path) in _removals)
         {
             ServiceFiles.Remove(path);
             context.Output.Write($"Removed the signer {name}: {path}\n");
         }
 
-        files.WriteSigners([.. own, .. _inherited.FindAll(entry => !removed.Contains(Signer.Of(entry).Name))]);
+        files.WriteSigners(admitted);
         context.Output.Write(_note.Length > 0 ? _note + "\n" : "");
         List<SignerListing> listings = files.Load().SignerListings.FindAll(static listing => listing.IsForCommands);
         if (listings.Count == 0)

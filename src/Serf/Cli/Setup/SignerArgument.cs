@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
+using Serf.Agent.Handlers;
 using Serf.Cli.Parsing;
 using Serf.Cli.Signing;
 using Serf.Cluster.Signing;
@@ -51,7 +52,6 @@ internal static class SignerArgument
     public static List<string> ResolveList(string value, CliContext context)
     {
         const string Flag = "-only-signers";
-        const string SshKeyStart = "AAAAC3NzaC1lZDI1NTE5";
         string content = value == "-"
             ? SecretText.Resolve(value, context)
             : ReadFile(SigningKey.ExpandHome(value, context), Flag + ": expected a file of public keys: ");
@@ -61,16 +61,11 @@ internal static class SignerArgument
         int number = 0;
         foreach (string line in content.Split('\n'))
         {
-            if (TextFile.Bare(line) is [not '#', ..] text)
+            string text = TextFile.Bare(line);
+            CheckComment(text, $"{Flag}: key {number + 1}", context);
+            if (text is [not '#', ..])
             {
                 number++;
-
-                // "cat" joins two keys if the first file lacks its last line break. The second would be a comment.
-                if (text.Split(SshKeyStart).Length > 2)
-                {
-                    throw Error($"{Flag}: key {number}", "its line has a second key. Put each on a line of its own");
-                }
-
                 (string name, string key) = Split(text);
                 string entry = EntryOf(name, key, path: "", $"{Flag}: key {number}");
                 if (keys.Add(Signer.Of(entry).Key))
@@ -83,6 +78,25 @@ internal static class SignerArgument
         return entries.Count > 0
             ? entries
             : throw new SerfException(Flag + ": the file has no key, so nobody could run a command here any more");
+    }
+
+    // "cat" joins two lines if the first file lacks its last line break.
+    private static void CheckComment(string line, string source, CliContext context)
+    {
+        bool isComment = line.StartsWith('#');
+        if (JoinedLines.KeyCount(line) <= (isComment ? 0 : 1))
+        {
+            return;
+        }
+
+        // A file that an earlier release has kept must still work on a new node.
+        string flaw = isComment ? "it is part of a comment" : "its line has a second key";
+        if (JoinedLines.HidesKey(line) && DeployStep.OfThisProcess(context.Environment) is not { IsReplay: true })
+        {
+            throw Error(source, flaw + ". Put each key on a line of its own");
+        }
+
+        context.Error.Write($"Warning: {source}: {flaw}, which is ignored. Is a line break missing?\n");
     }
 
     /// <param name="source">Begins an error.</param>

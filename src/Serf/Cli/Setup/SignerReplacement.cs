@@ -15,13 +15,21 @@ namespace Serf.Cli.Setup;
 /// <param name="entries">The whole new <c>run_signers</c>. It is not empty.</param>
 internal sealed class SignerReplacement(NodePlace place, List<string> entries, CliContext context)
 {
-    private readonly List<Signer> _wanted = entries.ConvertAll(Signer.Of);
+    private List<Signer> _wanted = [];
 
     public void Run(bool isDryRun)
     {
         using SetupFiles files = SetupFiles.OfNode(place);
         AgentOptions options = files.LoadAsAgent(context);
+        Readmission readmission = new(files, context);
+        entries = readmission.Filter(entries);
+        _wanted = entries.ConvertAll(Signer.Of);
         ThrowIfGossipKey(options);
+        if (entries.Count == 0)
+        {
+            throw new SerfException("all keys of the list were removed, so nobody would be left. Nothing was changed");
+        }
+
         List<SignerListing> listed = options.SignerListings.FindAll(static listing => listing.IsForCommands);
         List<string> paths = FilesToChange(listed);
         using RpcClient? agent = LocalAgent.TryConnect(options);
@@ -48,6 +56,8 @@ internal sealed class SignerReplacement(NodePlace place, List<string> entries, C
             return;
         }
 
+        List<Signer> lost = listed.ConvertAll(static listing => listing.Signer).FindAll(signer => !HasKey(signer));
+        readmission.Record(lost, entries, isWholeList: true);
         paths.ForEach(path => RootMode.KeepSigners(path, entry => _wanted.Contains(Signer.Of(entry))));
         files.WriteSigners(entries);
         if (place.IsService && RootMode.IsOn)

@@ -32,10 +32,32 @@ internal sealed class SshAgent(CliContext context)
     private const int ListMilliseconds = 10_000;
     private const int SignMilliseconds = 60_000;
 
-    /// <summary>Finds a public key among those of the agent.</summary>
+    // Null for the agent at SSH_AUTH_SOCK.
+    private string? _socket;
+
+    /// <summary>Finds a public key among those of the agent, or else of the agent that ssh logs in with.</summary>
     /// <param name="wanted">Null for the agent's only Ed25519 key.</param>
     /// <param name="choose">Returns those of several keys that suit the cluster's signers.</param>
     public byte[] Select(byte[]? wanted, Func<List<byte[]>, List<byte[]>>? choose)
+    {
+        try
+        {
+            return SelectHere(wanted, choose);
+        }
+        catch (SerfException) when (!OperatingSystem.IsWindows())
+        {
+            // macOS always sets SSH_AUTH_SOCK to its own agent, also if a password manager has the keys.
+            if (SigningKey.ExpandHome(context.IdentityAgent() ?? "", context) is not ['/', ..] socket)
+            {
+                throw;
+            }
+
+            _socket = socket;
+            return SelectHere(wanted, choose);
+        }
+    }
+
+    private byte[] SelectHere(byte[]? wanted, Func<List<byte[]>, List<byte[]>>? choose)
     {
         ReadOnlySpan<byte> reply = Ask([ListRequest], ListReply, ListMilliseconds);
         List<byte[]> found = [];
@@ -134,7 +156,9 @@ internal sealed class SshAgent(CliContext context)
     {
         try
         {
-            using IConnection connection = SshAgentDialer.Connect(context);
+            using IConnection connection = _socket is null
+                ? SshAgentDialer.Connect(context)
+                : new SocketConnection(AgentDialer.Connect("unix://" + _socket));
             long deadline = Environment.TickCount64 + milliseconds;
             connection.Send(Counted(request));
             int size = BinaryPrimitives.ReadInt32BigEndian(Receive(connection, sizeof(int), deadline));

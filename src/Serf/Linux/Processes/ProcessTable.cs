@@ -14,7 +14,7 @@ internal static partial class ProcessTable
     private const int ParentField = 1;
     private const int StartField = 19;
     private const int EnvironmentSizeMax = 1 << 20;
-    private const int ArgumentsSizeMax = 1024;
+    private const int ArgumentsSizeMax = 16 * 1024;
     private const int AncestorCountMax = 32;
 
     // A process has inherited its output as a low descriptor. A server may have thousands of higher ones.
@@ -120,8 +120,32 @@ internal static partial class ProcessTable
         return oldest;
     }
 
-    /// <summary>Whether a session, or a descendant of it, has a process with such arguments.</summary>
-    public static bool SessionRuns(int leader, Predicate<List<string>> isMeant)
+    /// <summary>A variable of the nearest ancestor that has the variable <paramref name="mark"/>.</summary>
+    /// <returns>Null if it lacks the variable, or this user may inspect no such ancestor.</returns>
+    public static string? VariableOfAncestor(string mark, string name)
+    {
+        byte[] environment = new byte[EnvironmentSizeMax];
+        int process = ParentOf(Environment.ProcessId);
+        for (int depth = 0; process > 1 && depth < AncestorCountMax; depth++, process = ParentOf(process))
+        {
+            int file = Libc.OpenFile($"/proc/{process}/environ", Libc.OpenReadOnly);
+            _ = Libc.ReadAt(file, 0, environment, out int size);
+            Descriptors.Close(ref file);
+            string[] entries = ByteText.FromBytes(environment.AsSpan(0, size)).Split('\0');
+            string? ValueOf(string key) =>
+                Array.Find(entries, entry => entry.StartsWith(key + "=", StringComparison.Ordinal))?.Split('=', 2)[1];
+
+            if (ValueOf(mark) is not null)
+            {
+                return ValueOf(name);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>The processes of a session, and their descendants, that have such arguments.</summary>
+    public static List<int> FindInSession(int leader, Predicate<List<string>> isMeant)
     {
         bool Belongs(int process)
         {
@@ -138,7 +162,7 @@ internal static partial class ProcessTable
         }
 
         ulong start = StartOf(leader);
-        return All().Exists(process => StartOf(process) >= start && Belongs(process) && isMeant(ArgumentsOf(process)));
+        return All().FindAll(process => StartOf(process) >= start && Belongs(process) && isMeant(ArgumentsOf(process)));
     }
 
     /// <summary>Finds the oldest other process that has a pipe of this one open.</summary>

@@ -75,6 +75,25 @@ public sealed class HintTests : IDisposable
             Array.Find(lines, static line => line.Contains("longer", StringComparison.Ordinal)));
     }
 
+    [Theory]
+    [InlineData("event -tag=role=web", true)]
+    [InlineData("event -tag=role=web -node=m1,m3", true)]
+    [InlineData("query -timeout=100ms -tag=role=web", true)]
+    [InlineData("run -dry-run -tag=role=web", true)]
+    [InlineData("event -tag=role=web -node=m1", false)]
+    [InlineData("event -tag=role=we", false)]
+    [InlineData("event -tag=role=^web$", false)]
+    [InlineData("event -tag=role=.*web.*", false)]
+    public void A_terminal_refuses_a_word_that_matches_whole_and_longer_values(string command, bool isRefused)
+    {
+        _server.AddMember("m3", 3, MemberStatus.Alive, ("role", "webmail"));
+        const string Ways = "write -tag='role=^web$'. For all of them, write -tag='role=.*web.*'";
+
+        CliRun run = CliRun.Of(_server, [], "", isTerminal: true, [.. command.Split(' '), "x"]);
+
+        Assert.Equal(isRefused, (run.Output + run.Error).Contains(Ways, StringComparison.Ordinal));
+    }
+
     [Fact]
     public void A_reachability_test_without_another_live_member_says_that_it_proves_nothing()
     {

@@ -82,12 +82,14 @@ internal static class RootMode
     {
         ServiceFiles.Write(RulePath, TextOf([], signsEvents: true));
         RewriteSigners(signsEvents: true);
+        Needrestart.ExemptAgent();
         ServiceFiles.Write(DropInPath, DropIn);
     }
 
     public static void TurnOff(ServiceManager manager)
     {
         ServiceFiles.Remove(DropInPath);
+        Needrestart.RemoveExemption();
         manager.Require("daemon-reload");
         if (ServiceFiles.Exists(RulePath))
         {
