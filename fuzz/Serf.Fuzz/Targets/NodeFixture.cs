@@ -484,7 +484,7 @@ internal sealed class NodeFixture
         }
     }
 
-    void IKeptHost.SetTags(Tags tags, Instant now) => Note(10, default);
+    void IKeptHost.SetTags(KeptTagList tags, Instant now) => Note(10, default);
 
     bool IJobHandler.StartsProcesses => true;
 

@@ -233,6 +233,10 @@ internal sealed class EventTarget
     public bool Selects(ByteString name, Tags tags) =>
         !IsEverybody && _selection?.Selects(name, tags) == true;
 
+    /// <summary>Whether these tags match the filters, if there are any, whichever nodes a batch names.</summary>
+    public bool FiltersMatch(Tags tags) =>
+        _filters.Count == 0 || (_nodes.Count == 0 ? this : Of([], _filters)).Selects(default, tags);
+
     /// <summary>Whether the target lists this node by name, whatever the node's tags.</summary>
     public bool Names(ByteString node) => _nodes.Contains(node);
 

@@ -20,6 +20,9 @@ internal sealed record KeptDetails
     private const ulong RollbackFlag = 1;
     private const ulong ForcedFlag = 2;
 
+    // Release 1.20 refuses another flag or field. It reads these zeros as a part of the batch size, and repeats them.
+    private const string NoSpareCopiesPrefix = "00000";
+
     public static ByteString TagName { get; } = ByteString.FromText("\0kept");
 
     /// <summary>The rollout undoes another one.</summary>
@@ -27,6 +30,9 @@ internal sealed record KeptDetails
 
     /// <summary>A node runs the batch even if it has this version.</summary>
     public bool IsForced { get; init; }
+
+    /// <summary>Nodes that are not selected may hold the files.</summary>
+    public bool HasSpareCopies { get; init; } = true;
 
     /// <summary>The ID of the cluster; empty if the client's agent has none.</summary>
     public ByteString Cluster { get; init; }
@@ -62,7 +68,7 @@ internal sealed record KeptDetails
             Varint.Write((ulong)Math.Max(Time, 0), fields);
             Varint.Write(LamportTime, fields);
             Varint.Write(FirstSerial, fields);
-            Varint.WriteText(ByteText.ToBytes(Batch), fields);
+            Varint.WriteText(ByteText.ToBytes(HasSpareCopies ? Batch : NoSpareCopiesPrefix + Batch), fields);
             Varint.Write((ulong)Math.Ceiling(Pause.TotalMilliseconds), fields);
             Varint.WriteText(ByteText.ToBytes(Label), fields);
             Health?.Write(fields);
@@ -108,6 +114,11 @@ internal sealed record KeptDetails
         if (details.Label.Length > 0 && !IsLabel(ByteText.ToBytes(details.Label)))
         {
             return null;
+        }
+
+        if (details.Batch.StartsWith(NoSpareCopiesPrefix, StringComparison.Ordinal))
+        {
+            details = details with { HasSpareCopies = false, Batch = details.Batch[NoSpareCopiesPrefix.Length..] };
         }
 
         return !fields.IsDamaged && details.TagValue == value ? details : null;

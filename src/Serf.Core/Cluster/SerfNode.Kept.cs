@@ -71,8 +71,8 @@ internal sealed partial class SerfNode
             Unselected = KeptNode.Unselected(entry, members, nodes),
             IsSynced = Kept.IsSynced,
             UndoSerial = KeptStatus.UndoTargetOf(entry, nodes)?.Keep!.Serial ?? 0,
-            LacksFiles = entry.Record?.Files is { } files && !Kept.Copies.HasSource(files.Id)
-                && !nodes.Exists(static node => node.State == KeptNode.Current),
+            LacksFiles = Kept.Copies.LacksFiles(entry, nodes),
+            Holders = Kept.Copies.SpareHoldersOf(entry),
         };
     }
 
@@ -102,9 +102,19 @@ internal sealed partial class SerfNode
     private HashSet<ByteString> NeededFiles()
     {
         HashSet<ByteString> ids = _workQueue.FilesOfJobs();
-        Kept.AddFiles(ids);
+        ids.UnionWith(Kept.Copies.NeededFiles());
+        foreach (KeptEntry entry in Kept.Table.Entries)
+        {
+            if (entry.OwnTrial?.Files is { } files)
+            {
+                ids.Add(files.Id);
+            }
+        }
+
         return ids;
     }
+
+    private List<ByteString> SpareCopies() => Kept.Copies.SpareFiles(_workQueue.FilesOfJobs());
 
     private void SendKept(ByteString wireName, byte[]? payload, Action<string?> onCompleted, Instant now) =>
         SendUserEvent(wireName.Span, payload, coalesce: false, 0, (_, rejection) => onCompleted(rejection?.Text), now);

@@ -128,9 +128,11 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         }
 
         List<RpcMember> selected = _members.FindAll(selection.Matches);
+        PlacementReview placement = new(reporter, version);
+        placement.CheckSpareCopies(_members);
         if (!wanted.Details.IsRollback)
         {
-            KeptReview.CheckTagRoom(selected, version);
+            placement.CheckTagRoom(selected);
         }
 
         if (!IsRepair)
@@ -457,6 +459,11 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
 
     private void ReportKept()
     {
+        if (After is { IsDeploy: true, HoldersText: { } holders })
+        {
+            reporter.Progress(holders + ". For a secret, use -spare-copies=false");
+        }
+
         string text = $"Kept {name} {KeptEntry.LabelOf(Version)}. New nodes run it when they join.";
         if (Elapsed is not null && Target.IsDeploy)
         {

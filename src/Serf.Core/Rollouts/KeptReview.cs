@@ -5,7 +5,6 @@ using Serf.Cluster.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
-using Serf.Wire.Messages;
 
 namespace Serf.Rollouts;
 
@@ -13,21 +12,6 @@ namespace Serf.Rollouts;
 /// <param name="status">Null for a new name.</param>
 internal sealed class KeptReview(IProgressReporter reporter, KeptStatus? status, List<RpcMember> members)
 {
-    /// <exception cref="RolloutRefusedException">A node could not show the version.</exception>
-    public static void CheckTagRoom(List<RpcMember> selected, UserEvent version)
-    {
-        KeyValuePair<ByteString, ByteString> tag = new(
-            ByteString.FromText(KeptEntry.TagPrefix + version.Name), ByteString.FromText(KeptEntry.LabelOf(version)));
-        List<RpcMember> full = selected.FindAll(member => MemberSelection.IsAlive(member)
-            && !KeptEntry.Fits(Tags.From([.. member.Tags.Entries, tag])));
-        if (full.Count > 0)
-        {
-            throw new RolloutRefusedException(
-                $"no room for the tag {tag.Key} on {NameList.Of(full.ConvertAll(static one => one.Name))}: "
-                + $"it needs the tags to be within {KeptEntry.TagsSizeMax} bytes. Nothing was sent");
-        }
-    }
-
     /// <summary>Says which nodes a changed filter gains and loses.</summary>
     /// <exception cref="RolloutRefusedException">It would lose all, as for a second application.</exception>
     public void CheckFilters(EventTarget target)

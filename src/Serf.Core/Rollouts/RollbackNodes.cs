@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
@@ -95,10 +94,8 @@ internal sealed class RollbackNodes(RolloutOptions options, FleetSurvey survey)
         }
 
         // The tag alone may be out of date, and the record alone has no label.
-        UserEvent version = options.Version;
-        string label = KeptEntry.LabelOf(version);
         string shown = member.Tags[ByteString.FromText(KeptEntry.TagPrefix + options.Name).Span].ToString();
-        if (shown != label && shown != KeptEntry.FullLabelOf(label, ContentHash.OfVersion(version)))
+        if (!ShortLabel.LabelsOf(options.Version).Any(label => ShortLabel.Means(shown, label)))
         {
             return false;
         }

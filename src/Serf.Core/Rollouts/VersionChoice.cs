@@ -177,6 +177,7 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
         }
 
         KeptDetails details = (record.Details ?? new()) with { IsRollback = isRollback };
+        details = details with { HasSpareCopies = details.HasSpareCopies && status.HasSpareCopies };
         return new(record.Payload is [] ? null : record.Payload, target, details) { IsRemembered = true };
     }
 

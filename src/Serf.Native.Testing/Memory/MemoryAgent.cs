@@ -13,7 +13,6 @@ using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Server;
 using Serf.Swim;
-using Serf.Wire.Messages;
 
 namespace Serf.Native.Memory;
 
@@ -134,7 +133,7 @@ internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects, IKeptHost
     void ISerfEffects.Merging(UserEvent userEvent) => _handlers.Link.Merging(userEvent);
 
     // Applications see only the tags of their nodes.
-    void IKeptHost.SetTags(Tags tags, Instant now)
+    void IKeptHost.SetTags(KeptTagList tags, Instant now)
     {
     }
 

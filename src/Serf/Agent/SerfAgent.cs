@@ -131,7 +131,7 @@ internal sealed class SerfAgent
             _router.Link.OpenRecords(directory, BootId.Read(), log);
             _router.Link.Results.OnceEnds.Open(directory, _store.Run, log);
             _node.Kept.Cluster = ClusterFile.Open(options.Config, log);
-            _node.Kept.Open(directory, NewDiskRunner("kept"), new KeptTags(_tags, log), MonotonicClock.Now);
+            _node.Kept.Open(directory, NewDiskRunner("kept"), _tags, MonotonicClock.Now);
         }
 
         _address = new AgentAddress(

@@ -101,8 +101,14 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
         _ = Events.AddNotes(record.Written.ToArray());
     });
 
-    void IKeptHost.SetTags(Tags tags, Instant now)
+    void IKeptHost.SetTags(KeptTagList list, Instant now)
     {
+        Tags tags = list.ToTags();
+        if (tags.IsSameAs(_agent.KeptTags))
+        {
+            return;
+        }
+
         _agent.KeptTags = tags;
         _agent.Note($"has the tags {string.Join(' ', tags.Entries.ToArray())}");
         _agent.Machine.Cluster.Tell(observer => observer.OnKeptTags(_agent));

@@ -30,12 +30,12 @@ internal sealed class FileExchange : NodePart
     /// <inheritdoc cref="FileStore" path="/param"/>
     public FileExchange(
         NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers,
-        Func<HashSet<ByteString>> jobFiles, Predicate<ByteString> isRemembered)
+        Func<HashSet<ByteString>> jobFiles, Predicate<ByteString> isRemembered, Func<List<ByteString>> spareCopies)
         : base(node)
     {
         (_members, _absent, _peers) = (members, absent, peers);
         _store = node.Effects.FileHost is { } host
-            ? new FileStore(node, host, jobFiles) { IsRemembered = isRemembered }
+            ? new FileStore(node, host, jobFiles) { IsRemembered = isRemembered, SpareCopies = spareCopies }
             : null;
         Server = new PieceServer(node, _store);
         Uploads = new FileUploads(_store);
@@ -44,6 +44,9 @@ internal sealed class FileExchange : NodePart
     public PieceServer Server { get; }
 
     public FileUploads Uploads { get; }
+
+    /// <inheritdoc cref="FileStore.SpareDroppedAt"/>
+    public Instant SpareDroppedAt => _store?.SpareDroppedAt ?? Instant.LongAgo;
 
     public override Instant Deadline =>
         Instant.Min(_store?.Deadline ?? Instant.Never, Earliest(_fetches, static fetch => fetch.Deadline));
@@ -56,6 +59,9 @@ internal sealed class FileExchange : NodePart
 
     /// <summary>This node has all of these files, and has verified them since its start.</summary>
     public bool Has(ByteString id) => _store?.Find(id) is { IsComplete: true };
+
+    /// <inheritdoc cref="FileStore.Discard"/>
+    public void Discard(ByteString id, Instant now) => _store?.Discard(id, now);
 
     /// <summary>The node has accepted an event with files. Handlers have not received it yet.</summary>
     public void OnEventAccepted(UserEvent userEvent, EventFiles files, Instant now)

@@ -11,7 +11,7 @@ internal enum FilePurpose
     /// <summary>Nothing yet.</summary>
     None,
 
-    /// <summary>Only commands of <c>serf run</c>.</summary>
+    /// <summary>Only commands of <c>serf run</c>, or deploys for other nodes that allow no spare copies.</summary>
     Commands,
 
     /// <summary>At least one other event, which members that are down receive later.</summary>
@@ -87,6 +87,9 @@ internal sealed class FileSet(ByteString id)
     public Instant UploadEnd { get; set; } = Instant.LongAgo;
 
     public FilePurpose Purpose { get; set; }
+
+    /// <summary>A deploy or a kept event with these files selects this node.</summary>
+    public bool IsOfOwnVersion { get; set; }
 
     /// <summary>When a command with these files last arrived or ended.</summary>
     public Instant CommandAt { get; set; } = Instant.LongAgo;

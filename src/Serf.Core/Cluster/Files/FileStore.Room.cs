@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.Files;
 
@@ -30,6 +31,23 @@ internal sealed partial class FileStore
     /// <summary>Whether these files belong to an older kept version. They go for room, but not for their age.</summary>
     public Predicate<ByteString> IsRemembered { get; init; } = static _ => false;
 
+    /// <summary>The IDs of the needed files that give way to this node's own versions, in that order.</summary>
+    public Func<List<ByteString>> SpareCopies { get; init; } = static () => [];
+
+    /// <summary>When a spare copy last gave way.</summary>
+    public Instant SpareDroppedAt { get; private set; } = Instant.LongAgo;
+
+    /// <summary>Lets these files go like those of a command, as soon as no client and no member uses them.</summary>
+    public void Discard(ByteString id, Instant now)
+    {
+        if (Find(id) is { } set)
+        {
+            (set.AwaitedUntil, set.LikelyEnd) = (Instant.LongAgo, 0);
+            SetPurpose(set, FilePurpose.Commands);
+            DueAt = Instant.Min(DueAt, now + _commandInterval);
+        }
+    }
+
     /// <summary>Until <see cref="Unhold"/>, these files are dropped only if others do not fit without that.</summary>
     public void Hold(ByteString id) => _held.Add(id);
 
@@ -38,7 +56,9 @@ internal sealed partial class FileStore
     /// <summary>A client uploads the files for an event with this target.</summary>
     public void RecordUpload(FileSet set, EventTarget? target, Instant now)
     {
-        if (target is { Command: not null, IsDeploy: false })
+        bool isOwn = target is { Keep: not null } && target.FiltersMatch(Node.Tags);
+        set.IsOfOwnVersion |= isOwn;
+        if (!isOwn && target is { Command: not null, IsDeploy: false } or { Details.HasSpareCopies: false })
         {
             RecordCommand(set, now);
         }
@@ -59,6 +79,15 @@ internal sealed partial class FileStore
     /// <summary>An event with these files has been accepted, or one of its runs begins or ends.</summary>
     public void RecordEvent(FileSet set, UserEvent userEvent, Instant now)
     {
+        bool isOwn = userEvent.Keep is not null && userEvent.Target?.FiltersMatch(Node.Tags) != false;
+        set.IsOfOwnVersion |= isOwn;
+
+        // This node only passes the files on.
+        if (!isOwn && userEvent.Details is { HasSpareCopies: false })
+        {
+            return;
+        }
+
         if (userEvent.Command is not { } command || userEvent.IsDeploy)
         {
             SetPurpose(set, FilePurpose.Events);
@@ -203,6 +232,12 @@ internal sealed partial class FileStore
         long lack = set is { IsComplete: true, CopyCount: 0 } ? 0 : Math.Max(storeLack, diskLack);
         List<FileSet> spare =
             lack <= 0 ? [] : Spare(isForRun: set.Claims.Count > 0, now).FindAll(other => other != set);
+        int unneededCount = spare.Count;
+        if (set.IsOfOwnVersion && RoomOf(spare) < lack)
+        {
+            spare.AddRange(IdleSpareCopies(now).FindAll(other => other != set && !spare.Contains(other)));
+        }
+
         (int count, long freed) = (0, 0);
         for (; freed < lack && count < spare.Count; count++)
         {
@@ -217,7 +252,13 @@ internal sealed partial class FileStore
                 : NoRoom(diskNeed, copy, diskRoom, "on the disk");
         }
 
-        Drop(spare[..count]);
+        Drop(spare[..Math.Min(count, unneededCount)]);
+        foreach (FileSet copy in spare[..count].Skip(unneededCount))
+        {
+            Node.Log.Write(LogLevel.Info, $"serf: Dropping a spare copy of {copy} to make room for {manifest}");
+            SpareDroppedAt = now;
+            Remove(copy);
+        }
 
         // On most disks even all files are within the share, and listing the jobs would be wasted.
         long left = freed - diskLack;
@@ -247,6 +288,12 @@ internal sealed partial class FileStore
         Drop(unused[..count]);
     }
 
+    private static bool IsIdle(FileSet set, ulong firstNeeded, Instant now) => set.Claims.Count == 0
+        && set.Checking is null && set.EventEnd <= firstNeeded && now >= set.UploadEnd && !IsOnlyCopy(set, now);
+
+    private List<FileSet> IdleSpareCopies(Instant now) =>
+        [.. SpareCopies().Select(Find).OfType<FileSet>().Where(set => IsIdle(set, host.FirstNeeded, now))];
+
     private List<FileSet> Unused(Instant now) => Spare(isForRun: false, now).FindAll(set => !_held.Contains(set.Id));
 
     /// <param name="isForRun">See <see cref="FileSet.LikelyEnd"/>. Such files come last.</param>
@@ -255,9 +302,8 @@ internal sealed partial class FileStore
     {
         HashSet<ByteString> ofJobs = jobFiles();
         ulong firstNeeded = host.FirstNeeded;
-        List<FileSet> spare = _sets.Values.Where(set => set.Claims.Count == 0
-            && set.Checking is null && set.EventEnd <= firstNeeded && !ofJobs.Contains(set.Id)
-            && now >= set.UploadEnd && !IsOnlyCopy(set, now) && (isForRun || !IsLikely(set))).ToList();
+        List<FileSet> spare = _sets.Values.Where(
+            set => IsIdle(set, firstNeeded, now) && !ofJobs.Contains(set.Id) && (isForRun || !IsLikely(set))).ToList();
         spare.Sort((left, right) => IsLikely(left) != IsLikely(right) ? (IsLikely(left) ? 1 : -1)
             : left.UsedAt != right.UsedAt ? left.UsedAt.CompareTo(right.UsedAt)
             : left.Id.CompareTo(right.Id));
@@ -277,12 +323,17 @@ internal sealed partial class FileStore
                 Invariant.Holds(!needed.Contains(set.Id), "needed files that may be intact are never dropped");
             }
 
-            _sets.Remove(set.Id);
-            host.Run(() =>
-            {
-                host.Remove(set.Id);
-                return static _ => { };
-            });
+            Remove(set);
         }
+    }
+
+    private void Remove(FileSet set)
+    {
+        _sets.Remove(set.Id);
+        host.Run(() =>
+        {
+            host.Remove(set.Id);
+            return static _ => { };
+        });
     }
 }

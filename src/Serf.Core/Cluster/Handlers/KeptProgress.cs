@@ -7,7 +7,7 @@ namespace Serf.Cluster.Handlers;
 /// <summary>The kept names in the progress of one handler (<c>docs/protocol/kept.md#progress</c>).</summary>
 internal sealed class KeptProgress
 {
-    public const int StoredSize = KeepMark.NameCountMax * EntrySize;
+    public const int StoredSize = KeepMark.EventNameCountMax * EntrySize;
 
     private const int NameSize = 3;
     private const int EntrySize = NameSize + KeepMark.SerialSize + ContentHash.VersionSize;
@@ -29,7 +29,7 @@ internal sealed class KeptProgress
     public Entry Add(ByteString name, List<ByteString> kept)
     {
         Invariant.Holds(Find(name) is null, "a name has one entry");
-        if (_entries.Count == KeepMark.NameCountMax)
+        if (_entries.Count == KeepMark.EventNameCountMax)
         {
             int spare = _entries.FindIndex(one => !kept.Exists(other => HashOf(other) == one.Name));
             _entries.RemoveAt(Math.Max(spare, 0));

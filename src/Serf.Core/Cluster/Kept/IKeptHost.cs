@@ -1,5 +1,4 @@
 using Serf.Primitives;
-using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Kept;
 
@@ -7,5 +6,5 @@ namespace Serf.Cluster.Kept;
 internal interface IKeptHost
 {
     /// <summary>Replaces the tags that show this node's versions.</summary>
-    void SetTags(Tags tags, Instant now);
+    void SetTags(KeptTagList tags, Instant now);
 }

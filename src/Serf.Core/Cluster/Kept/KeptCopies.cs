@@ -10,7 +10,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Kept;
 
 /// <summary>
-/// Fetches the files of kept versions that this node does not run, so that they outlive the nodes that do
+/// Decides which files of kept versions this node holds, and fetches them, so that they outlive the nodes that run them
 /// (<c>docs/protocol/kept.md#files</c>). Each node decides alone, by rendezvous hashing over the lasting members.
 /// </summary>
 /// <param name="mayHaveStore">False for a member that is known to have no event store.</param>
@@ -29,6 +29,9 @@ internal sealed class KeptCopies(
     // After a fetch that has failed, as when no live member has the files or this node has no room.
     private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(10), TimeSpan.FromHours(1));
 
+    // A copy must not take the room back while the deploy for which it was dropped goes on.
+    private static readonly TimeSpan _pauseAfterDrop = TimeSpan.FromHours(1);
+
     private readonly List<Copy> _copies = [];
 
     /// <summary>The table or the members have changed.</summary>
@@ -43,6 +46,11 @@ internal sealed class KeptCopies(
     /// <summary>Finds out whether any live node has the files of a version, by fetching them.</summary>
     public void Probe(UserEvent record, Instant now)
     {
+        if (!Allows(record, Node.Tags))
+        {
+            return;
+        }
+
         Copy copy = Use(record);
         if (!copy.Fetch.IsRunning && now >= copy.FailedAt + _backoff.DelayAfter(0))
         {
@@ -54,15 +62,67 @@ internal sealed class KeptCopies(
     public bool IsSearching(Instant now) => _copies.Exists(
         one => one.Fetch.IsRunning && now < one.BegunAt + _searchTime && files.ManifestOf(one.Id) is null);
 
-    /// <summary>This node has the files, or is getting them from a member.</summary>
-    public bool HasSource(ByteString id) => files.Has(id)
-        || (files.ManifestOf(id) is not null && _copies.Exists(one => one.Id == id && one.Fetch.IsRunning));
+    /// <inheritdoc cref="KeptStatus.LacksFiles"/>
+    public bool LacksFiles(KeptEntry entry, List<KeptNode> nodes)
+    {
+        if (entry.Record is not { Files: { } kept } record || HasSource(kept.Id))
+        {
+            return false;
+        }
+
+        // This node must not search by fetching, and any selected node may have the files.
+        if (!Allows(record, Node.Tags))
+        {
+            return nodes.TrueForAll(static node => node.State == KeptNode.Down);
+        }
+
+        return !nodes.Exists(static node => node.State == KeptNode.Current);
+    }
+
+    /// <inheritdoc cref="KeptStatus.Holders"/>
+    public List<string> SpareHoldersOf(KeptEntry entry)
+    {
+        if (entry.Record is not { Files: { } kept, Details: not { HasSpareCopies: false } } record)
+        {
+            return [];
+        }
+
+        // The agent through which the files were sent keeps them too.
+        List<Candidate> holders = HoldersOf(record, record);
+        if (files.Has(kept.Id))
+        {
+            holders.Add(new(Node.Name, Node.Tags));
+        }
+
+        return
+        [
+            .. holders.Where(one => !Selects(record, one.Tags)).Select(static one => one.Name.ToString())
+                .Distinct().Order(StringComparer.Ordinal),
+        ];
+    }
+
+    /// <summary>The IDs of the files that stay, unless they are among <see cref="SpareFiles"/>.</summary>
+    public IEnumerable<ByteString> NeededFiles() =>
+        Needed().Where(one => Allows(one, Node.Tags) || HasRun(one)).Select(static one => one.Files!.Id);
+
+    /// <param name="needed">The files of jobs.</param>
+    /// <returns>The IDs of the files that give way to this node's own deploys. Kept versions come last.</returns>
+    public List<ByteString> SpareFiles(HashSet<ByteString> needed)
+    {
+        List<UserEvent> versions = Needed();
+        needed.UnionWith(versions.Where(one => !IsSpare(one)).Select(static one => one.Files!.Id));
+        return
+        [
+            .. versions.OrderBy(one => one == table.Find(one.Name)!.Record).Select(static one => one.Files!.Id)
+                .Where(id => !needed.Contains(id)).Distinct(),
+        ];
+    }
 
     public override void Advance(Instant now)
     {
         DueAt = Instant.Never;
-        List<UserEvent> versions =
-            [.. table.Entries.SelectMany(static entry => entry.Needed).Where(static one => one.Files is not null)];
+        DiscardForbidden(now);
+        List<UserEvent> versions = Needed().FindAll(one => Allows(one, Node.Tags));
         foreach (Copy outdated in _copies.FindAll(copy => !versions.Exists(one => one.Files!.Id == copy.Id)))
         {
             _copies.Remove(outdated);
@@ -71,7 +131,7 @@ internal sealed class KeptCopies(
 
         foreach (UserEvent version in versions)
         {
-            if (!Node.IsAlive || files.Has(version.Files!.Id) || !IsHolder(table.Find(version.Name)!.Record!))
+            if (!Node.IsAlive || files.Has(version.Files!.Id) || !IsHolder(version))
             {
                 continue;
             }
@@ -83,6 +143,7 @@ internal sealed class KeptCopies(
             }
 
             Instant retryAt = copy.FailedAt + _backoff.DelayAfter(Math.Max(copy.FailureCount - 1, 0));
+            retryAt = Instant.Max(retryAt, files.SpareDroppedAt + _pauseAfterDrop);
             if (retryAt <= now)
             {
                 Fetch(copy, now);
@@ -97,20 +158,74 @@ internal sealed class KeptCopies(
     public override void Verify() => _copies.ForEach(
         copy => Invariant.Holds(_copies.Find(one => one.Id == copy.Id) == copy, "files have one fetch"));
 
-    // Selected nodes come last, because they have the kept version anyway.
-    private bool IsHolder(UserEvent record)
+    private static bool Selects(UserEvent version, Tags tags) => version.Target?.FiltersMatch(tags) != false;
+
+    private List<UserEvent> Needed() =>
+        [.. table.Entries.SelectMany(static entry => entry.Needed).Where(static one => one.Files is not null)];
+
+    // This node has the files, or is getting them from a member.
+    private bool HasSource(ByteString id) => files.Has(id)
+        || (files.ManifestOf(id) is not null && _copies.Exists(one => one.Id == id && one.Fetch.IsRunning));
+
+    private bool HasRun(UserEvent version) => table.Find(version.Name)!.Content == ContentHash.OfVersion(version);
+
+    // Whether a node with these tags may have the files. The kept version's flag covers the earlier ones too.
+    private bool Allows(UserEvent version, Tags tags)
     {
-        if (Node.Options.Lifetime == NodeLifetime.Ephemeral)
+        bool isCovered = table.Find(version.Name)?.Record is { Details.HasSpareCopies: false } kept
+            && version.Keep!.Serial < kept.Keep!.Serial;
+        return (version.Details is not { HasSpareCopies: false } && !isCovered) || Selects(version, tags);
+    }
+
+    private bool IsSpare(UserEvent version)
+    {
+        if (Selects(version, Node.Tags) || HasRun(version))
         {
             return false;
         }
 
-        (bool, ulong) RankOf(ByteString name, Tags tags) =>
-            (record.Target?.Selects(name, tags) != false, EventId.Of(0, record.Name.Span, name.Span).Mixed);
+        // If no member runs the name, this copy may be the last.
+        ByteString tag = ByteString.FromText(KeptEntry.TagPrefix + version.Name);
+        return members.FindOthers(one => one.Status == MemberStatus.Alive && !one.Tags[tag.Span].IsEmpty).Count > 0;
+    }
 
-        (bool, ulong) own = RankOf(Node.Name, Node.Tags);
-        return members.FindOthers(one => MayHold(one) && RankOf(one.Name, one.Tags).CompareTo(own) < 0).Count
-            < HolderCountMax;
+    private void DiscardForbidden(Instant now)
+    {
+        List<UserEvent> steps =
+        [
+            .. table.Entries.SelectMany(static entry => entry.Versions.Append(entry.OpenAttempt)).OfType<UserEvent>()
+                .Where(static one => one.Files is not null),
+        ];
+
+        // A node that has run the name keeps what it has, or renaming a role would remove all copies.
+        List<UserEvent> allowed = steps.FindAll(one => Allows(one, Node.Tags) || table.Find(one.Name)!.Content != 0);
+        foreach (UserEvent step in steps.Except(allowed))
+        {
+            if (!allowed.Exists(one => one.Files!.Id == step.Files!.Id))
+            {
+                files.Discard(step.Files!.Id, now);
+            }
+        }
+    }
+
+    private bool IsHolder(UserEvent version) =>
+        HoldersOf(version, table.Find(version.Name)!.Record!).Exists(one => one.Name == Node.Name);
+
+    // Selected nodes come last, because they have the kept version anyway.
+    private List<Candidate> HoldersOf(UserEvent version, UserEvent kept)
+    {
+        List<Candidate> lasting = members.FindOthers(MayHold).ConvertAll<Candidate>(one => new(one.Name, one.Tags));
+        if (Node.Options.Lifetime != NodeLifetime.Ephemeral)
+        {
+            lasting.Add(new(Node.Name, Node.Tags));
+        }
+
+        return
+        [
+            .. lasting.OrderBy(one => Selects(kept, one.Tags))
+                .ThenBy(one => EventId.Of(0, kept.Name.Span, one.Name.Span).Mixed)
+                .Where(one => Allows(version, one.Tags)).Take(HolderCountMax),
+        ];
     }
 
     private bool MayHold(ClusterMember member)
@@ -158,6 +273,8 @@ internal sealed class KeptCopies(
             Wake(now);
         }
     }
+
+    private sealed record Candidate(ByteString Name, Tags Tags);
 
     private sealed class Copy(UserEvent record, KeptFetch fetch)
     {

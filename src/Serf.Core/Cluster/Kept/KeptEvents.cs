@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
@@ -92,19 +91,6 @@ internal sealed class KeptEvents : NodePart
             Exchange.Compare(now);
             Requests.Update();
             Copies.Wake(now);
-        }
-    }
-
-    /// <summary>The IDs of the files that are never dropped: of the kept versions, those before, and trials.</summary>
-    public void AddFiles(HashSet<ByteString> ids)
-    {
-        IEnumerable<UserEvent> trials = Table.Entries.Select(static entry => entry.OwnTrial).OfType<UserEvent>();
-        foreach (UserEvent record in Table.Entries.SelectMany(static entry => entry.Needed).Concat(trials))
-        {
-            if (record.Files is { } files)
-            {
-                ids.Add(files.Id);
-            }
         }
     }
 
@@ -267,13 +253,7 @@ internal sealed class KeptEvents : NodePart
             return $"'{sent.Name}' is kept as {(record.IsDeploy ? "a deploy" : "an event")}. Use another name";
         }
 
-        bool isNewName = entry is null || entry.IsDeleted;
-        if (isNewName && Table.Entries.Count(static one => !one.IsDeleted) >= KeepMark.NameCountMax)
-        {
-            return $"at most {KeepMark.NameCountMax} names can be kept. Remove one with: serf kept -delete NAME";
-        }
-
-        return null;
+        return Table.RefusalOfName(sent);
     }
 
     public override void Advance(Instant now)

@@ -26,6 +26,7 @@ internal sealed record KeptNode(string Name, string State, string Version)
     public string Reason => State switch
     {
         Differs => Version,
+        Pending when Version == ShortLabel.Unknown => "has no room in its tags for the version",
         Unsupported => "needs a later release of Serf",
         NoHandler => "has no handler",
         Refused => "does not list the signer",
@@ -40,7 +41,7 @@ internal sealed record KeptNode(string Name, string State, string Version)
         List<KeptNode> nodes = [];
         foreach (MemberInfo member in entry.IsDeleted ? [] : members)
         {
-            string version = member.Tags[tag.Span].ToString();
+            string version = ShortLabel.Expand(member.Tags[tag.Span].ToString(), entry);
             bool canRun = entry.IsDeploy == true || mayHandle(member);
             bool hasRun = version.Length > 0 || Lists(member, KeptEntry.FailedTag, entry);
             if (Counts(member, entry, canRun, hasRun))
@@ -149,6 +150,6 @@ internal sealed record KeptNode(string Name, string State, string Version)
             return Refused;
         }
 
-        return version.Length == 0 ? Pending : Differs;
+        return version is "" or ShortLabel.Unknown ? Pending : Differs;
     }
 }

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Kept;
 
@@ -47,6 +48,17 @@ internal sealed record KeptStatus(
 
     /// <summary>No live node is known to have the files of the kept version.</summary>
     public bool LacksFiles { get; init; }
+
+    /// <summary>The nodes that are not selected, but are to hold the files of the kept version.</summary>
+    public List<string> Holders { get; init; } = [];
+
+    /// <summary>Null without <see cref="Holders"/>.</summary>
+    public string? HoldersText =>
+        Holders.Count == 0 ? null : $"Spare copies of the files go to {NameList.Of(Holders)}";
+
+    /// <summary>The default of the next rollout. A forgotten flag must not spread a secret.</summary>
+    public bool HasSpareCopies => Record?.Details is not { HasSpareCopies: false }
+        && History is not [{ Record.Details.HasSpareCopies: false }, ..];
 
     /// <summary>The agent has all this on its disk.</summary>
     public bool IsSynced { get; init; }

@@ -74,6 +74,12 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It holds claims to a turn, and takes the records of rollbacks and of earlier versions.</summary>
     public bool TakesTurns => IsAtLeast(21);
 
+    /// <summary>It shortens the labels of kept versions if its tags lack room.</summary>
+    public bool ShortensLabels => IsAtLeast(21);
+
+    /// <summary>It obeys <c>-spare-copies=false</c>.</summary>
+    public bool LimitsSpareCopies => IsAtLeast(21);
+
     /// <summary>It finds the queue of a client's job whose name has a signature.</summary>
     public bool TakesSignedJobs => IsAtLeast(21);
 

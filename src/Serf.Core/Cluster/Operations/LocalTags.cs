@@ -32,14 +32,17 @@ internal sealed class LocalTags
     public static string? Error(Tags tags, SerfOptions options) =>
         EncodeMap(tags, options).Length > Limits.MetaSizeMax ? TooLong : null;
 
+    /// <returns>Null, or the error with which <see cref="BeginSet"/> would fail at once.</returns>
+    public string? RefusalOf(Tags tags, bool needsRelease) => Error(tags, _node.Options)
+        ?? (needsRelease && !ProgramRelease.In(Encode(tags)).IsKnown
+            ? "Encoded length of tags exceeds limit of 507 bytes for a node with one: handlers"
+            : null);
+
     /// <summary>Replaces the tags. A set that is too long fails at once and changes nothing.</summary>
     /// <param name="needsRelease">Members must still see the release of this node.</param>
     public void BeginSet(Tags tags, bool needsRelease, CallCompleted onCompleted, Instant now)
     {
-        string? error = Error(tags, _node.Options)
-            ?? (needsRelease && !ProgramRelease.In(Encode(tags)).IsKnown
-                ? "Encoded length of tags exceeds limit of 507 bytes for a node with one: handlers"
-                : null);
+        string? error = RefusalOf(tags, needsRelease);
         if (error is null)
         {
             _node.Tags = tags;

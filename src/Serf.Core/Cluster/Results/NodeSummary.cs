@@ -68,6 +68,7 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
         using ByteBuffer output = new();
         using ByteBuffer entry = new();
         Varint.Write(NewSince, output);
+        int flagOffset = output.Length;
         Varint.Write(MayLackRecords ? 1UL : 0, output);
         foreach (OnceEnd end in OnceEnds)
         {
@@ -75,10 +76,13 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
             Append(OnceEndType, entry, output, Limits.RunOutputSizeMax / 2);
         }
 
+        // The records of many deploys would fill the answer.
+        int recordsEnd = FailedRollouts.Count == 0 ? Limits.RunOutputSizeMax : Limits.RunOutputSizeMax * 3 / 4;
+        bool hasAllRecords = true;
         foreach (RecordSummary record in Records)
         {
             record.Write(entry);
-            Append(RecordType, entry, output, Limits.RunOutputSizeMax);
+            hasAllRecords &= Append(RecordType, entry, output, recordsEnd);
         }
 
         foreach (FailedRollout rollout in FailedRollouts)
@@ -87,19 +91,29 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
             Append(FailedRolloutType, entry, output, Limits.RunOutputSizeMax);
         }
 
-        return new HandlerResult(ResultName, 1, "", default, 0, output.Written.ToArray(), IsOver: true);
+        // Otherwise a rollout whose record is left out would seem to have stopped before this node.
+        byte[] bytes = output.Written.ToArray();
+        if (!hasAllRecords)
+        {
+            bytes[flagOffset] = 1;
+        }
+
+        return new HandlerResult(ResultName, 1, "", default, 0, bytes, IsOver: true);
     }
 
-    private static void Append(ulong type, ByteBuffer entry, ByteBuffer output, int sizeMax)
+    /// <returns>Whether it has had room.</returns>
+    private static bool Append(ulong type, ByteBuffer entry, ByteBuffer output, int sizeMax)
     {
         // The type and the length.
         const int HeadSize = 3;
-        if (output.Length + HeadSize + entry.Length <= sizeMax)
+        bool fits = output.Length + HeadSize + entry.Length <= sizeMax;
+        if (fits)
         {
             Varint.Write(type, output);
             Varint.WriteText(entry.Written, output);
         }
 
         entry.Clear();
+        return fits;
     }
 }

@@ -71,6 +71,7 @@ internal record struct RpcKept : IRecord
     private bool _isSynced;
     private long _undoSerial;
     private IReadOnlyList<ByteString> _unselected;
+    private IReadOnlyList<ByteString> _holders;
 
     // The remembered versions, and then the attempt.
     private IReadOnlyList<RpcKeptVersion> _versions;
@@ -84,6 +85,7 @@ internal record struct RpcKept : IRecord
         (_isUnfinished, _lacksFiles, _undoSerial) = (status.IsUnfinished, status.LacksFiles, (long)status.UndoSerial);
         _isSynced = status.IsSynced;
         _unselected = status.Unselected.ConvertAll(ByteString.FromText);
+        _holders = status.Holders.ConvertAll(ByteString.FromText);
         _kept = RpcKeptVersion.Of(status.Versions.ElementAtOrDefault(0));
         _before = RpcKeptVersion.Of(status.Versions.ElementAtOrDefault(1));
         _undone.Record = status.Undone?.WireName.Span.ToArray();
@@ -122,6 +124,7 @@ internal record struct RpcKept : IRecord
             UndoSerial =
                 isOfEarlierRelease ? versions.ElementAtOrDefault(_goesBack ? 1 : 0)?.Serial ?? 0 : (ulong)_undoSerial,
             LacksFiles = _lacksFiles,
+            Holders = [.. (_holders ?? []).Select(static name => name.ToString())],
             IsSynced = _isSynced,
             Unselected = [.. (_unselected ?? []).Select(static node => node.ToString())],
         };
@@ -133,6 +136,7 @@ internal record struct RpcKept : IRecord
         _before.Payload = fields.Bytes(1, "BeforePayload"u8, _before.Payload);
         _isBeforeVerified = fields.Flag(2, "BeforeVerified"u8, _isBeforeVerified);
         _goesBack = fields.Flag(3, "GoesBack"u8, _goesBack);
+        _holders = fields.Texts(17, "Holders"u8, _holders);
         _lacksFiles = fields.Flag(12, "LacksFiles"u8, _lacksFiles);
         _name = fields.Text(4, "Name"u8, _name);
         _nodes = fields.Texts(5, "Nodes"u8, _nodes);

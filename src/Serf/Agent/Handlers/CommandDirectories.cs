@@ -24,6 +24,7 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
     private const string RecordSuffix = ".process";
     private const string Magic = "serf-command 1";
     private const uint OwnerOnly = 0b111_000_000;
+    private const uint OpenToAll = 0b111_101_101;
     private const int BlockSize = 64 * 1024;
 
     private readonly DiskWorker _disk = new("commands");
@@ -82,6 +83,13 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
         string directory = $"{path}/{id}";
         _ = Libc.MakeDirectory(path, OwnerOnly);
         int error = Libc.MakeDirectory(directory, OwnerOnly);
+
+        // Below a private parent, other users reach it only as the working directory that the command gives them.
+        if (error == 0 && Libc.SetMode(path, OwnerOnly) == 0)
+        {
+            error = Libc.SetMode(directory, OpenToAll);
+        }
+
         if (error != 0 || files.Count == 0)
         {
             onCompleted(directory, error == 0 ? null : $"cannot make the working directory: {Errno.Text(error)}");

@@ -21,9 +21,13 @@ internal static class KeptJson
             json.Key("healthy"u8).Bool(status.IsHealthy);
             if (status.Unselected.Count > 0)
             {
-                json.Key("unselected"u8).BeginArray();
-                status.Unselected.ForEach(node => json.Text(node));
-                json.EndArray();
+                json.Key("unselected"u8).Texts(status.Unselected);
+            }
+
+            if (status.IsDeploy)
+            {
+                json.Key("spare_copies"u8).Bool(status.Record?.Details is not { HasSpareCopies: false });
+                json.Key("holders"u8).Texts(status.Holders);
             }
 
             json.Text("signer"u8, status.Signer).Text("warning"u8, status.Warning).Key("nodes"u8).BeginArray();

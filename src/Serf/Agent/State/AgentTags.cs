@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Operations;
 using Serf.Host;
 using Serf.Hosts;
@@ -14,7 +15,7 @@ using Serf.Wire.Messages;
 namespace Serf.Agent.State;
 
 /// <summary>Changes of the tags at run time, and their file. On the node's thread.</summary>
-internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop loop, ILog log)
+internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop loop, ILog log) : IKeptHost
 {
     private readonly string _file = options.Get(Settings.TagsFile);
 
@@ -22,8 +23,9 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
     private Tags _configured = AgentOptions.ToTags(options.Get(Settings.Tags));
     private TagChanges? _changes;
     private HeldTags _held = HeldTags.None;
+    private KeptTagList _kept = new();
 
-    /// <summary>The tags without the parts that clients hold. Only these are saved.</summary>
+    /// <summary>The tags without kept versions and the parts that clients hold. Only these are saved.</summary>
     public Tags Own { get; private set; } = node.Tags;
 
     /// <param name="failed">Called if the tags are refused, or if their announcement times out.</param>
@@ -60,10 +62,23 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
         }
 
         _changes ??= new TagChanges(Fits, Save, change => loop.Mailbox.PostAtOnce(change));
+        bool isSaved = false;
         _changes.Begin(
-            change,
+            () =>
+            {
+                Tags tags = change();
+                isSaved = Fits(tags);
+                return tags;
+            },
             (tags, error, end) =>
             {
+                // A client or a deploy has taken the room during the write, so the file must be restored.
+                if (isSaved && RefusalOf(tags, _held) is { } refusal)
+                {
+                    _changes.Begin(() => Own, (_, failure, at) => Restored(refusal, failure, at), end);
+                    return;
+                }
+
                 if (error is null)
                 {
                     Apply(tags, _held, onCompleted, end);
@@ -76,6 +91,29 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
                 decided?.Invoke();
             },
             now);
+
+        void Restored(string refusal, string? error, Instant end)
+        {
+            onCompleted(error is null ? refusal : $"{refusal}. A restart may apply the change: {error}", 0, end);
+            decided?.Invoke();
+        }
+    }
+
+    void IKeptHost.SetTags(KeptTagList tags, Instant now)
+    {
+        _kept = tags;
+        Tags others = _held.AddTo(Own);
+        if (!tags.HasRoomBeside(others))
+        {
+            log.Write(
+                LogLevel.Err,
+                $"agent: No room for the tags of kept events: all tags may have {KeptEntry.TagsSizeMax} bytes");
+        }
+
+        if (!tags.AddTo(others).IsSameAs(node.Tags))
+        {
+            Apply(Own, _held, static (_, _, _) => { }, now);
+        }
     }
 
     /// <summary>Replaces the parts that a client adds to the values of the tags.</summary>
@@ -148,23 +186,33 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
 
     private void Apply(Tags own, HeldTags held, CallCompleted onCompleted, Instant now)
     {
-        // The callback may begin the next change before the node returns. Only a refusal fails that early.
-        (Tags oldOwn, HeldTags oldHeld) = (Own, _held);
-        (Own, _held) = (own, held);
-        bool hasReturned = false;
-        node.BeginSetTags(
-            held.AddTo(own),
-            (error, count, end) =>
-            {
-                if (error is not null && !hasReturned)
-                {
-                    (Own, _held) = (oldOwn, oldHeld);
-                }
+        if (RefusalOf(own, held) is { } refusal)
+        {
+            onCompleted(refusal, 0, now);
+            return;
+        }
 
-                onCompleted(error, count, end);
-            },
-            now);
-        hasReturned = true;
+        (Own, _held) = (own, held);
+        node.BeginSetTags(_kept.AddTo(held.AddTo(own)), onCompleted, now);
+    }
+
+    private string? RefusalOf(Tags own, HeldTags held)
+    {
+        Tags others = held.AddTo(own);
+        if (node.RefusalOfTags(_kept.AddTo(others)) is { } error)
+        {
+            return error;
+        }
+
+        // A node that lacks room already must be able to remove tags.
+        if (!_kept.HasRoomBeside(others) && SizeOf(others) > SizeOf(_held.AddTo(Own)))
+        {
+            return $"Encoded length of tags exceeds limit of {KeptEntry.TagsSizeMax} bytes for a node with kept.* tags";
+        }
+
+        return null;
+
+        static int SizeOf(Tags tags) => TagsCodec.Encode(tags, SerfOptions.ProtocolVersionMax).Length;
     }
 
     private Tags Reloaded(Tags configured)
@@ -182,8 +230,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
         return configured.Entries.IsEmpty ? Own : configured;
     }
 
-    private bool Fits(Tags tags) =>
-        TagsCodec.Encode(_held.AddTo(tags), options.Get(Settings.Protocol)).Length <= Limits.MetaSizeMax;
+    private bool Fits(Tags tags) => RefusalOf(tags, _held) is null;
 
     /// <summary>
     /// Merges the tags of a new configuration with changes that clients have made at run time. If the

@@ -30,6 +30,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
     private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly HealthFlags _health = new(flags, hasCheck: true) { HasOwnArguments = true };
     private readonly Flag<bool> _overlap = flags.AddBool("overlap");
+    private readonly Flag<bool> _spareCopies = flags.AddBool("spare-copies", value: true);
     private readonly TargetFlags _target = new(flags) { MatchesWholeValues = true };
     private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromHours(1));
 
@@ -73,6 +74,9 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
                                     be repeated. Default: none.
           -overlap                  Do not wait for the deploys of other names, nor for
                                     "serf run -batch". Default: false.
+          -spare-copies             Let nodes that are not selected hold copies of the
+                                    files. For a secret, use -spare-copies=false.
+                                    Default: as last time, or true.
           -tag=KEY=EXPRESSION       Deploy only to nodes with a matching tag. Must match
                                     the whole value. May be repeated; all must match.
                                     Default: as last time, or all nodes.
@@ -188,6 +192,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         rollout.Overlaps = _overlap.Value || IsStartedByCommand(context);
         WantedVersion version =
             HasCommand ? NewVersion(context, target, upload) : kept.ToRepeat(Flags.Arguments[1], target, _key);
+        version = WithSpareCopies(version, kept.Status);
         bool hasVerdict = false;
         string? restored = null;
         int status = 1;
@@ -233,6 +238,18 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
     private static bool IsStartedByCommand(CliContext context) =>
         context.Environment("SERF_DEPLOY_NAME") is { Length: > 0 }
         || context.Environment("SERF_USER_EVENT") == RemoteCommand.EventName.ToString();
+
+    private WantedVersion WithSpareCopies(WantedVersion version, KeptStatus? status)
+    {
+        if (_spareCopies.IsSet && version.Target.Command is null)
+        {
+            throw Misuse("-spare-copies cannot be used for a kept event.");
+        }
+
+        bool asBefore = version.Details.HasSpareCopies && status?.HasSpareCopies != false;
+        bool hasCopies = _spareCopies.IsSet ? _spareCopies.Value : asBefore;
+        return version with { Details = version.Details with { HasSpareCopies = hasCopies } };
+    }
 
     private KeptStatus FindKept(KeptRollout kept) => kept.Status is { Record: not null } status
         ? status

@@ -89,6 +89,11 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
 
         List<TurnClaim> claims = turns.Claims.FindAll(one => name is null || one.IsFor(statuses[0].Name));
         context.Output.Write(TextOf(statuses, claims, isJson, hasName: name is not null));
+        if (name is not null && !isJson && statuses[0].HoldersText is { } holders)
+        {
+            context.Error.Write(VisibleText.Of(holders) + "\n");
+        }
+
         foreach (TurnClaim claim in claims)
         {
             context.Error.Write(VisibleText.Of(claim.Description) + "\n");

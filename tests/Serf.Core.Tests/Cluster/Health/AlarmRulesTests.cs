@@ -186,6 +186,7 @@ public sealed class AlarmRulesTests
 
         NodeSummary read = NodeSummary.In([new NodeSummary([.. Enumerable.Repeat(record, 64)], [], 7).ToResult()])!;
 
+        Assert.True(read.MayLackRecords);
         Assert.InRange(read.Records.Count, 10, 20);
         Assert.Equal((record, 7UL), (read.Records[0], read.NewSince));
     }

@@ -115,7 +115,7 @@ public sealed class KeptVersionTests
     }
 
     [Fact]
-    public void A_full_table_has_no_more_records_than_release_1_19_reads_and_keeps_the_latest()
+    public void A_full_table_keeps_all_records_and_lists_no_more_at_first_than_release_1_19_reads()
     {
         KeptTable table = new();
         for (int number = 0; number < KeptTable.EntryCountMax; number++)
@@ -129,9 +129,15 @@ public sealed class KeptVersionTests
 
         KeptTable again = new();
         again.Load(table.Encode());
+        using ByteBuffer response = new();
+        table.WriteRecords(response);
+        VarintReader parts = new(response.Written);
 
-        Assert.Equal(128, table.Records().Count);
-        Assert.Equal(table.Sum, again.Sum);
+        Assert.Equal((128UL, 128UL), (new VarintReader(table.Encode()).Number(), new VarintReader(response.Written).Number()));
+        Assert.Equal((6 * 64, 6 * 64), (again.Records().Count, KeptTable.ReadRecords(ref parts).Count));
+        Assert.Equal(table.Encode(), again.Encode());
+        Assert.StartsWith("at most 60 names", table.RefusalOfName(StepsOf("v1")[0]), StringComparison.Ordinal);
+        Assert.Null(table.RefusalOfName(table.Entries[0].Record!));
     }
 
     [Fact]

@@ -95,6 +95,7 @@ internal sealed class RunRecorder(
     public List<RecordSummary> Summarize() =>
     [
         .. _table.ByWorth().Where(static (slot, index) => slot.Run.IsOfBatch || index < PlainSummaryCountMax)
+            .OrderBy(static slot => !slot.Run.IsOfBatch).ThenBy(static slot => slot.Run.State == RecordState.Ok)
             .Select(slot => RecordSummary.Of(slot.Key, slot.Run, IsRecent(slot.Run))),
     ];
 

@@ -1,0 +1,80 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
+
+namespace Serf.Rollouts;
+
+/// <summary>Checks before any change that a version's tag has room, and that its files go where they may.</summary>
+internal sealed class PlacementReview(IProgressReporter reporter, UserEvent version)
+{
+    private readonly KeyValuePair<ByteString, ByteString> _tag = new(
+        ByteString.FromText(KeptEntry.TagPrefix + version.Name), ByteString.FromText(KeptEntry.LabelOf(version)));
+
+    /// <exception cref="RolloutRefusedException">A node could not show the version.</exception>
+    public void CheckTagRoom(List<RpcMember> selected)
+    {
+        List<RpcMember> tight = selected.FindAll(one => MemberSelection.IsAlive(one) && !KeptEntry.Fits(WithTag(one)));
+        if (tight.FindAll(one => !CanMakeRoom(one)) is [_, ..] full)
+        {
+            throw new RolloutRefusedException(
+                $"no room for the tag {_tag.Key} on {NamesOf(full)}: "
+                + $"it needs the tags to be within {KeptEntry.TagsSizeMax} bytes. Nothing was sent");
+        }
+
+        if (tight.Count > 0)
+        {
+            reporter.Progress($"Warning: the tags of {NamesOf(tight)} lack room, and will show shortened versions");
+        }
+    }
+
+    /// <exception cref="RolloutRefusedException">A member would ignore <c>-spare-copies=false</c>.</exception>
+    public void CheckSpareCopies(List<RpcMember> members)
+    {
+        if (version is not { Files: not null, Details.HasSpareCopies: false })
+        {
+            return;
+        }
+
+        List<RpcMember> earlier = members
+            .FindAll(static one => MemberSelection.IsAlive(one) || one.IsExpected)
+            .FindAll(static one => ReleaseOf(one) is { RunsDeploys: true, LimitsSpareCopies: false })
+            .FindAll(one => !EmbeddedTag.IsIn(one.Tags) && version.Target?.FiltersMatch(one.Tags) == false);
+        if (earlier.Count == 0)
+        {
+            return;
+        }
+
+        string text = $"-spare-copies=false needs release 1.21 on {NamesOf(earlier)}, or the files may be copied there";
+        if (!version.Details.IsRollback)
+        {
+            throw new RolloutRefusedException(text + ". Nothing was sent");
+        }
+
+        reporter.Progress("Warning: " + text);
+    }
+
+    private static ProgramRelease ReleaseOf(RpcMember member) => ProgramRelease.Parse(member.Release ?? "");
+
+    private static string NamesOf(List<RpcMember> members) => NameList.Of(members.ConvertAll(MemberSelection.NameOf));
+
+    private Tags WithTag(RpcMember member) => Tags.From([.. member.Tags.Entries, _tag]);
+
+    private bool CanMakeRoom(RpcMember member)
+    {
+        if (!ReleaseOf(member).ShortensLabels)
+        {
+            return false;
+        }
+
+        // A name keeps its room after a failure too, whatever its next label is.
+        string[] failed = member.Tags[ByteString.FromText(KeptEntry.FailedTag).Span].ToString().Split(',');
+        bool hasRoom = !member.Tags[_tag.Key.Span].IsEmpty || Array.IndexOf(failed, version.Name.ToString()) >= 0;
+        return hasRoom || KeptTagList.FitsShortened(WithTag(member));
+    }
+}
