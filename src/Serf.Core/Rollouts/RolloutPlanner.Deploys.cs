@@ -39,7 +39,8 @@ internal sealed partial class RolloutPlanner
         // The nodes that go first may be broken.
         RpcMember member = _rest.OrderBy(GoesFirst).First();
         string node = MemberSelection.NameOf(member);
-        EventTarget target = EventTarget.Of([member.Name], [BeforeMark.Of(_options.Name)]).With(_options.Target.Command!);
+        EventTarget target =
+            EventTarget.Of([member.Name], [BeforeMark.Of(_options.Name)]).With(_options.Target.Command!);
         BeforeStep before = new(member, _options.Target.Files is { } files ? target.With(files) : target);
         _reporter.Progress($"Running -before on {node}");
         yield return before;

@@ -1,4 +1,5 @@
 using System;
+using System.Buffers;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cli.Client;
@@ -16,6 +17,8 @@ namespace Serf.Cli.Parsing;
 /// </summary>
 internal static class AmbiguousFilter
 {
+    private static readonly SearchValues<byte> _operators = SearchValues.Create("^$|()[]{}*+?\\"u8);
+
     /// <exception cref="CommandException">A plain word matches both a whole value and a longer one.</exception>
     public static void Refuse(CliContext context, EventTarget target, Func<RpcClient> connect)
     {
@@ -46,5 +49,5 @@ internal static class AmbiguousFilter
 
     // A dot is usually meant as itself, as in a version.
     private static bool IsPlain(ByteString expression) =>
-        !expression.IsEmpty && !expression.Span.ContainsAny("^$|()[]{}*+?\\"u8);
+        !expression.IsEmpty && !expression.Span.ContainsAny(_operators);
 }
