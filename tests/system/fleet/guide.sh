@@ -19,6 +19,12 @@ save() {
     block docs/guide.md "$1" >"$home/$1"
 }
 
+# exits_with_1 WHAT COMMANDS: as `locally`, but the last command must fail.
+exits_with_1() {
+    locally "$1" "status=0; $2 || status=\$?; [ \$status = 1 ]"
+    cat "$directory/out"
+}
+
 # go_down SERVER: cuts its power, and waits until the others know that.
 go_down() {
     power_off "$1"
@@ -63,7 +69,10 @@ is_shut_out() {
     done
 }
 
+. "$parts/shop/steps.sh"
+
 start_over
+begin_database
 
 say "Deploy and roll back"
 printf '[Service]\nEnvironmentFile=-/etc/myapp.env\n' >>"$home/build/myapp.service"
@@ -79,6 +88,14 @@ locally 'the deploy is undone' "$(sed -n 2p "$directory/table")"
 serves v1 $members
 locally 'a certain version returns' "$(sed -n 3p "$directory/table")"
 serves v2 $members
+
+say "When a deploy goes wrong"
+echo bad >"$home/build/version"
+touch "$directory/web2/etc/breaks-bad"
+exits_with_1 'a deploy fails on web2' "sed s/-check-timeout=1m/-check-timeout=15s/ release.sh >hasty.sh; sh hasty.sh bad"
+said 'web2.*error: 500'
+serves v2 $members
+locally 'the old version is kept everywhere' 'serf kept'
 
 say "Put a load balancer in front"
 save write-nginx
@@ -165,9 +182,10 @@ done
 [ "$(cat "$directory"/web?/var/log/backups)" = ran ] || fail 'the job has not run exactly once'
 
 say "Deploy configuration and secrets"
-echo SECRET=sesame >"$home/myapp.env"
+secret=$(cat /proc/sys/kernel/random/uuid)
+echo "SECRET=$secret" >"$home/myapp.env"
 step config
-has_secret='grep -z SECRET=sesame /proc/$(systemctl show -P MainPID myapp)/environ'
+has_secret="grep -z SECRET=$secret /proc/\$(systemctl show -P MainPID myapp)/environ"
 for host in $members; do
     check 'the application has the secret' "$has_secret"
     check 'it has a value of its own' "grep -x HOST=$host /etc/myapp.env"
@@ -176,6 +194,30 @@ sed -i 's/-tag=kept.app=.+/& -tag=kept.config=.+/' "$home/serf-nginx.service"
 locally 'the filter is deployed' "$(block docs/guide.md balancer | sed '1d; s/balancer v1/balancer v2/')"
 host=lb1
 await 'it is in effect' 'pgrep -f "[s]erf watch.*kept.config"'
+
+finish_database
+add_shop
+migrate_shop
+try_shop
+crash_shop
+
+say "Only selected servers have the secrets"
+host=web3
+check 'the search finds them in the store' "grep -rlF $secret /var/lib/serf && grep -rlF $password /var/lib/serf"
+host=lb1
+check 'it has neither' "! grep -rlF -D skip -e $secret -e $password /etc /home /root /run /srv /tmp /var /usr/local | grep ."
+
+change_role
+remove_shop
+
+say "Set up staging"
+add_server stage1
+echo v4 >"$home/build/version"
+step staging
+serves v4 stage1
+serves v3 $members
+locally 'production knows nothing of it' 'serf members >seen; serf kept app >>seen; ! grep -w "stage1\|v4" seen'
+power_off stage1
 
 say "Add or change a handler"
 step handler
@@ -216,5 +258,6 @@ for name in app cron config; do all_have $name $members; done
 all_have team $members lb1
 serves v3 web6
 check 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/backup ]"
+check 'it lacks the removed application' '[ ! -e /etc/shop.env ] && [ ! -e /srv/shop ]'
 refuses_bob web6
 version=3
