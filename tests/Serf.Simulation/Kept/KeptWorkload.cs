@@ -188,6 +188,11 @@ internal sealed class KeptWorkload : Workload
         {
             RollBackAfter(_clients[^1], entry.Agent!);
         }
+        else if (_subject.StatusOn(entry.Agent!) is { IsUnfinished: false })
+        {
+            // Its client has died before the first batch. A rollback without a version is refused then.
+            RollBack(entry.Agent!, kept.Label);
+        }
         else
         {
             RollBack(entry.Agent!);
