@@ -38,6 +38,10 @@ internal sealed record HealthWait(string Check, NodeReturn Return, TimeSpan Time
     /// <summary>The state of a node whose agent or machine has not started anew.</summary>
     public string NotReturned => Return == NodeReturn.Reboot ? "has not rebooted" : "has not restarted";
 
+    /// <summary>Whether the start of another agent is the return that is expected.</summary>
+    public bool IsReturn(bool hasRebooted) =>
+        Return == NodeReturn.Restart || (Return == NodeReturn.Reboot && hasRebooted);
+
     /// <summary>The time for a try of the check, in whole seconds.</summary>
     public static TimeSpan TryTimeOf(TimeSpan left) => TimeSpan.FromSeconds(
         Math.Ceiling(Math.Clamp(left.TotalSeconds, TryTimeMin.TotalSeconds, TryTimeMax.TotalSeconds)));

@@ -51,6 +51,45 @@ public sealed class NewServerTests : DeployCluster
     }
 
     [Fact]
+    public void A_new_server_whose_restart_comes_too_late_does_not_repeat_the_command()
+    {
+        Machine web1 = Server("web1", Web);
+        Ship(web1, "v1");
+
+        // The first server has this version, so it need not restart.
+        Ship(web1, "v1", "-restart", "-check-timeout=10ms");
+        Machine web2 = Server("web2", Web);
+        AwaitText(() => web2.Process.Output, "has not restarted after 10ms");
+
+        ShutDown(web2, web1);
+        Boot(web2);
+
+        AwaitRow(web1, 0, "app v1 - 2 of 2");
+        Assert.Equal("v1", Runs("web2"));
+    }
+
+    [Fact]
+    public void A_server_pauses_if_its_agent_has_restarted_after_each_of_two_failed_tries()
+    {
+        Machine web1 = Server("web1", Web);
+        Ship(web1, "v1");
+        string fault = Write("fail-web2-v1", "");
+        Machine web2 = Server("web2", Web);
+
+        foreach (string runs in (string[])["v1", "v1 v1"])
+        {
+            Eventually.True($"web2 has run {runs}", Patience, () => Runs("web2") == runs);
+            ShutDown(web2, web1);
+            Boot(web2);
+        }
+
+        AwaitText(() => web2.Process.Output, "has failed 2 times, each with a restart of the agent");
+        Assert.Equal("v1 v1", Runs("web2"));
+        File.Delete(fault);
+        AwaitRow(web1, 0, "app v1 - 2 of 2");
+    }
+
+    [Fact]
     public void A_lasting_node_holds_the_files_while_the_web_servers_are_scaled_to_zero()
     {
         Machine balancer = Server("lb");

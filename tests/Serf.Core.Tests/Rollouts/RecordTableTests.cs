@@ -101,6 +101,29 @@ public sealed class RecordTableTests
         Assert.Null(table.Find(Text("app1")));
     }
 
+    [Fact]
+    public void The_restarts_between_failed_catch_ups_are_counted_in_the_file_up_to_a_limit()
+    {
+        UserEvent version = Batch("app");
+        RunMark mark = RunMark.Of(version) with { Rollout = default, Origin = RunOrigin.CatchUp };
+        RecordTable table = new();
+        int count = 0;
+
+        for (int restart = 1; restart <= RunRecord.RestartCountMax + 1; restart++)
+        {
+            RecordedRun failed = new() { KnownMark = mark, State = RecordState.Failed, RestartCount = count };
+            Assert.Equal(0, failed.RestartCountBefore(version));
+            table.Use(Text("app")).Run = failed;
+            table = RecordTable.Decode(table.Encode());
+            count = table.Find(Text("app"))!.Run.RestartCountBefore(version);
+            Assert.Equal(Math.Min(restart, RunRecord.RestartCountMax), count);
+        }
+
+        RecordedRun last = table.Find(Text("app"))!.Run;
+        Assert.Equal(0, last.RestartCountBefore(new UserEvent(8, Text("app"), [3], false)));
+        Assert.Equal(0, (last with { State = RecordState.Ok }).RestartCountBefore(version));
+    }
+
     private static ByteString Text(string text) => ByteString.FromText(text);
 
     private static UserEvent Batch(string name) =>

@@ -17,6 +17,7 @@ namespace Serf.Simulation.Kept;
 internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : AgentObserver
 {
     private static readonly TimeSpan _retryDelayMin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _retryDelayMax = TimeSpan.FromMinutes(10);
 
     // The threads of an agent know of each other's work after this time.
     private static readonly TimeSpan _threadDelayMax = TimeSpan.FromSeconds(1);
@@ -30,6 +31,9 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
 
     // The machines that have failed at the name, or have refused it, perhaps without a process.
     private readonly HashSet<Machine> _givenUp = [];
+
+    // For each machine: its latest catch-ups in a row with one release, each under another agent.
+    private readonly Dictionary<Machine, List<SimRun>> _restartedRuns = [];
 
     public static bool IsCatchUp(SimRun run) => run.Event.Keep is { Step: KeepStep.Record };
 
@@ -93,7 +97,8 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         {
             KeptRelease release = ReleaseOf(run);
             cluster.See(subject.IsDeploy ? "deploy: node caught up" : "kept: node caught up", IsCatchUp(run));
-            string? complaint = ExamineStart(run, release) ?? ExamineFiles(run, release) ?? ExamineSequel(run, release);
+            string? complaint = ExamineStart(run, release) ?? ExamineFiles(run, release) ?? ExamineSequel(run, release)
+                ?? ExamineRestarts(run, release);
             run.Agent.Host.Require(complaint is null ? null : $"it runs {release}, {complaint}");
             Reach(run.Machine, run.Event);
         }
@@ -113,6 +118,12 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         if (outcome.IsUnchanged || outcome.Failure == AgentProcesses.StartFailure)
         {
             Reach(agent.Machine, step);
+        }
+
+        // A try without a process comes between two runs.
+        if (!outcome.IsRecheck && !agent.Machine.Runs.Exists(one => one.Event.Id == step.Id))
+        {
+            _restartedRuns.Remove(agent.Machine);
         }
 
         // That is no verdict: the check follows.
@@ -351,6 +362,31 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         // Anybody can make a handler try again, by sending the record.
         bool isEarly = subject.IsDeploy && last.Agent == run.Agent && run.StartedAt < last.StartedAt + _retryDelayMin;
         return isEarly ? "without a pause after its failure" : null;
+    }
+
+    // A restart hurries one try. After that a node pauses ever longer, also if each try restarts it.
+    private string? ExamineRestarts(SimRun run, KeptRelease release)
+    {
+        List<SimRun> runs = _restartedRuns.GetValueOrDefault(run.Machine) ?? [];
+        if (runs is [.., { } last] && (last.Agent == run.Agent || ReleaseOf(last) != release || !IsCatchUp(run)))
+        {
+            runs.Clear();
+        }
+
+        int count = runs.Count;
+        if (subject.IsDeploy && IsCatchUp(run))
+        {
+            _restartedRuns[run.Machine] = [.. runs, run];
+        }
+
+        cluster.See("deploy: catch-up paused after restarts", count > 1);
+        if (count <= 1)
+        {
+            return null;
+        }
+
+        TimeSpan pause = new Backoff(_retryDelayMin, _retryDelayMax).DelayAfter(count - 2);
+        return run.StartedAt < run.Agent.StartedAt + pause ? $"without a pause after {count} restarts" : null;
     }
 
     private bool HasVersion(SimRun last, SimRun run)

@@ -38,6 +38,9 @@ internal sealed record KeptState(KeptName Asked, NodeVersion Version)
     /// <summary>The deploy or the batch in the node's record, which outlives the agent; null for none.</summary>
     public UserEvent? Recorded { get; init; }
 
+    /// <summary>The node's last run, if an earlier agent has begun it; otherwise null.</summary>
+    public Records.RecordedRun? EarlierRun { get; init; }
+
     /// <summary>The version whose run or check is in progress; null for none.</summary>
     public UserEvent? Installing { get; init; }
 

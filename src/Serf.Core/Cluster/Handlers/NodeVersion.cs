@@ -38,6 +38,9 @@ internal sealed record NodeVersion(VersionState State, ulong Serial, ulong? Cont
     /// <inheritdoc cref="RunRecord.HasFailedCheck"/>
     public bool HasFailedCheck { get; init; }
 
+    /// <summary>The restart or the reboot that has come only after the timeout of a deploy.</summary>
+    public NodeReturn LateReturn { get; init; }
+
     public bool IsInstalling => State is VersionState.Running or VersionState.Unchecked;
 
     public bool HasResult => State is VersionState.Ok or VersionState.Failed;
@@ -56,7 +59,11 @@ internal sealed record NodeVersion(VersionState State, ulong Serial, ulong? Cont
 
         if (run.State == RecordState.Failed)
         {
-            return begun.Fail(deploy, mayRepeat: true) with { HasFailedCheck = run.HasFailedCheck };
+            return begun.Fail(deploy, mayRepeat: true) with
+            {
+                HasFailedCheck = run.HasFailedCheck,
+                LateReturn = run.HasReturnedLate && deploy.Health is { } health ? health.Return : NodeReturn.None,
+            };
         }
 
         return run.State == RecordState.Unchecked ? begun.In(VersionState.Unchecked) : begun;

@@ -11,7 +11,7 @@ internal enum VersionDecision : byte
     /// <summary>It runs again after a failure.</summary>
     Retry,
 
-    /// <summary>Only the check has failed, perhaps during an outage elsewhere. It tries that first.</summary>
+    /// <summary>The command has succeeded, and only the wait after it has failed. It tries the check first.</summary>
     Recheck,
 
     /// <summary>The node has this content. That counts as a success.</summary>
@@ -116,12 +116,24 @@ internal static class VersionRules
             return decision;
         }
 
-        if (retriesKept && have.HasFailedCheck && offer.Event.Details!.Health is { Check.Length: > 0 })
+        if (retriesKept && NeedsOnlyCheck(have, offer.Event.Details!.Health))
         {
             return VersionDecision.Recheck;
         }
 
         return have.AwaitsRetry && have.Serial == serial ? VersionDecision.Retry : VersionDecision.Run;
+    }
+
+    private static bool NeedsOnlyCheck(NodeVersion have, HealthWait? health)
+    {
+        // The check may have failed during an outage elsewhere.
+        if (have.HasFailedCheck && health is { Check.Length: > 0 })
+        {
+            return true;
+        }
+
+        // The command would restart the node again, and a slow node would be late again.
+        return health is { AwaitsReturn: true } && have.LateReturn == health.Return;
     }
 
     private static VersionDecision? AgainstRecord(NodeVersion have, ulong serial, in VersionOffer offer)

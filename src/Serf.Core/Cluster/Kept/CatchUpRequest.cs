@@ -66,6 +66,20 @@ internal sealed class CatchUpRequest(KeptEntry entry, KeptFetch fetch)
         _count = 0;
     }
 
+    /// <summary>
+    /// Goes on with the tries of earlier agents. A person who restarts the agent wants another try at once. But if that
+    /// is followed by a restart too, the run itself may cause them, and the node must not restart without a pause.
+    /// </summary>
+    /// <param name="restartCount">See <see cref="Handlers.Records.RunRecord.RestartCount"/>.</param>
+    public void TakeRestarts(int restartCount, Instant now)
+    {
+        if (restartCount > 1)
+        {
+            _count = restartCount - 2;
+            End(hasFailed: true, now);
+        }
+    }
+
     /// <summary>A failed batch counts as the first try.</summary>
     public void TakeFailedBatch(EventId batch, Instant now)
     {

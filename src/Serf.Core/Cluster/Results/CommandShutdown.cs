@@ -68,7 +68,12 @@ internal sealed class CommandShutdown(NodeContext node, IMemberView members, Res
     /// <summary>The command has a result, or has been refused.</summary>
     public void OnEnded(UserEvent command, Instant now)
     {
-        if (_commands.Find(one => one.IsRunning && one.Event == command) is { } entry)
+        // A catch-up has no client, and the wait would count against the time for the restart that it expects.
+        if (command.Role.IsCatchUp)
+        {
+            _commands.RemoveAll(one => one.Event == command);
+        }
+        else if (_commands.Find(one => one.IsRunning && one.Event == command) is { } entry)
         {
             entry.IsRunning = false;
             entry.WantedAt = now;

@@ -1,3 +1,5 @@
+using System;
+
 namespace Serf.Cluster.Handlers.Records;
 
 /// <summary>
@@ -12,6 +14,11 @@ internal struct RecordedRun
     /// <summary>The batch that an earlier agent has recorded; null for none. It only describes the run.</summary>
     public UserEvent? EarlierBatch { get; init; }
 
+    public bool IsOfEarlierAgent { get; init; }
+
+    /// <inheritdoc cref="RunRecord.RestartCount"/>
+    public int RestartCount { get; init; }
+
     /// <summary>Null until <see cref="Mark"/> is read.</summary>
     public RunMark? KnownMark { get; set; }
 
@@ -25,8 +32,11 @@ internal struct RecordedRun
 
     public bool HasReturned { get; set; }
 
-    /// <summary>It has failed because this agent was still there at the timeout.</summary>
+    /// <inheritdoc cref="RunRecord.HasMissedReturn"/>
     public bool HasMissedReturn { get; set; }
+
+    /// <inheritdoc cref="RunRecord.HasReturnedLate"/>
+    public bool HasReturnedLate { get; set; }
 
     public bool IsCutOff { get; set; }
 
@@ -74,6 +84,28 @@ internal struct RecordedRun
         return Event == userEvent || (Event.LamportTime == userEvent.LamportTime && Event.Id == userEvent.Id);
     }
 
+    /// <summary>The <see cref="RestartCount"/> of a catch-up with this version, if that is the next run.</summary>
+    public int RestartCountBefore(UserEvent version)
+    {
+        if (!Exists || State == RecordState.Ok || Mark.Origin != RunOrigin.CatchUp)
+        {
+            return 0;
+        }
+
+        if (Mark.Content != ContentHash.Of(version.Files, version.Payload))
+        {
+            return 0;
+        }
+
+        if (IsOfEarlierAgent)
+        {
+            return Math.Min(RestartCount + 1, RunRecord.RestartCountMax);
+        }
+
+        // The check and the command that follows it are one try.
+        return IsRecheck ? RestartCount : 0;
+    }
+
     public RunRecord ToRecord() => new(Mark, State, Failure ?? "")
     {
         Output = Output ?? [],
@@ -81,5 +113,8 @@ internal struct RecordedRun
         IsCutOff = IsCutOff,
         IsUnchanged = !HasStarted,
         HasFailedCheck = HasFailedCheck,
+        HasMissedReturn = HasMissedReturn,
+        HasReturnedLate = HasReturnedLate,
+        RestartCount = RestartCount,
     };
 }

@@ -28,10 +28,16 @@ internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure
     /// <inheritdoc cref="OutputSizeMax"/>
     public const int FailureSizeMax = 160;
 
+    /// <summary>The pause before a catch-up has reached its limit long before.</summary>
+    public const int RestartCountMax = 15;
+
     private const ulong ReturnedFlag = 1;
     private const ulong CutOffFlag = 2;
     private const ulong UnchangedFlag = 4;
     private const ulong FailedCheckFlag = 8;
+    private const ulong MissedReturnFlag = 16;
+    private const ulong ReturnedLateFlag = 32;
+    private const int RestartCountShift = 6;
 
     /// <summary>The end of what the last failed check has printed.</summary>
     public byte[] Output { get; init; } = [];
@@ -48,6 +54,17 @@ internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure
     /// <summary>The program has succeeded, and only its check has failed.</summary>
     public bool HasFailedCheck { get; init; }
 
+    /// <summary>It has failed because the agent or the machine had not started anew at the timeout.</summary>
+    public bool HasMissedReturn { get; init; }
+
+    /// <summary>For a deploy: the return that it has missed has come since.</summary>
+    public bool HasReturnedLate { get; init; }
+
+    /// <summary>
+    /// For a catch-up: how many tries in a row before it have failed, and were followed by a restart of the agent.
+    /// </summary>
+    public int RestartCount { get; init; }
+
     public static RunRecord Read(ref VarintReader fields)
     {
         RunMark mark = RunMark.Read(ref fields);
@@ -60,6 +77,9 @@ internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure
             IsCutOff = (flags & CutOffFlag) != 0,
             IsUnchanged = (flags & UnchangedFlag) != 0,
             HasFailedCheck = (flags & FailedCheckFlag) != 0,
+            HasMissedReturn = (flags & MissedReturnFlag) != 0,
+            HasReturnedLate = (flags & ReturnedLateFlag) != 0,
+            RestartCount = (int)((flags >> RestartCountShift) & RestartCountMax),
         };
     }
 
@@ -69,7 +89,8 @@ internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure
         Varint.Write((ulong)State, output);
         Varint.Write(
             (HasReturned ? ReturnedFlag : 0) | (IsCutOff ? CutOffFlag : 0) | (IsUnchanged ? UnchangedFlag : 0)
-            | (HasFailedCheck ? FailedCheckFlag : 0),
+            | (HasFailedCheck ? FailedCheckFlag : 0) | (HasMissedReturn ? MissedReturnFlag : 0)
+            | (HasReturnedLate ? ReturnedLateFlag : 0) | ((ulong)RestartCount << RestartCountShift),
             output);
         byte[] failure = ByteText.ToBytes(Failure);
         Varint.WriteText(failure.AsSpan(0, Math.Min(failure.Length, FailureSizeMax)), output);

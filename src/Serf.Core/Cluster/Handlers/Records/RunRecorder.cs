@@ -73,6 +73,11 @@ internal sealed class RunRecorder(
             {
                 Resume(slot, hasRebooted);
             }
+
+            if (slot.Run is { HasMissedReturn: true, Batch: { IsDeploy: true, Health: { } health } })
+            {
+                slot.Run.HasReturnedLate |= slot.Run.HasReturned || health.IsReturn(hasRebooted);
+            }
         }
 
         _saveAt = host.Now + (_checks.Count > 0 ? 0 : LazySaveMilliseconds);
@@ -82,6 +87,11 @@ internal sealed class RunRecorder(
     /// <returns>Null unless the last run under this key was for a kept batch or a deploy.</returns>
     public RecordedRun? KeptRunOf(ByteString key) =>
         _table.Find(key) is { Run.Batch.Keep: not null } slot ? slot.Run : null;
+
+    /// <param name="key">See <see cref="RecordProbe.KeyOf"/>.</param>
+    /// <returns>Null unless an earlier agent has begun the last run under this key.</returns>
+    public RecordedRun? EarlierRunOf(ByteString key) =>
+        _table.Find(key) is { Run.IsOfEarlierAgent: true } slot ? slot.Run : null;
 
     public RecordAnswer Answer(EventId probe) =>
         new(_table.Find(probe) is { Run.Exists: true } slot ? slot.Run.ToRecord() : null)
@@ -297,7 +307,8 @@ internal sealed class RunRecorder(
         slot.Before = slot.Run;
         if (!isSame || slot.Run.Event is null)
         {
-            slot.Run = new RecordedRun { Event = userEvent };
+            int restartCount = userEvent.Role.IsCatchUp ? slot.Run.RestartCountBefore(userEvent) : 0;
+            slot.Run = new RecordedRun { Event = userEvent, RestartCount = restartCount };
         }
 
         return slot;
@@ -363,7 +374,7 @@ internal sealed class RunRecorder(
             slot.Run.Deadline = host.Now + (long)health.Timeout.TotalMilliseconds;
         }
 
-        if (health.Return == NodeReturn.Restart || (health.Return == NodeReturn.Reboot && hasRebooted))
+        if (health.IsReturn(hasRebooted))
         {
             slot.Run.HasReturned = true;
         }
@@ -371,6 +382,7 @@ internal sealed class RunRecorder(
         HealthCheck check = Watch(slot);
         if (isLate)
         {
+            slot.Run.HasMissedReturn = slot.Run is { IsOfDeploy: true, HasStarted: true } && health.AwaitsReturn;
             check.End(health.AtTimeout(HealthWait.NotBack));
         }
     }
