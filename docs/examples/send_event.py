@@ -1,6 +1,6 @@
 from agent import call
 
-lines = call("/v1/event/deploy?wait=30s", b"v1.2.3")
+lines = call("/v1/event/backup?wait=30s", b"logs")
 print("event", lines[0]["id"])
 
 # The other lines report progress, so a node can appear more than once. Keep the last line for each node.
