@@ -55,6 +55,21 @@ public sealed class AlarmTests : CommandCluster
     }
 
     [Fact]
+    public void A_first_deploy_that_a_node_has_refused_is_an_alarm_until_its_name_is_deleted()
+    {
+        string sign = $"-sign={PathOf("anna")}";
+        Agent web = Webs(1)[0];
+        Node("db1", web);
+
+        AssertEnds(1, "db1: refused", web.Cli("deploy", sign, $"-file={Write("app.tar", "")}", "app", "v1", "--", "true"));
+        AwaitAlarms(web, "Rollout of app v1 failed on db1");
+
+        web.Run("kept", sign, "-delete", "app");
+        AwaitAlarms(web, "");
+        AssertEnds(1, "'app' is not kept", web.Cli("kept", sign, "-delete", "app"));
+    }
+
+    [Fact]
     public void A_failed_job_outlives_a_restart_until_a_later_period_succeeds()
     {
         Agent web = Node("web", null);

@@ -119,12 +119,16 @@ internal sealed class AlarmRules(
 
     private bool IsDeleted(ByteString key) => kept.Exists(one => one.Name == RecordProbe.NameOf(key) && one.IsDeleted);
 
+    // A first deploy that has failed before its first batch leaves only its attempt, and a deletion removes that.
+    private bool IsForgotten(ByteString key) =>
+        kept.Exists(one => one.Name == RecordProbe.NameOf(key) && one is { IsDeleted: true, Attempt: null });
+
     /// <returns>Null unless the last rollout of the name has failed, and the records do not show that.</returns>
     public Alarm? UnrecordedFailure(IEnumerable<FailedRollout> ofName)
     {
         FailedRollout last = ofName.MaxBy(static one => (one.Rollout.Time, one.Rollout.Hash))!;
         List<RecordSummary> records = [.. _runs[last.Key].Select(static run => run.Record)];
-        if (records.Exists(record => record.Mark.IsNewerThan(last.Rollout)) || (last.IsKept && IsDeleted(last.Key)))
+        if (records.Exists(record => record.Mark.IsNewerThan(last.Rollout)) || (last.IsKept && IsForgotten(last.Key)))
         {
             return null;
         }

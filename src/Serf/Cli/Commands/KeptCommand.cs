@@ -73,6 +73,12 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
             (statuses, turns) = ReadTurns(client, statuses);
         }
 
+        // A first deploy that has changed no node is not listed, but its alarm ends with the deletion.
+        if (_delete.Value && statuses.Find(one => one.Attempt is not null && $"{one.Name}" == name) is { } attempted)
+        {
+            return Delete(context, client, attempted, timeout);
+        }
+
         statuses.RemoveAll(static one => one.IsDeleted);
         if (name is not null)
         {
