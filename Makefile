@@ -51,7 +51,7 @@ demo: out/serf ## start three local agents, deploy to them, and roll a failed de
 run: out/serf ## build if needed and start an agent; ARGS= takes its flags
 	@exec out/serf agent $(ARGS)
 
-test: prerequisites-test ## run the unit tests, in up to eight minutes on two slow cores
+test: prerequisites-test ## run the unit tests, in up to five minutes on two slow cores
 	@sh build/test-units.sh 'Category!=Long'
 
 lint: prerequisites-test ## compile everything with the analyzers on

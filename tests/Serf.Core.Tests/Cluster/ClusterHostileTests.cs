@@ -150,6 +150,7 @@ public sealed class ClusterHostileTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Real_messages_with_bytes_changed_or_cut_harm_nothing()
     {
         ClusterWorld world = ClusterWorld.Joined(4, 4, swim: ClusterWorld.ByTicks);

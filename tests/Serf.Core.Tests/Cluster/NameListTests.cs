@@ -74,6 +74,7 @@ public sealed class NameListTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Thousands_of_names_are_found_among_thousands()
     {
         string[] names = [.. Enumerable.Range(0, 20_000).Select(number => $"web-{number}.example.net")];

@@ -310,6 +310,7 @@ public sealed class NumericVectorTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Nodes_look_for_failed_members_as_often_as_recorded()
     {
         List<JsonElement> rows = [.. Vector("reconnectProbability").GetProperty("rows").EnumerateArray()];

@@ -66,6 +66,7 @@ public sealed class SteadySerfAllocationTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_new_event_costs_one_copy_of_it_and_its_place_in_the_memory_of_events()
     {
         long small = CostOfEvent(payloadSize: 8);
@@ -77,6 +78,7 @@ public sealed class SteadySerfAllocationTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void The_mark_of_a_sender_adds_nothing_to_the_cost_of_an_event()
     {
         long plain = CostOfEvent(payloadSize: 8);

@@ -173,6 +173,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Agreement_is_lost_with_one_crash_or_one_message_to_tell()
     {
         SimWorld world = new(1);

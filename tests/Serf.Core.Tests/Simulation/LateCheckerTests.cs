@@ -95,6 +95,7 @@ public sealed class LateCheckerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_world_of_two_clusters_with_one_name_ends_the_right_one_or_none()
     {
         int decided = 0;

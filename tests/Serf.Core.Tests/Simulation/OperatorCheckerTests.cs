@@ -214,6 +214,7 @@ public sealed class OperatorCheckerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void An_event_that_a_whole_world_was_not_told_of_is_found()
     {
         SimWorld world = new(1);
@@ -226,6 +227,7 @@ public sealed class OperatorCheckerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_pruned_node_that_is_still_listed_is_found()
     {
         // In this world somebody is gone in the end and not pruned.

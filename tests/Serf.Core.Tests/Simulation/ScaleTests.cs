@@ -19,6 +19,7 @@ public sealed class ScaleTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Long")]
     public void A_cluster_hears_a_broadcast_and_finds_its_crashed_nodes(bool isConverged)
     {
         ScaleResult result = Run(new ScaleOptions { NodeCount = 200, IsConverged = isConverged });
@@ -41,6 +42,7 @@ public sealed class ScaleTests
     [Theory]
     [InlineData(100)]
     [InlineData(300)]
+    [Trait("Category", "Long")]
     public void Nobody_waits_for_a_broadcast_much_longer_than_in_a_random_epidemic(int nodeCount)
     {
         ScaleResult result = Run(new ScaleOptions { NodeCount = nodeCount, Seed = 2, IsConverged = true });
@@ -65,6 +67,7 @@ public sealed class ScaleTests
 
     /// <summary>The survivors must not spend the processors that they share on packets to the dead.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void On_a_busy_machine_few_survivors_soon_know_of_all_who_were_killed_at_once()
     {
         ScaleResult result = Run(new ScaleOptions
@@ -85,6 +88,7 @@ public sealed class ScaleTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Long")]
     public void The_same_seed_does_the_same_and_another_does_not(bool isConverged)
     {
         ScaleOptions options = new() { NodeCount = 60, IsConverged = isConverged, Loss = 0.02, Seed = 7 };
@@ -101,6 +105,7 @@ public sealed class ScaleTests
     [Theory]
     [InlineData(0.0)]
     [InlineData(0.2)]
+    [Trait("Category", "Long")]
     public void A_shared_table_makes_no_difference_to_what_the_nodes_do(double loss)
     {
         // Loss makes wrong suspicions and their refutations, as long as no stream finds them wrong first.

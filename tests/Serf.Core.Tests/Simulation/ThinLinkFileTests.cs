@@ -72,6 +72,7 @@ public sealed class ThinLinkFileTests
     [Theory]
     [InlineData(Thin, 0, 3, 0)]
     [InlineData(1000 * Thin, 160, 9, 4)]
+    [Trait("Category", "Long")]
     public void Receivers_behind_links_of_their_own_are_served_side_by_side(
         double rate, int roundTrip, ulong seedCount, int lateCountMax)
     {

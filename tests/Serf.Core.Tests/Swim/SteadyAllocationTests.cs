@@ -64,6 +64,7 @@ public sealed class SteadyAllocationTests
 
     [Theory]
     [MemberData(nameof(Received))]
+    [Trait("Category", "Long")]
     public void Receiving_allocates_nothing(string layers, string type) =>
         AssertNothing(World(layers), Doing.Receiving, Enum.Parse<MessageType>(type));
 

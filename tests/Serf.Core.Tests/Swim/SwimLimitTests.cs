@@ -127,6 +127,7 @@ public sealed class SwimLimitTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Unfinished_streams_hold_a_bounded_number_of_bytes()
     {
         SwimWorld world = new(4);

@@ -189,6 +189,7 @@ public sealed class SwimWorldTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_cluster_with_heavy_loss_loses_nobody()
     {
         SwimWorld world = Cluster(8, seed: 14);

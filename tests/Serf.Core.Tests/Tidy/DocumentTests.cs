@@ -26,6 +26,7 @@ public sealed class DocumentTests
     private static readonly IReadOnlyList<SourceFile> _tests = SourceFile.Under("tests");
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Every_test_that_a_document_names_is_there()
     {
         string folder = Path.Combine(SourceFile.RepositoryRoot, "docs");
@@ -41,6 +42,7 @@ public sealed class DocumentTests
         Missing("`DocumentTests.No_such_test`, `.One_that_is_not_there_is_found`, `Tidy/NoSuchTests`, `a_word`"));
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Every_log_line_that_the_manual_explains_is_in_the_source()
     {
         string page = Section("troubleshooting.md", "## Log messages");

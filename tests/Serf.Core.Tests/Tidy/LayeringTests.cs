@@ -34,6 +34,7 @@ public sealed partial class LayeringTests
     ];
 
     [Fact]
+    [Trait("Category", "Long")]
     public void No_directory_uses_a_later_one() => Assert.Equal(
         _exceptions.Order(StringComparer.Ordinal),
         SourceFile.Under("src").Where(file => !file.IsOfLibrary).SelectMany(Violations).Order(StringComparer.Ordinal));

@@ -26,6 +26,7 @@ public sealed class ReferenceTests
     private readonly Dictionary<string, HashSet<string>?> _headings = [];
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Every_page_and_heading_that_is_referred_to_exists()
     {
         string[] paths = [.. FilesIn(SourceFile.RepositoryRoot)];

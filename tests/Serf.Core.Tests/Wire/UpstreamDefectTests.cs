@@ -77,6 +77,7 @@ public sealed class UpstreamDefectTests
     [Theory]
     [InlineData(Limits.StreamExpansionMax, true)]
     [InlineData(Limits.StreamExpansionMax + 1, false)]
+    [Trait("Category", "Long")]
     public void Lzw_bomb_in_a_stream_is_expanded_to_the_limit_and_no_further(int size, bool isExpanded)
     {
         byte[] stream = Bomb(MessageType.Nack, size);

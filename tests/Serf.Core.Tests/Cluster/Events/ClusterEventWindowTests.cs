@@ -237,6 +237,7 @@ public sealed class ClusterEventWindowTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Who_comes_back_hears_all_it_missed_and_who_is_new_as_much_as_from_the_original()
     {
         ClusterWorld world = ClusterWorld.Joined(4, 3);

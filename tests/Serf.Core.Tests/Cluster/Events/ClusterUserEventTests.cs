@@ -31,6 +31,7 @@ public sealed class ClusterUserEventTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void An_event_survives_heavy_loss()
     {
         ClusterWorld world = ClusterWorld.Joined(6, 2);

@@ -15,6 +15,7 @@ public sealed class SlowLinkEventTests(ITestOutputHelper output)
     [InlineData(300, 0.03, true)]
     [InlineData(2000, 0, true)]
     [InlineData(2000, 0, false)]
+    [Trait("Category", "Long")]
     public void A_leave_waits_until_a_member_has_the_events_of_the_node(int count, double loss, bool hasStores)
     {
         Trial trial = new(bitRate: 2e6, hasStores);

@@ -56,6 +56,7 @@ public sealed class ClusterEagerTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void Who_joins_while_events_flow_misses_none(bool isEager)
     {
         for (ulong seed = 1; seed <= 10; seed++)

@@ -43,6 +43,7 @@ public sealed class ClusterLongEventTests
     [Theory]
     [InlineData(3)]
     [InlineData(40)]
+    [Trait("Category", "Long")]
     public void Members_of_the_original_get_long_events_in_state_exchanges(int count)
     {
         ClusterWorld world = new(7);
@@ -183,6 +184,7 @@ public sealed class ClusterLongEventTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_member_that_confirms_nothing_does_not_hold_up_the_others()
     {
         ClusterWorld world = ClusterWorld.Joined(3, 4, Long);

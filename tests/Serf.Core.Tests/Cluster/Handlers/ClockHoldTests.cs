@@ -40,6 +40,7 @@ public sealed class ClockHoldTests
     [InlineData("mail", -2, 300, false)]
     [InlineData("mail", 48, 300, false)]
     [InlineData("mail", 48, 60, true)]
+    [Trait("Category", "Long")]
     public void A_wrong_clock_only_delays(string name, int hoursAhead, int seconds, bool restarts)
     {
         _server.ClockError = hoursAhead * Hour;
@@ -93,6 +94,7 @@ public sealed class ClockHoldTests
     [Theory]
     [InlineData(-2, 3610)]
     [InlineData(48, 610)]
+    [Trait("Category", "Long")]
     public void An_event_waits_for_a_limited_time(int hoursAhead, int seconds)
     {
         _server.ClockError = hoursAhead * Hour;

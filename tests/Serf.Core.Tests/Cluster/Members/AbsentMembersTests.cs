@@ -66,6 +66,7 @@ public sealed class AbsentMembersTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void One_forced_leave_of_a_stopped_member_reaches_a_node_that_was_down(bool prune)
     {
         Form(NodeLifetime.Lasting);
@@ -131,6 +132,7 @@ public sealed class AbsentMembersTests
     [InlineData("crash", 0)]
     [InlineData("crash", Week)]
     [InlineData("crash", -Week)]
+    [Trait("Category", "Long")]
     public void Only_the_time_in_which_some_node_ran_counts_towards_an_absence(string end, long skewAtBoot)
     {
         Form(NodeLifetime.Lasting);
@@ -153,6 +155,7 @@ public sealed class AbsentMembersTests
     [InlineData(Week)]
     [InlineData(-Week)]
     [InlineData(-10_000 * Week)]
+    [Trait("Category", "Long")]
     public void A_step_of_the_wall_clocks_changes_no_absence(long step)
     {
         Form(NodeLifetime.Lasting);
@@ -174,6 +177,7 @@ public sealed class AbsentMembersTests
     [Theory]
     [InlineData("crash")]
     [InlineData("retire")]
+    [Trait("Category", "Long")]
     public void A_node_that_was_down_does_not_bring_back_a_member_that_the_others_have_forgotten(string end)
     {
         Form(NodeLifetime.Lasting, memoryTime: _reapTime);

@@ -22,6 +22,7 @@ public sealed class ClusterAddressTests
     [InlineData(false, 0)]
     [InlineData(true, 0.2)]
     [InlineData(false, 0.2)]
+    [Trait("Category", "Long")]
     public void All_know_the_new_address_within_seconds(bool isStrict, double loss)
     {
         for (ulong seed = 1; seed <= 10; seed++)
@@ -47,6 +48,7 @@ public sealed class ClusterAddressTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void Who_was_given_up_meanwhile_is_back_at_its_new_address(bool isStrict)
     {
         for (ulong seed = 1; seed <= 10; seed++)
@@ -68,6 +70,7 @@ public sealed class ClusterAddressTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Who_moves_behind_a_partition_is_not_taken_for_a_rival_when_that_ends()
     {
         for (ulong seed = 1; seed <= 10; seed++)

@@ -295,6 +295,7 @@ public sealed class ClusterMembershipTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void New_tags_raise_one_update_everywhere()
     {
         ClusterWorld world = ClusterWorld.Joined(4, 12);
@@ -478,6 +479,7 @@ public sealed class ClusterMembershipTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_failed_node_is_tried_about_once_an_interval_by_the_whole_cluster()
     {
         ClusterWorld world = ClusterWorld.Joined(9, 22, swim: Fast);

@@ -118,6 +118,7 @@ public sealed class MemberTruthTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
+    [Trait("Category", "Long")]
     public void Whatever_happens_in_whatever_windows_nobody_is_left_with_a_wrong_member(ulong seed)
     {
         SimRandom random = new(seed);

@@ -86,6 +86,7 @@ public sealed class DistantVoterTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Many_votes_cross_a_thin_link_about_once()
     {
         const int Count = 4000;

@@ -264,6 +264,7 @@ public sealed class OnceTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_period_is_skipped_while_an_earlier_one_runs_on_a_live_node()
     {
         Machine[] machines = Form(6);
@@ -372,6 +373,7 @@ public sealed class OnceTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void One_of_fifty_calls_at_the_same_time_wins_without_a_second_round()
     {
         List<OnceResult>[] calls = [.. Form(50).Select(machine => machine.Call("key"))];

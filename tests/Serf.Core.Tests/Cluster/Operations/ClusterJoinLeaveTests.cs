@@ -95,6 +95,7 @@ public sealed class ClusterJoinLeaveTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Silent_targets_are_waited_for_side_by_side_and_told_in_order()
     {
         ClusterWorld world = new(19);

@@ -67,6 +67,7 @@ public sealed class JournalTests
 
     [Theory]
     [MemberData(nameof(Formats))]
+    [Trait("Category", "Long")]
     public void A_flipped_bit_in_the_last_append_is_damage_and_costs_nothing_earlier(string format)
     {
         _ = Write(format);

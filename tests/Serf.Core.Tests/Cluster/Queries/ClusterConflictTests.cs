@@ -227,6 +227,7 @@ public sealed class ClusterConflictTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Whoever_answers_keeps_its_name_also_where_packets_are_lost()
     {
         SerfOptions options = ClusterWorld.Plain with { NameConflictResolution = false };
@@ -245,6 +246,7 @@ public sealed class ClusterConflictTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void Whom_one_node_cannot_reach_or_who_pauses_for_two_seconds_keeps_its_name(bool isLinkClosed)
     {
         for (ulong seed = 1; seed <= 20; seed++)

@@ -31,6 +31,7 @@ public sealed class ClusterHealingTests
     [InlineData(3, 3)]
     [InlineData(5, 1)]
     [InlineData(4, 2)]
+    [Trait("Category", "Long")]
     public void Parts_that_were_cut_for_ten_minutes_are_whole_again_within_the_bound(int size, int otherSize)
     {
         ClusterWorld world = ClusterWorld.Joined(size + otherSize, 31, swim: Fast);
@@ -264,6 +265,7 @@ public sealed class ClusterHealingTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Long")]
     public void A_failed_member_that_is_forced_to_leave_is_not_looked_for(bool prune)
     {
         ClusterWorld world = ClusterWorld.Joined(3, 45, swim: Fast);

@@ -29,6 +29,7 @@ public sealed class ClusterMixedReturnTests
     [InlineData(0.0)]
     [InlineData(0.05)]
     [InlineData(0.3)]
+    [Trait("Category", "Long")]
     public void An_original_that_is_back_just_before_one_of_ours_sees_it_soon(double secondsBetween)
     {
         for (ulong seed = 1; seed <= 20; seed++)
@@ -52,6 +53,7 @@ public sealed class ClusterMixedReturnTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Nobody_hears_that_a_node_joins_before_it_hears_that_the_node_is_alive()
     {
         for (ulong seed = 1; seed <= 100; seed++)

@@ -35,6 +35,7 @@ public sealed class ClusterReturnTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Who_was_reaped_a_moment_ago_is_looked_for_in_every_round()
     {
         SerfOptions forgetful = ClusterWorld.Plain with { ReconnectTimeout = TimeSpan.FromSeconds(30) };
@@ -54,6 +55,7 @@ public sealed class ClusterReturnTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Who_was_out_of_reach_for_seconds_hears_soon_what_it_missed()
     {
         for (ulong seed = 1; seed <= 20; seed++)
@@ -76,6 +78,7 @@ public sealed class ClusterReturnTests
     [Theory]
     [InlineData(8)]
     [InlineData(15)]
+    [Trait("Category", "Long")]
     public void Who_was_given_up_and_did_not_notice_is_taken_back_at_its_next_ping(double seconds)
     {
         for (ulong seed = 1; seed <= 20; seed++)
@@ -121,6 +124,7 @@ public sealed class ClusterReturnTests
     [Theory]
     [InlineData(0)]
     [InlineData(20)]
+    [Trait("Category", "Long")]
     public void Who_died_and_starts_at_another_address_has_its_name_again_soon(double secondsDead)
     {
         for (ulong seed = 1; seed <= 20; seed++)

@@ -84,6 +84,7 @@ public sealed class SnapshotRejoinerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Nodes_that_start_together_in_any_order_form_one_cluster_within_two_seconds()
     {
         const int Count = 8;

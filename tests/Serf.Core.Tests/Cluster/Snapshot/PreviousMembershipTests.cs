@@ -27,6 +27,7 @@ public sealed class PreviousMembershipTests
     [InlineData(End.Crash, 0)]
     [InlineData(End.Leave, 0)]
     [InlineData(End.LeaveToRejoin, 0)]
+    [Trait("Category", "Long")]
     public void A_node_that_returns_gets_exactly_the_events_that_it_has_missed(End end, int oldCount)
     {
         ClusterWorld world = ClusterWorld.Joined(3, seed: 1);

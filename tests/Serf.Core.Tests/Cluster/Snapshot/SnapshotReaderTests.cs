@@ -187,6 +187,7 @@ public sealed class SnapshotReaderTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Names_without_end_are_refused_above_the_limit()
     {
         string name = new('n', SnapshotReader.LineSizeMax - 100);

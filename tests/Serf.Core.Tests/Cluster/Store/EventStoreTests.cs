@@ -231,6 +231,7 @@ public class EventStoreTests
     [InlineData(true, false, true)]
     [InlineData(true, true, true)]
     [InlineData(true, false, false)]
+    [Trait("Category", "Long")]
     public void Events_of_a_damaged_file_are_not_taken_again_whatever_follows_it(
         bool hasNotes, bool hasEvent, bool isPacked)
     {

@@ -30,6 +30,7 @@ public class EventSurvivalTests
     [InlineData(5000, false)]
     [InlineData(5000, true)]
     [InlineData(40000, false)]
+    [Trait("Category", "Long")]
     public void A_node_that_was_down_gets_what_it_missed(int count, bool leaves)
     {
         Begin(3, 21);
@@ -106,6 +107,7 @@ public class EventSurvivalTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_node_whose_disk_the_store_has_filled_hears_events_again()
     {
         _limits = _limits with { SegmentSize = 64 * 1024 };

@@ -23,6 +23,7 @@ public sealed class RestartAllocationTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void A_join_of_two_stores_does_not_carry_the_history(bool isDialledByRestarted)
     {
         ClusterWorld world = new(51);
@@ -73,6 +74,7 @@ public sealed class RestartAllocationTests
     [InlineData((192 * 1024) - 1)]
     [InlineData(192 * 1024)]
     [InlineData(1_000_000)]
+    [Trait("Category", "Long")]
     public void Damage_anywhere_in_a_long_journal_costs_one_record(int damagedAt)
     {
         (JobJournalReader reader, JobTable table, _) = Prepare(damagedAt);

@@ -18,6 +18,7 @@ public sealed class BroadcastQueueTests
     [InlineData(1, 40)]
     [InlineData(2, 5000)]
     [InlineData(3, 100_000)]
+    [Trait("Category", "Long")]
     public void It_does_what_a_list_sorted_anew_would_do(ulong seed, int nodeCount)
     {
         Prng prng = new(seed);

@@ -54,6 +54,7 @@ public sealed class BroadcastTreeTests(ITestOutputHelper output)
         });
 
     [Fact]
+    [Trait("Category", "Long")]
     public void The_members_below_a_frozen_one_get_their_events() => Compare(50, percentile: 1, trial =>
     {
         SimAgent inner = trial.Receivers[0];
@@ -104,6 +105,7 @@ public sealed class BroadcastTreeTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void The_tree_is_used_again_after_the_loss_has_ended()
     {
         Trial trial = new(12, ProgramRelease.Current);

@@ -19,6 +19,7 @@ public sealed class EagerUnverifiedMemberTests
     [Theory]
     [InlineData(1, 0.06)]
     [InlineData(10, 0.5)]
+    [Trait("Category", "Long")]
     public void Who_forges_members_does_not_have_their_address_flooded(int pauseMilliseconds, double factorMax)
     {
         SwimWorld world = new(1);

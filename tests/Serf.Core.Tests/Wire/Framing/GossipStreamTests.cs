@@ -130,6 +130,7 @@ public sealed class GossipStreamTests
     [Theory]
     [InlineData(0, true)]
     [InlineData(1, false)]
+    [Trait("Category", "Long")]
     public void A_decompressed_stream_is_bounded(int excess, bool isExpanded)
     {
         byte[] message = new byte[Limits.StreamExpansionMax + excess];

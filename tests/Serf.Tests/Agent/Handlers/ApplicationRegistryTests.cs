@@ -85,6 +85,7 @@ public sealed class ApplicationRegistryTests : StoredHandlerFixture
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void At_the_limit_only_a_handler_that_is_given_up_makes_room()
     {
         _registry.Remove(Connect("Old"));

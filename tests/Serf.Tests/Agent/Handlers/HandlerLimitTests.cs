@@ -52,6 +52,7 @@ public sealed class HandlerLimitTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void One_that_does_not_obey_is_killed_with_all_that_it_started(bool watchesByDescriptor)
     {
         const string Command = "trap '' TERM; echo held; sleep 1000 & sleep 1000; sleep 1000";
@@ -76,6 +77,7 @@ public sealed class HandlerLimitTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void A_child_that_does_not_obey_is_killed_although_it_has_closed_the_output(bool watchesByDescriptor)
     {
         const string Command = "(trap '' TERM; echo held; exec sleep 1000 >/dev/null 2>&1) & wait";
@@ -256,6 +258,7 @@ public sealed class HandlerLimitTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void One_that_was_asked_to_end_is_waited_for_by_a_drain_and_others_are_not()
     {
         using HandlerFixture bed = new();

@@ -17,6 +17,7 @@ public sealed class HandlerOrderTests
         "mkdir @/running || echo overlap >> @/log; cat >> @/log; rmdir @/running";
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Events_of_one_handler_keep_their_order_and_never_overlap()
     {
         using HandlerFixture bed = new();

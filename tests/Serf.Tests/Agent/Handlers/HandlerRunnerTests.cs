@@ -225,6 +225,7 @@ public sealed class HandlerRunnerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_slow_handler_is_told_of_once()
     {
         using HandlerFixture bed = new(slowMilliseconds: 1000);
@@ -237,6 +238,7 @@ public sealed class HandlerRunnerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_background_child_that_holds_the_output_delays_its_handler_only()
     {
         using HandlerFixture bed = new(slowMilliseconds: 1000);

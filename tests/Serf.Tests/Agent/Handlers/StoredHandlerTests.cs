@@ -108,6 +108,7 @@ public sealed class StoredHandlerTests : StoredHandlerFixture
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void An_event_stays_until_a_program_can_be_started_for_it()
     {
         string worker = Path.Combine(Folder, "worker");

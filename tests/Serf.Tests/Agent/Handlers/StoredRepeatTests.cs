@@ -46,6 +46,7 @@ public sealed class StoredRepeatTests : StoredHandlerFixture
     [InlineData("TERM", true)]
     [InlineData("TERM", false)]
     [InlineData("KILL", true)]
+    [Trait("Category", "Long")]
     public void A_run_that_dies_of_the_signal_that_ends_the_agent_is_repeated(string signal, bool endsAgent)
     {
         string handler = $"user={Record("run")}; [ $SERF_EVENT_ATTEMPT -gt 1 ] || kill -{signal} $$";
@@ -90,6 +91,7 @@ public sealed class StoredRepeatTests : StoredHandlerFixture
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_worker_goes_on_after_the_pause_although_no_event_comes()
     {
         string worker = Write("worker.sh", """

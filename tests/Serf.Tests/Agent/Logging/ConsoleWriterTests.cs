@@ -93,6 +93,7 @@ public sealed class ConsoleWriterTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void The_end_does_not_wait_for_a_stuck_terminal_longer_than_its_limit()
     {
         GatedStream stream = new(open: false);

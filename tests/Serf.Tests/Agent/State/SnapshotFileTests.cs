@@ -244,6 +244,7 @@ public sealed class SnapshotFileTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_removed_file_is_reported_without_any_line_to_write()
     {
         Reports reports = new();
@@ -261,6 +262,7 @@ public sealed class SnapshotFileTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_removed_file_is_reported_however_many_lines_come()
     {
         Reports reports = new();

@@ -98,6 +98,7 @@ public sealed class MetricSinkTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void After_a_failure_there_is_a_pause_and_then_a_new_connection()
     {
         FakeTransport transport = new() { Failure = "write: connection refused" };

@@ -38,6 +38,7 @@ public sealed class RpcClientTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_client_gives_up_an_agent_that_sends_records_instead_of_an_answer()
     {
         Thread server = Serve(stream =>

@@ -216,6 +216,7 @@ public sealed class QueueCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Top_shows_the_queues_without_a_handler_of_its_own()
     {
         string text = Run("top").Output;

@@ -45,6 +45,7 @@ public sealed class JobWaiterTests : IDisposable
     [InlineData(
         "failed running succeeded", 0, "line 2 (2): job ID: failed on n1: broken\nline 2: job ID: succeeded on n1\n",
         "3 of 3 jobs succeeded")]
+    [Trait("Category", "Long")]
     public void The_last_state_of_each_job_decides(string states, int status, string listed, string total)
     {
         Script(2, states);

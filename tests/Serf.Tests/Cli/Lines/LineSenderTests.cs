@@ -73,6 +73,7 @@ public sealed class LineSenderTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void A_live_member_with_the_original_slows_a_burst_down(bool isAlive)
     {
         _server.AddMember("own", 1, MemberStatus.Alive);

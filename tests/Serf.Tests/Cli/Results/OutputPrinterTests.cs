@@ -160,6 +160,7 @@ public sealed class OutputPrinterTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Json_has_every_byte()
     {
         byte[] noise = new byte[100_000];

@@ -56,6 +56,7 @@ public sealed class SigningKeyTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void An_encrypted_file_of_version_1_opens_with_its_passphrase_only()
     {
         _environment["SERF_SIGN_PASSPHRASE"] = "correct horse \u00fc";
@@ -74,6 +75,7 @@ public sealed class SigningKeyTests : IDisposable
     [InlineData("\ufeffsesame\r", "sesame")]
     [InlineData("sesame\r\n", "sesame\r\n")]
     [InlineData("\r", "\r")]
+    [Trait("Category", "Long")]
     public void A_key_opens_with_or_without_the_marks_of_a_Windows_file(string stored, string given)
     {
         byte[] privateKey = Convert.FromBase64String(PlainFile.Split(' ')[3]);

@@ -323,6 +323,7 @@ public sealed class NameServerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_domain_without_an_answer_hides_nothing_and_costs_its_whole_time_once()
     {
         using TestNameServer server = new(question => question.Name switch
