@@ -205,6 +205,8 @@ internal sealed class KeptWorkload : Workload
             string tag = _subject.TagOf(agent);
             Scenarios.Require(
                 MayRunOn(agent.Machine) && tag != kept.Label ? $"{agent} shows '{tag}' after a rollback to {kept}" : null);
+            bool knowsLater = _subject.StatusOn(agent)?.Serial > _subject.SerialOn(agent.Machine);
+            Scenarios.Require(knowsLater ? $"the serial of the rollback is below one that {agent} has seen" : null);
             Scenarios.Require(
                 _subject.UndoTargetOn(agent) is { } next ? $"a second rollback through {agent} installs {next}" : null);
         }
