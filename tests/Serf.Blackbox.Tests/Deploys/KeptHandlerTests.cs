@@ -79,6 +79,29 @@ public sealed class KeptHandlerTests : KeptCluster
     }
 
     [Fact]
+    public void A_node_that_has_missed_its_restart_gets_no_tag_from_its_retry_before_it_has_restarted()
+    {
+        Agent web1 = Web("web1", null);
+        RollOut(web1, "v1");
+        Agent web2 = Web("web2", web1);
+        Eventually.True("web2 has v1", Patience, () => TagOf(web2) == "v1");
+        AssertEnds(0, "web2: ok", Deploy(web1, "-node=web2", "deploy", "other"));
+
+        // The first node has this version, so it need not restart.
+        AssertEnds(0, "Kept deploy v1", Roll(web1, "v1", "-batch=1", "-failures=1", "-expect=1", "-restart", "-check-timeout=1s"));
+
+        Eventually.True(
+            "the retry has missed its restart too", Patience,
+            () => web2.Process.Output.Split("has not restarted after 1s").Length > 2, web2.Process.Describe);
+        Assert.Null(TagOf(web2));
+        End(web2, Signal.Terminate);
+        string runs = Runs(web2);
+        web2 = Return("web2", web1);
+        Eventually.True("web2 shows v1", Patience, () => TagOf(web2) == "v1");
+        Assert.Equal(runs, Runs(web2));
+    }
+
+    [Fact]
     public void A_node_that_returns_skips_a_plain_trial_that_was_rolled_back()
     {
         Agent web1 = Web("web1", null);

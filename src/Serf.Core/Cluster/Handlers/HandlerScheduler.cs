@@ -302,7 +302,7 @@ internal sealed class HandlerScheduler(
         Free(script);
         if (userEvent is not null && !script.TakesJobs)
         {
-            bool isLast = userEvent.Rollout == default || !Table.Describe(userEvent).IsPending;
+            bool isLast = !RecordProbe.IsDurable(userEvent) || !Table.Describe(userEvent).IsPending;
             Records.End(userEvent, outcome, isOver, isLast);
         }
 
@@ -505,7 +505,7 @@ internal sealed class HandlerScheduler(
     protected override void StartProgram(HandlerQueue script, HandlerInvocation invocation)
     {
         // The record of a batch is on the disk by now. That of a plain event does not wait for it.
-        if (!script.TakesJobs && invocation.Event is UserEvent plain && plain.Rollout == default)
+        if (!script.TakesJobs && invocation.Event is UserEvent plain && !RecordProbe.IsDurable(plain))
         {
             _ = Records.Begin(plain, invocation.IsRepeat);
         }
@@ -542,7 +542,7 @@ internal sealed class HandlerScheduler(
             Kept.Begin(script, userEvent);
         }
 
-        Action? sync = userEvent.Rollout == default ? null : Records.Begin(userEvent, invocation.IsRepeat);
+        Action? sync = RecordProbe.IsDurable(userEvent) ? Records.Begin(userEvent, invocation.IsRepeat) : null;
         if (script.Stored is { Checkpoint: { } checkpoint })
         {
             Table.Save(checkpoint);

@@ -90,7 +90,7 @@ internal sealed record NodeVersion(VersionState State, ulong Serial, ulong? Cont
     /// <returns>Null unless the run expects a restart or a reboot that has not come.</returns>
     public static VersionState? StateOfReturn(RecordedRun? run) => run switch
     {
-        { HasStarted: false } => null,
+        { HasStarted: false } or { HasReturnedLate: true } => null,
         { State: RecordState.Unchecked } => VersionState.Unchecked,
         { State: RecordState.Failed, HasReturned: false, Batch.Health: not null } => VersionState.Failed,
         _ => null,

@@ -66,5 +66,6 @@ internal static class RecordProbe
     }
 
     /// <summary>Whether the record of the event is synced before its program starts.</summary>
-    public static bool IsDurable(UserEvent userEvent) => userEvent.Rollout != default || userEvent.IsDeploy;
+    public static bool IsDurable(UserEvent userEvent) =>
+        userEvent.Rollout != default || userEvent.IsDeploy || userEvent.OwesReturn;
 }

@@ -134,6 +134,9 @@ internal sealed class RecordTable
         ByteString wireName = ByteString.Copy(fields.Text());
         byte[] payload = fields.Text().ToArray();
         UserEvent? batch = wireName.IsEmpty ? null : new(record.Mark.Event.Time, wireName, payload, coalesce: false);
+
+        // No other catch-up of a kept event is stored with its event.
+        batch?.OwesReturn = batch.Role == EventRole.KeptCatchUp;
         return new RecordedRun
         {
             Event = record.State == RecordState.Unchecked ? batch : null,

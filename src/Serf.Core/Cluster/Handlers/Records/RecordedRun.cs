@@ -63,8 +63,9 @@ internal struct RecordedRun
 
     public readonly bool Exists => Event is not null || KnownMark is not null;
 
-    /// <summary>A deploy with which the node catches up counts as a batch.</summary>
-    public readonly bool IsOfBatch => IsOfDeploy || (Event?.Rollout ?? KnownMark?.Rollout ?? default) != default;
+    /// <summary>A catch-up counts as a batch if it is of a deploy, or expects a restart.</summary>
+    public readonly bool IsOfBatch => (Event ?? EarlierBatch) is { IsDeploy: true } or { OwesReturn: true }
+        || (Event?.Rollout ?? KnownMark?.Rollout ?? default) != default;
 
     public readonly bool IsOfDeploy => (Event ?? EarlierBatch)?.IsDeploy == true;
 

@@ -57,7 +57,7 @@ internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure
     /// <summary>It has failed because the agent or the machine had not started anew at the timeout.</summary>
     public bool HasMissedReturn { get; init; }
 
-    /// <summary>For a deploy: the return that it has missed has come since.</summary>
+    /// <summary>The return that it has missed has come since.</summary>
     public bool HasReturnedLate { get; init; }
 
     /// <summary>

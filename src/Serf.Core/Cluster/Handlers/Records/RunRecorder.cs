@@ -74,7 +74,7 @@ internal sealed class RunRecorder(
                 Resume(slot, hasRebooted);
             }
 
-            if (slot.Run is { HasMissedReturn: true, Batch: { IsDeploy: true, Health: { } health } })
+            if (slot.Run is { HasMissedReturn: true, Batch: { Keep: not null, Health: { } health } })
             {
                 slot.Run.HasReturnedLate |= slot.Run.HasReturned || health.IsReturn(hasRebooted);
             }
@@ -204,6 +204,9 @@ internal sealed class RunRecorder(
         }
 
         run.HasEnded = true;
+
+        // Each handler has its own copy of the event, and the first has found out whether a restart is owed.
+        userEvent.OwesReturn |= run.Event is { OwesReturn: true };
         HealthWait? health = userEvent.Health;
         if (health is { AwaitsReturn: true } && FailureText.IsCutOff(outcome.Kind, outcome.Duration))
         {
