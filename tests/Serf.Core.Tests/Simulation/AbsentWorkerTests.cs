@@ -1,3 +1,4 @@
+using System;
 using Serf.Simulation.Jobs;
 using Serf.Simulation.Once;
 using Xunit;
@@ -33,5 +34,23 @@ public sealed class AbsentWorkerTests
         script.Run(5);
 
         Assert.Equal(pause, script.Host(0).Serf.Jobs.PauseOf(script.World.Now));
+    }
+
+    [Fact]
+    public void A_new_node_waits_with_a_restarted_member_for_a_minute()
+    {
+        JobScript script = new JobScript([JobRole.Worker, JobRole.Worker, JobRole.Worker]).Found(2);
+        script.Run(4);
+        script.Agent(0).Kill(isPowerLost: false);
+        script.Isolate(seconds: 120, 1);
+
+        script.Start(0);
+        script.Start(2, joins: false);
+        script.Machine(2).Join([script.Machine(0)]);
+        script.Run(5);
+
+        Assert.StartsWith("for earlier jobs until all", script.Host(2).Serf.Jobs.PauseOf(script.World.Now), StringComparison.Ordinal);
+        script.Run(60);
+        Assert.Equal("", script.Host(2).Serf.Jobs.PauseOf(script.World.Now));
     }
 }

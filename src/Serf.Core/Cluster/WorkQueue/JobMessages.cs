@@ -97,6 +97,9 @@ internal enum HelloTraits
 
     /// <summary>The hello has <see cref="JobHello.HandledFrom"/> in place of the sum of unhandled events.</summary>
     HasHandledFrom = 512,
+
+    /// <summary>The node waits for the workers from before its restart, unless it is <see cref="Current"/>.</summary>
+    MissesWorkers = 1024,
 }
 
 /// <summary>A queue for which a node has a <c>one:</c> handler.</summary>

@@ -142,7 +142,7 @@ internal sealed class MinorityGuard(
         if (!IsMinority(lost))
         {
             _minoritySince = Instant.Never;
-            return _absent.Count > 0
+            return _absent.Count > 0 || DoesMemberMissWorkers(now)
                 ? (_startedAt, "for earlier jobs until all workers are back (up to 1 minute)")
                 : (new Instant(long.MinValue), "");
         }
@@ -157,6 +157,10 @@ internal sealed class MinorityGuard(
         lost.ForEach(peer => _minoritySince = Instant.Max(_minoritySince, peer.Member.LeaveTime));
         return (_minoritySince, "for earlier jobs, because most members are gone (up to 1 minute)");
     }
+
+    // A new node misses nobody itself. But it has its jobs from such a member, and the absent may have ended them.
+    private bool DoesMemberMissWorkers(Instant now) => !HasCurrentPeer && now < _absentUntil
+        && peers.Others.Exists(static peer => peer.Hello?.Has(HelloTraits.MissesWorkers) == true);
 
     // A member whose hello has not arrived may run jobs behind a broken link.
     private static bool MayBeWorker(QueuePeer peer) => peer.Hello is not { Queues.Count: 0 };
