@@ -25,7 +25,10 @@ load_both() {
 none_has_failed() {
     balances
     end_load
-    [ "$failures" = 0 ] || fail "$failures requests have failed"
+    if [ "$failures" != 0 ]; then
+        inside 'journalctl --no-pager -n 30 -u serf-haproxy -u serf-nginx' >&2 || :
+        fail "$failures requests have failed"
+    fi
 }
 
 # took_turns COUNT: the application has started this often under the load. Each command drains its server for five
@@ -103,6 +106,10 @@ cluster_block add web3 web4
 for host in web1 web2 $balancer; do
     await 'two members have failed' '[ "$(serf members -status=failed -name="web[34]" | wc -l)" = 2 ]'
 done
+
+# To `serf watch`, a third server that leaves within two seconds is part of an outage, and it would keep all four.
+(members=' web1 web2' && balances)
+sleep 3
 locally 't3 is deployed' "$(recipe t3 '-batch=1 -expect=alive')"
 cat "$directory/out"
 serves t3 web1 web2
