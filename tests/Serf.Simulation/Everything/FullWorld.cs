@@ -155,6 +155,9 @@ internal sealed class FullWorld(
         AwaitRest();
         MachineFaults.End(cluster);
         AwaitRest();
+
+        // Agents can rest on a full disk, which is still a fault.
+        cluster.RunUntil(() => DiskFaults.FindFull(cluster), step: 1);
         cluster.Run(3);
 
         clients.IsCalm = true;

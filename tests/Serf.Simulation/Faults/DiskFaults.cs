@@ -19,6 +19,12 @@ internal static class DiskFaults
         cluster.Repeat(random.Swarm(0.2, 1), agent => agent.Machine.Files.StepsLeft = 1 + random.Below(12));
     }
 
+    /// <returns>Null, or whose disk has no room.</returns>
+    public static string? FindFull(SimCluster cluster) =>
+        cluster.Machines.Find(machine => machine.DiskFullUntil >= cluster.World.Now) is { } full
+            ? $"the disk of {full} is full"
+            : null;
+
     public static void End(SimCluster cluster)
     {
         foreach (FileDisk disk in cluster.Machines.Select(static machine => machine.Files))
