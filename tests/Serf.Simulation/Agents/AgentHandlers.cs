@@ -174,7 +174,12 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         End(invocation, command, new RunOutcome(reason), isOver: true);
 
     void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) => ((IStoreRunner)_agent.Store!).ReadFrom(
-        position, (events, next, lostCount) => _agent.Link.Fill(queue, events, next, lostCount));
+        position,
+        (events, next, lostCount) =>
+        {
+            Cluster.Tell(observer => observer.OnEventsRead(_agent, events));
+            _agent.Link.Fill(queue, events, next, lostCount);
+        });
 
     void IHandlerObserver.RunOnDisk(Action work) => _agent.Store!.RunSynced(work);
 

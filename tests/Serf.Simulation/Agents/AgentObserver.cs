@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
@@ -50,6 +51,11 @@ internal abstract class AgentObserver
 
     /// <summary>The node delivers a user event, or holds it back to merge it with others.</summary>
     public virtual void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
+    {
+    }
+
+    /// <summary>A handler that is behind gets events from the store.</summary>
+    public virtual void OnEventsRead(SimAgent agent, IReadOnlyList<UserEvent> events)
     {
     }
 

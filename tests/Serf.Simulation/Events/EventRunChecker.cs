@@ -119,6 +119,18 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
         }
     }
 
+    // An agent that was killed just after it had stored an event has never delivered it.
+    public override void OnEventsRead(SimAgent agent, IReadOnlyList<UserEvent> events)
+    {
+        foreach (UserEvent userEvent in events)
+        {
+            if (SendOf(userEvent) is { } send)
+            {
+                _received.TryAdd((agent.Machine, send.Number), userEvent.LamportTime);
+            }
+        }
+    }
+
     public override void OnRunStarted(SimRun run)
     {
         if (SendOf(run.Event) is not { } send)
