@@ -28,6 +28,9 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
     // When it has received those events that no power failure can have taken since.
     private readonly Dictionary<(Machine Machine, int Send), Instant> _stored = [];
 
+    // The events that a handler has read from the store. They count as held, but never as coalesced.
+    private readonly HashSet<(Machine Machine, int Send)> _read = [];
+
     // The events for which a handler does not run again by itself.
     private readonly HashSet<(Machine Machine, int Send, string Handler)> _over = [];
     private readonly Dictionary<Machine, Instant> _powerLostAt = [];
@@ -126,7 +129,7 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
         {
             if (SendOf(userEvent) is { } send)
             {
-                _received.TryAdd((agent.Machine, send.Number), userEvent.LamportTime);
+                _read.Add((agent.Machine, send.Number));
             }
         }
     }
@@ -179,7 +182,8 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
     // The machine has the event, and must not run it: a signature from a clock that is hours ahead is not valid before
     // the world ends.
     private bool Holds(Machine machine, SentEvent send) =>
-        send.SignerError > 0 && _received.ContainsKey((machine, send.Number));
+        send.SignerError > 0
+        && (_received.ContainsKey((machine, send.Number)) || _read.Contains((machine, send.Number)));
 
     private bool MayRefuse(SimAgent agent, SentEvent send, HandlerInvocation invocation, string handler)
     {
