@@ -22,6 +22,10 @@ internal sealed partial class SerfNode
         Instant now) =>
         _once.Report(parameters, ticket, state, detail, isThere, now);
 
+    /// <summary>A job is due whose program the client lacks. It becomes overdue unless another node runs it.</summary>
+    /// <returns>Null or the error.</returns>
+    public string? ReportOnceDue(in OnceParameters parameters) => _once.ReportDue(parameters);
+
     /// <summary>Makes new voters from the live members, if no majority of the present ones answers.</summary>
     /// <param name="onCompleted">Receives null or the error, and the names of the voters.</param>
     public void BeginVoterReset(Action<string?, string> onCompleted, Instant now) => _once.BeginReset(onCompleted, now);

@@ -54,6 +54,20 @@ public sealed class AlertTests : DeployCluster
     }
 
     [Fact]
+    public void A_new_job_whose_program_is_missing_has_the_series_that_make_it_overdue()
+    {
+        Machine web1 = Scraped("web1");
+
+        Assert.Equal(1, web1.Cli("once", "-daily=02:30", "backup", "--", PathOf("missing")).ExitCode);
+
+        AwaitSeries(web1, "serf_once_(first|last|period)", """
+            serf_once_first_seen_timestamp_seconds{name="backup"}
+            serf_once_period_seconds{name="backup"} 86400
+            """);
+        web1.Run("once", "-daily=02:30", "backup", "--", "true");
+    }
+
+    [Fact]
     public void A_failed_rollout_shows_on_its_node_and_on_those_that_it_has_left_behind()
     {
         const string Metrics = "serf_rollout_(failed|missed)";

@@ -220,6 +220,18 @@ internal sealed class OnceCoordinator : NodePart
         return error;
     }
 
+    /// <inheritdoc cref="SerfNode.ReportOnceDue"/>
+    public string? ReportDue(in OnceParameters parameters)
+    {
+        if (ErrorOf(parameters) is { } error)
+        {
+            return error;
+        }
+
+        _runs.NoteCall($"{parameters.Key}", parameters.Period);
+        return null;
+    }
+
     /// <inheritdoc cref="SerfNode.ReportOnceRun"/>
     public string? Report(
         in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere,

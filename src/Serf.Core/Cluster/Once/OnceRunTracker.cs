@@ -201,7 +201,7 @@ internal sealed class OnceRunTracker(
         Invariant.Holds(_running.Count == 0 || DueAt != Instant.Never, "the votes of running commands are renewed");
     }
 
-    private void NoteCall(string key, TimeSpan period)
+    public void NoteCall(string key, TimeSpan period)
     {
         // Nodes recognise a job's runs by the period in their keys.
         string name = OnceEnd.NameOf(key);

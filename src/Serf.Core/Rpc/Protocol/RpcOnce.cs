@@ -69,12 +69,19 @@ internal record struct OnceRunRequest(
     public const string Ended = "ended";
     public const string NotStarted = "not-started";
 
+    /// <summary>The client lacks the program, and so has made no call and has no ticket.</summary>
+    public const string Due = "due";
+
+    /// <inheritdoc cref="OnceParameters.Period"/>
+    public TimeSpan Period { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Detail = fields.Text(5, "Detail"u8, Detail);
         Keep = fields.Duration(2, "Keep"u8, Keep);
         Key = fields.Text(0, "Key"u8, Key);
         NameSize = fields.Number(1, "NameSize"u8, NameSize);
+        Period = fields.Includes(Period != default) ? fields.Duration(6, "Period"u8, Period) : default;
         State = fields.Text(4, "State"u8, State);
         Ticket = fields.Text(3, "Ticket"u8, Ticket);
     }

@@ -191,6 +191,9 @@ internal interface IClientAgent
     /// <inheritdoc cref="SerfNode.BeginOnce"/>
     string? Once(in OnceParameters parameters, OnceClient client) => "this agent does not vote";
 
+    /// <inheritdoc cref="SerfNode.ReportOnceDue"/>
+    string? ReportOnceDue(in OnceParameters parameters) => "this agent does not vote";
+
     /// <inheritdoc cref="SerfNode.ReportOnceRun"/>
     string? ReportOnceRun(
         in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>

@@ -31,6 +31,17 @@ internal sealed partial class RpcSession
 
     private void ReportOnceRun(OnceRunRequest request)
     {
+        OnceParameters parameters = new(request.Key, 0, request.Keep, TimeSpan.FromSeconds(1))
+        {
+            NameSize = request.NameSize,
+            Period = request.Period,
+        };
+        if (request.State == OnceRunRequest.Due)
+        {
+            Reply(_agent.ReportOnceDue(parameters));
+            return;
+        }
+
         OnceRunState? update = request.State switch
         {
             OnceRunRequest.Running => OnceRunState.Running,
@@ -38,8 +49,6 @@ internal sealed partial class RpcSession
             OnceRunRequest.NotStarted => OnceRunState.Released,
             _ => null,
         };
-        OnceParameters parameters =
-            new(request.Key, 0, request.Keep, TimeSpan.FromSeconds(1)) { NameSize = request.NameSize };
         Reply(update is null ? "invalid state"
             : OnceReply.Parse(request.Ticket ?? "") is not { } ticket ? "invalid ticket"
             : _agent.ReportOnceRun(parameters, ticket, update.Value, request.Detail ?? "", () => !_isClosed));

@@ -376,6 +376,8 @@ internal sealed class ClientApi(
     string? IClientAgent.Once(in OnceParameters parameters, OnceClient client) =>
         _node.BeginOnce(parameters, client, MonotonicClock.Now)?.Text;
 
+    string? IClientAgent.ReportOnceDue(in OnceParameters parameters) => _node.ReportOnceDue(parameters);
+
     string? IClientAgent.ReportOnceRun(
         in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>
         _node.ReportOnceRun(parameters, ticket, state, detail, isThere, MonotonicClock.Now);

@@ -112,6 +112,7 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         // A machine without the program must not take the key from those that have it.
         if (ForegroundProgram.Check(words[0], context.Environment("PATH"), out string file) is { } notReadyReason)
         {
+            ReportDue(context, request);
             return Fail(context, 1, $"Error: {words[0]} {notReadyReason}");
         }
 
@@ -179,6 +180,30 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         && byte.TryParse(minutes, NumberStyles.None, null, out byte minute) && minute < 60
             ? new TimeSpan(hour, minute, 0)
             : null;
+
+    // Without this, no alert would know of a job whose program is missing on all nodes.
+    private void ReportDue(CliContext context, OnceRequest call)
+    {
+        if (call.Period == TimeSpan.Zero)
+        {
+            return;
+        }
+
+        try
+        {
+            using RpcClient client = Connect(context, "Error: ", PollTimeout);
+            client.Call(
+                RpcCommands.OnceRun,
+                new OnceRunRequest(call.Key, call.NameSize, call.Keep, "", OnceRunRequest.Due, "")
+                {
+                    Period = call.Period,
+                });
+        }
+        catch (Exception exception) when (exception is SerfException or RpcClientException)
+        {
+            // The missing program is the error that the user must see.
+        }
+    }
 
     private int ResetVoters(CliContext context)
     {
