@@ -226,6 +226,17 @@ public sealed class OnceTests : BlackboxTest
     }
 
     [Fact]
+    public void A_command_that_ends_by_Ctrl_C_was_stopped()
+    {
+        SerfProcess call = Begin(Voter("n0"), "-of=1", "key", "--", "sh", "-c", "echo ready; exec sleep 60");
+        call.WaitForOutput("ready\n");
+
+        call.Send(Signal.Interrupt);
+
+        Assert.Equal((2, "Error: sh was stopped: signal: interrupt\n"), (call.WaitForExit(), call.Error));
+    }
+
+    [Fact]
     public void The_command_has_the_input_the_output_and_the_signals()
     {
         Agent agent = Voter("n0");

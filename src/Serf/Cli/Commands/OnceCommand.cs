@@ -2,6 +2,7 @@ using System;
 using System.Globalization;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
+using Serf.Cluster.History;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives;
@@ -162,10 +163,18 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
             context.Error.Write("Warning: the agent does not respond, so the history and alerts lack this result\n");
         }
 
-        return error is null ? 0
-            : hasStarted ? Fail(context, CommandFailed, $"Error: {words[0]} has failed: {error}")
-            : Fail(
-                context, 1, $"Error: {words[0]} cannot start: {error}{(isTold ? "" : "; its key is taken")}");
+        if (error is null)
+        {
+            return 0;
+        }
+
+        if (!hasStarted)
+        {
+            return Fail(context, 1, $"Error: {words[0]} cannot start: {error}{(isTold ? "" : "; its key is taken")}");
+        }
+
+        string end = FailureText.IsControlC(error) ? "was stopped" : "has failed";
+        return Fail(context, CommandFailed, $"Error: {words[0]} {end}: {error}");
     }
 
     private static int Fail(CliContext context, int exitCode, string text)
