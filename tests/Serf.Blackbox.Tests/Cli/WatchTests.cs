@@ -54,6 +54,7 @@ public sealed class WatchTests : BlackboxTest
         command.WaitForOutput("third  ", _patience);
 
         Assert.DoesNotContain("second", command.Output, StringComparison.Ordinal);
+        Assert.Equal("Hint: no member is named \"third\"\n", command.Error);
     }
 
     [Fact]

@@ -146,7 +146,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
     private HistoryView ViewOf(RpcClient client)
     {
         List<RpcMember> members = client.Members();
-        List<string> nodes = TargetFlags.NamesIn(_nodes.Value, members);
+        List<string> nodes = NodeNames.In(_nodes.Value, members);
         string own = (_nodes.IsSet ? client.OwnName() : null) ?? "";
         if (nodes.Count > 1 && client.MembersOfCluster().Exists(member => member.Name.ToString() == own
             && !ProgramRelease.Parse(member.Release ?? "").MergesHistories))

@@ -93,7 +93,11 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
                 bool isCutOff = steady.MayBeCutOff && steady.IsCutOff(client.Members());
                 nodes = _filter.Nodes.Names(client);
                 List<RpcMember> present = NodeFlag.Select(client.FilterMembers(request, out notReadyReason), nodes);
-                known = changes is null ? known : client.FilterMembers(new() { Release = true }, out _);
+                if (changes is not null || (isFirstList && nodes.Count > 0))
+                {
+                    known = client.FilterMembers(new() { Release = true }, out _);
+                }
+
                 notReadyReason ??= isCutOff ? "it came back with no peers, keeping the old list" : null;
                 return present;
             });
@@ -111,10 +115,13 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             lastHint = hint;
             if (members is not null && hint is null)
             {
-                if (changes is not null && isFirstList)
+                if (isFirstList)
                 {
-                    MemberHints.OfSelection(request, nodes, members, () => known)
-                        .ForEach(text => Hint.Write(context, text));
+                    // A service may well begin with an empty list, but hardly with an unknown name.
+                    List<string> hints = changes is null
+                        ? MemberHints.OfNodes(nodes, known)
+                        : MemberHints.OfSelection(request, nodes, members, () => known);
+                    hints.ForEach(text => Hint.Write(context, text));
                 }
 
                 isFirstList = false;

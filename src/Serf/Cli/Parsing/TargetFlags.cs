@@ -1,6 +1,7 @@
 using System;
 using System.Buffers;
 using System.Collections.Generic;
+using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
@@ -14,8 +15,6 @@ namespace Serf.Cli.Parsing;
 /// <summary>The flags <c>-node</c> and <c>-tag</c> of <c>serf run</c> and <c>serf event</c>.</summary>
 internal sealed class TargetFlags(FlagSet flags)
 {
-    private const string Separators = ", \t\r\n";
-
     // No shell wildcard has these.
     private static readonly SearchValues<char> _operators = SearchValues.Create("^$|()\\+{");
 
@@ -26,29 +25,11 @@ internal sealed class TargetFlags(FlagSet flags)
     public bool MatchesWholeValues { get; init; }
 
     /// <summary>A value of <c>-node</c> may be several names. Only the member list can tell.</summary>
-    public bool HasLists => _nodes.Value.Exists(MayBeList);
+    public bool HasLists => _nodes.Value.Exists(NodeNames.MayBeList);
 
-    /// <summary>As <see cref="NamesIn"/>. Asks the agent for its members only if a value may be a list.</summary>
+    /// <summary>As <see cref="NodeNames.In"/>. Asks the agent for its members only if a value may be a list.</summary>
     public static List<string> ReadNames(List<string> values, RpcClient client) =>
-        NamesIn(values, values.Exists(MayBeList) ? client.Members() : null);
-
-    /// <summary>Splits the values of a flag that takes nodes, unless a member has such a name.</summary>
-    /// <param name="members">Null leaves lists of names as they are.</param>
-    public static List<string> NamesIn(List<string> values, List<RpcMember>? members)
-    {
-        List<string> names = [];
-        foreach (string value in values)
-        {
-            string[] parts = value.Split(Separators.ToCharArray(), StringSplitOptions.RemoveEmptyEntries);
-
-            // A list without names stays as it is and matches no member: an empty list would select them all.
-            bool isList = parts.Length > 0 && members?.Exists(member => member.Name.ToString() == value) == false;
-            names.AddRange(isList ? parts : [value]);
-        }
-
-        HashSet<string> seen = [];
-        return names.FindAll(seen.Add);
-    }
+        NodeNames.In(values, values.Exists(NodeNames.MayBeList) ? client.Members() : null);
 
     /// <param name="members">Null leaves lists of names as they are.</param>
     /// <exception cref="CommandException">A filter would not select what it seems to.</exception>
@@ -69,7 +50,7 @@ internal sealed class TargetFlags(FlagSet flags)
             }
         }
 
-        return EventTarget.Of(NamesIn(_nodes.Value, members).ConvertAll(ByteString.FromText), filters);
+        return EventTarget.Of(NodeNames.In(_nodes.Value, members).ConvertAll(ByteString.FromText), filters);
     }
 
     /// <returns>The flag that gives this filter where <see cref="MatchesWholeValues"/> holds.</returns>
@@ -83,8 +64,6 @@ internal sealed class TargetFlags(FlagSet flags)
         };
         return "-tag=" + ShellWord.Of($"{tag}={expression}");
     }
-
-    private static bool MayBeList(string value) => value.AsSpan().ContainsAny(Separators);
 
     private static string Anchored(string expression)
     {

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Results;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cluster;
@@ -104,7 +105,7 @@ internal sealed class RolloutFlags(FlagSet flags, bool resumes = true)
     public RolloutOptions AddTo(RolloutOptions options, List<RpcMember> members)
     {
         List<string> names = members.ConvertAll(MemberSelection.NameOf);
-        List<string> skip = TargetFlags.NamesIn(_skip.Value, members);
+        List<string> skip = NodeNames.In(_skip.Value, members);
 
         // A resume command may name a node that has been removed since.
         if (!_resume.IsSet && skip.Find(name => !names.Contains(name)) is { } unknown)
@@ -119,7 +120,7 @@ internal sealed class RolloutFlags(FlagSet flags, bool resumes = true)
             FailureCountMax = NodeCount.Parse(_failures.Value),
             Pause = _pause.Value,
             After = ByteString.FromText(_after.Value),
-            Also = TargetFlags.NamesIn(_also.Value, members),
+            Also = NodeNames.In(_also.Value, members),
             Skip = skip,
             Resume = _resume.IsSet ? ResumeState.Parse(_resume.Value) : null,
         };

@@ -188,6 +188,7 @@ public sealed class HttpCallTests
     [InlineData("web1", "event run")]
     [InlineData("db1", "member-join done")]
     [InlineData("former", "event member-reap")]
+    [InlineData("db1,former", "member-join done event member-reap")]
     [InlineData("quiet", "")]
     public void The_history_of_a_node_has_what_concerns_it(string node, string kinds)
     {

@@ -23,7 +23,8 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
         bool follow = false;
         string name = request.Parameters.Take("name").ToString();
         List<string> nodes = request.Parameters.TakeAll("node").ConvertAll(static node => node.ToString());
-        HistoryView view = new(new RpcMembers(agent.Members()), nodes, feeds.Node.ToString());
+        RpcMembers members = new(agent.Members());
+        HistoryView view = new(members, NodeNames.In(nodes, members), feeds.Node.ToString());
         HttpError? rejection = request.Parameters.Take("since", ref since)
             ?? request.Parameters.Take("follow", ref follow)
             ?? request.Parameters.Rest()
