@@ -17,7 +17,7 @@ services:
       # The name of the service resolves to all of its containers.
       SERF_AGENT_RETRY_JOIN: serf
       # Replace this command with your own.
-      SERF_AGENT_EVENT_HANDLERS: user:deploy=tee /data/version
+      SERF_AGENT_EVENT_HANDLERS: user:config=tee /data/config
       # Containers are scaled down and replaced, so no deploy waits for one that is gone.
       SERF_AGENT_EPHEMERAL: "true"
       SERF_AGENT_TOMBSTONE_TIMEOUT: 10m

@@ -1,7 +1,7 @@
 # An application with the agent as its sidecar, which joins the agents of cluster.yaml. It needs Kubernetes 1.29.
 # After the first command, every pod serves "v2" on port 8080, also a later one. The second has one pod work for 3 s:
 #
-#     kubectl exec serf-0 -- serf event -keep -tag 'role=^web$' deploy v2
+#     kubectl exec serf-0 -- serf event -keep -tag 'role=^web$' config v2
 #     kubectl exec serf-0 -- serf event -wait work 3
 apiVersion: apps/v1
 kind: Deployment
@@ -74,10 +74,10 @@ spec:
             - name: CALL_APP
               value: |
                 wget -q -O - --post-data="`cat`" "http://127.0.0.1:8081/cgi-bin/$SERF_USER_EVENT?$SERF_EVENT_ID"
-            # A new pod gets the kept version before its application listens.
+            # A new pod gets the kept configuration before its application listens.
             - name: SERF_AGENT_EVENT_HANDLERS
               value: |
-                user:deploy,timeout:1m=until eval "$APP_IS_UP"; do sleep 1; done; eval "$CALL_APP"
+                user:config,timeout:1m=until eval "$APP_IS_UP"; do sleep 1; done; eval "$CALL_APP"
           ports:
             - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -109,7 +109,7 @@ spec:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
       containers:
-        # Replace this container with your application, and keep its hooks. It accepts versions and jobs on a port that
+        # Replace this container with your application, and keep its hooks. It accepts events and jobs on a port that
         # only this pod can reach.
         - name: app
           image: docker.io/library/busybox:1.37
@@ -119,7 +119,7 @@ spec:
               mkdir -p /srv/www /srv/admin/cgi-bin
               touch /srv/admin/ready
               test -e /srv/www/index.html || echo v1 >/srv/www/index.html
-              cat >/srv/admin/cgi-bin/deploy <<'END'
+              cat >/srv/admin/cgi-bin/config <<'END'
               #!/bin/sh
               if grep '^v[0-9]' >/srv/next && mv /srv/next /srv/www/index.html
               then printf 'Status: 200 OK\r\n\r\n'

@@ -1,7 +1,7 @@
 from serf import Serf
 
 agent = Serf()
-for record in agent.records("stream", {"Type": "member-join,member-failed,user:deploy,query:version"}):
+for record in agent.records("stream", {"Type": "member-join,member-failed,user:config,query:version"}):
     if record["Event"] == "query":
         agent.call("respond", {"ID": record["ID"], "Payload": b"1.4"})
     elif record["Event"] == "user":

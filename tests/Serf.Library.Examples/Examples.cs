@@ -50,7 +50,7 @@ internal static class Examples
     public static void Host(WebApplicationBuilder builder)
     {
         builder.Services.AddSerf(builder.Configuration.GetSection("Serf"))
-            .AddEventHandler<DeployHandler>("deploy", new() { Name = "deploy", Retries = 2 })
+            .AddEventHandler<ConfigHandler>("config", new() { Name = "config", Retries = 2 })
             .Advertise("orders", "http", 8080);
         builder.Services.AddHealthChecks().AddSerf(aliveMin: 2);
     }
@@ -87,8 +87,8 @@ internal static class Examples
     }
 }
 
-sealed class DeployHandler : IClusterEventHandler
+sealed class ConfigHandler : IClusterEventHandler
 {
     public async ValueTask HandleAsync(ClusterEvent received, CancellationToken cancel) =>
-        await File.AppendAllTextAsync("deploys", received.IsGap ? "unknown\n" : $"{received.Text}\n", cancel);
+        await File.AppendAllTextAsync("configs", received.IsGap ? "unknown\n" : $"{received.Text}\n", cancel);
 }

@@ -4,10 +4,10 @@ await using ISerfCluster web = await SerfCluster.StartAsync(new() { Name = "web"
 await using ISerfCluster ci = await SerfCluster.StartAsync(new() { Name = "ci", Bind = "127.0.0.1:0" });
 await ci.JoinAsync([web.Members["web"].Address.ToString()]);
 
-await using IEventSubscription deploys = await web.SubscribeAsync("deploy");
-await ci.PublishAsync("deploy", "v1.2.3");
-await foreach (ClusterEvent deploy in deploys)
+await using IEventSubscription notices = await web.SubscribeAsync("notice");
+await ci.PublishAsync("notice", "hello");
+await foreach (ClusterEvent notice in notices)
 {
-    Console.WriteLine($"{web.Name} deploys {deploy.Text}");
+    Console.WriteLine($"{web.Name} got {notice.Text}");
     break;
 }

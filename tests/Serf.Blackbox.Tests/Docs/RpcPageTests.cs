@@ -31,8 +31,8 @@ public sealed class RpcPageTests : BlackboxTest
         // The follower may have begun after the event of the example.
         Eventually.True("an event is printed", TimeSpan.FromSeconds(30), () =>
         {
-            CliResult.Of(Binaries.Ours, variables, ["event", "-coalesce=false", "deploy", "v2"]);
-            return follower.Output.Contains("event deploy b'v2'\n", StringComparison.Ordinal);
+            CliResult.Of(Binaries.Ours, variables, ["event", "-coalesce=false", "config", "v2"]);
+            return follower.Output.Contains("event config b'v2'\n", StringComparison.Ordinal);
         }, follower.Describe, TimeSpan.FromMilliseconds(200));
         AssertHeard(true, () => CliResult.Of(Binaries.Ours, variables, ["query", "version"])
             .Output.Contains("Response from 'web1': 1.4\n", StringComparison.Ordinal));

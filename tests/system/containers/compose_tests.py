@@ -2,7 +2,7 @@
 import contextlib
 import os
 
-from engine import (KEY, ROOT, ROTATION, WORK, attempt, check, check_rotated, check_undivided, deploy, is_healthy,
+from engine import (KEY, ROOT, ROTATION, WORK, attempt, check, check_rotated, check_undivided, configure, is_healthy,
                     members, podman, run, server)
 from harness import wait_for
 
@@ -32,10 +32,10 @@ def scale(count: int, keys: str = KEY) -> list[str]:
     return up(count, f"--scale=serf={count}", "--no-recreate", keys=keys)
 
 
-def deploy_to(names: list[str], version: str) -> None:
-    deploy(names[0], version, f"{len(names)} of {len(names)} nodes succeeded")
+def configure_all(names: list[str], version: str) -> None:
+    configure(names[0], version, f"{len(names)} of {len(names)} nodes succeeded")
     for name in names:
-        check(podman("exec", name, "cat", "/data/version") == version, f"{name} does not have {version}")
+        check(podman("exec", name, "cat", "/data/config") == version, f"{name} does not have {version}")
 
 
 def compose() -> None:
@@ -44,30 +44,30 @@ def compose() -> None:
         check(keyless.returncode != 0 and "serf keygen" in keyless.stderr, "the cluster starts without a key")
         names = up(3)
         check("Encrypted: true" in podman("logs", names[0]), "the gossip is not encrypted")
-        deploy_to(names, "v1")
-        deploy_to(scale(6), "v2")
-        deploy_to(scale(2), "v3")
+        configure_all(names, "v1")
+        configure_all(scale(6), "v2")
+        configure_all(scale(2), "v3")
 
         # All containers get new names, and keep their volumes.
         survivor, killed = up(2, "--scale=serf=2", "--force-recreate")
-        deploy_to([survivor, killed], "v4")
+        configure_all([survivor, killed], "v4")
 
         podman("kill", killed)
         podman("rm", "-fv", killed)
         wait_for("the killed node has failed", lambda: killed in members(survivor, "failed"))
         names = scale(2)
-        deploy(survivor, "v5", "2 of 2 nodes succeeded")
+        configure(survivor, "v5", "2 of 2 nodes succeeded")
         seconds = wait_for("it is forgotten", lambda: not any(members(name, "failed") for name in names))
         print(f"  the killed node was forgotten {seconds:.0f} s later")
-        deploy_to(names, "v6")
-        deploy_to(names[::-1], "v7")
+        configure_all(names, "v6")
+        configure_all(names[::-1], "v7")
 
 
 def await_kept(names: list[str], version: str) -> None:
     for name in names:
         wait_for(f"{name} has {version}",
-                 lambda: attempt("podman", "exec", name, "cat", "/data/version").stdout == version + "\n")
-    wait_for("serf kept agrees", lambda: attempt("podman", "exec", names[0], "serf", "kept", "deploy").returncode == 0)
+                 lambda: attempt("podman", "exec", name, "cat", "/data/config").stdout == version + "\n")
+    wait_for("serf kept agrees", lambda: attempt("podman", "exec", names[0], "serf", "kept", "config").returncode == 0)
     print(f"  {len(names)} containers have {version}")
 
 
@@ -76,16 +76,16 @@ def compose_kept() -> None:
         first = up(3)
         podman("exec", first[0], "serf", "wait", "-alive=3")
         for version in "v1", "v2":
-            podman("exec", first[0], "serf", "event", "-keep", "deploy", version)
+            podman("exec", first[0], "serf", "event", "-keep", "config", version)
         names = scale(5)
         await_kept(names, "v2")
 
-        # No container and no volume remains from the time of the deploy.
+        # No container and no volume remains from the time of the event.
         podman("stop", *first)
         podman("rm", "-v", *first)
         names = scale(3)
         await_kept(names, "v2")
-        podman("exec", names[0], "serf", "kept", "-rollback", "deploy")
+        podman("exec", names[0], "serf", "kept", "-rollback", "config")
         await_kept(scale(4), "v1")
 
 
@@ -96,11 +96,11 @@ def compose_rotation() -> None:
             # Compose replaces containers too quickly to test the mixture, so a third one gets the keys first.
             mixed = scale(3, keys)
             check_undivided(mixed)
-            deploy_to(mixed, f"v{step}")
+            configure_all(mixed, f"v{step}")
             earlier, names = names, up(2, "--scale=serf=2", keys=keys)
             check(not set(earlier) & set(names), "a container has kept the earlier keys")
             check_undivided(names)
-        deploy_to(names, "v3")
+        configure_all(names, "v3")
         check_rotated(names[0])
 
 

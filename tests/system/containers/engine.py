@@ -86,9 +86,9 @@ def join_times(container: str) -> dict[str, float]:
     return {name: datetime.fromisoformat(stamp).timestamp() for stamp, name in reversed(lines)}
 
 
-def deploy(container: str, version: str, summary: str, code: int = 0) -> None:
-    result = attempt("podman", "exec", container, "serf", "event", "-wait=30s", "deploy", version)
+def configure(container: str, version: str, summary: str, code: int = 0) -> None:
+    result = attempt("podman", "exec", container, "serf", "event", "-wait=30s", "config", version)
     output = result.stdout + result.stderr
     check(result.returncode == code and summary in output,
-          f"deploy {version}: expected code {code} and '{summary}', got {result.returncode}\n{output}")
-    print(f"  deploy {version}: exit code {code}, {summary}")
+          f"config {version}: expected code {code} and '{summary}', got {result.returncode}\n{output}")
+    print(f"  config {version}: exit code {code}, {summary}")

@@ -4,7 +4,7 @@ import shutil
 import time
 from pathlib import Path
 
-from engine import (KEY, ROOT, WORK, WRONG_KEY, attempt, check, deploy, inspect, is_healthy, join_times, members,
+from engine import (KEY, ROOT, WORK, WRONG_KEY, attempt, check, configure, inspect, is_healthy, join_times, members,
                     podman, run)
 from harness import wait_for
 
@@ -52,21 +52,21 @@ def health() -> None:
 
 
 def restart() -> None:
-    handler = "-event-handler=user:deploy=cat >>/data/runs"
+    handler = "-event-handler=user:config=cat >>/data/runs"
     start("first", handler)
     start("second", handler, options=["--volume=second:/data"])
     podman("exec", "second", "serf", "join", "first")
-    deploy("first", "v1", "2 of 2 nodes succeeded")
+    configure("first", "v1", "2 of 2 nodes succeeded")
     podman("kill", "--signal=TERM", "second")
     check(podman("wait", "second") == "0", "SIGTERM did not end the agent with code 0")
     wait_for("the node has left", lambda: members("first", "left") == {"second"})
-    deploy("first", "v2", "1 of 1 nodes succeeded")
+    configure("first", "v2", "1 of 1 nodes succeeded")
 
     # It has no join address, so only the snapshot can bring it back.
     podman("rm", "second")
     start("second", handler, options=["--volume=second:/data"])
     wait_for("the missed event has run", lambda: "v2" in podman("exec", "second", "cat", "/data/runs"))
-    deploy("first", "v3", "2 of 2 nodes succeeded")
+    configure("first", "v3", "2 of 2 nodes succeeded")
     runs = podman("exec", "second", "cat", "/data/runs").split()
     check(runs == ["v1", "v2", "v3"], f"the handler ran for {runs}")
 
@@ -92,9 +92,9 @@ def stop() -> None:
 def run_lines() -> None:
     """Flags override the image's settings, any user can run it, and a handler can call serf."""
     start("first", "-node=web1", "-snapshot=/data/other", "-event-store=/data/store",
-          "-event-handler=user:deploy=serf tags -set version=$(cat) -set user=$(id -u)")
+          "-event-handler=user:config=serf tags -set version=$(cat) -set user=$(id -u)")
     start("second", "-join=first", options=["--user=1000:1000", "--read-only"])
-    deploy("second", "v1", "1 of 1 nodes succeeded")
+    configure("second", "v1", "1 of 1 nodes succeeded")
     podman("exec", "second", "serf", "wait", "-name=web1", "-tag=version=v1", "-tag=user=65532")
     files = podman("exec", "first", "ls", "/data").split()
     check({"other", "store"} <= set(files) and not {"snapshot", "events"} & set(files), f"/data contains {files}")

@@ -8,7 +8,7 @@ import time
 
 import yaml
 
-from engine import (KEY, ROOT, ROTATION, UNDECRYPTED, WORK, attempt, check, check_rotated, check_undivided, deploy,
+from engine import (KEY, ROOT, ROTATION, UNDECRYPTED, WORK, attempt, check, check_rotated, check_undivided, configure,
                     join_times, members, podman, run, server)
 from harness import wait_for
 from kubelet import Pod, set_secret
@@ -74,20 +74,20 @@ def pods() -> None:
     print(f"  the waiting sidecar joined {seconds:.2f} s after the first agent of the service started")
     check(seconds < 3, "the sidecar joined too late")
 
-    deploy("serf-0-serf", "v2", "2 of 2 nodes succeeded")
-    deploy("serf-0-serf", "nonsense", "0 of 2 nodes succeeded", code=1)
+    configure("serf-0-serf", "v2", "2 of 2 nodes succeeded")
+    configure("serf-0-serf", "nonsense", "0 of 2 nodes succeeded", code=1)
     check([page("web-a"), page("web-b")] == ["v2", "v2"], "the application does not serve v2")
     for port in ("7373", "7374", "8081"):
         result = attempt("podman", "exec", "serf-0-serf", "nc", "-w1", "web-a", port)
         check("refused" in result.stderr, f"another pod can reach port {port}")
 
     second.stop()
-    deploy("serf-0-serf", "v3", "1 of 1 nodes succeeded")
+    configure("serf-0-serf", "v3", "1 of 1 nodes succeeded")
 
-    # The manual's deploy outlives all pods that have run it.
-    command = re.search(r"kubectl exec serf-0 -- (.* deploy v2)", (ROOT / "docs/install.md").read_text())[1]
+    # The manual's event outlives all pods that have run it.
+    command = re.search(r"kubectl exec serf-0 -- (.* config v2)", (ROOT / "docs/install.md").read_text())[1]
     podman("exec", "serf-0-serf", *shlex.split(command))
-    check(page("web-a") == "v2", "the manual's deploy has not arrived")
+    check(page("web-a") == "v2", "the manual's event has not arrived")
     first.stop()
     web("web-c").start().await_ready()
     wait_for("a new pod serves the current version", lambda: page("web-c") == "v2")
@@ -179,7 +179,7 @@ def pod_rotation() -> None:
             running[index] = seed(index) if index < 2 else web(f"web-{step}").start()
             running[index].await_ready()
             check_undivided([pod.agent for pod in running])
-        deploy("serf-0-serf", f"v{step}", "1 of 1 nodes succeeded")
+        configure("serf-0-serf", f"v{step}", "1 of 1 nodes succeeded")
     check_rotated("serf-0-serf")
 
 
