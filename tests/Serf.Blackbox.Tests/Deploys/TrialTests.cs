@@ -74,6 +74,11 @@ public sealed class TrialTests : DeployCluster
         deploy.Send(Signal.Interrupt);
         Assert.Contains("Last known: web has stopped installing v3.", ResultOf(deploy).Error, StringComparison.Ordinal);
         AwaitMatch(web, 1, "v3 +stopped", "kept", "app");
+        AwaitMatch(web, 0, "0 of 1; web: unfinished", "top");
+        Require.Tool("script");
+        string kept = $"'{Binaries.Ours}' kept -rpc-addr=unix://{web.Socket}";
+        AssertEnds(1, "", CliResult.Of("script", "-qec", kept, PathOf("screen")));
+        Assert.Contains("0 of 1; web: unfinished", File.ReadAllText(PathOf("screen")), StringComparison.Ordinal);
 
         SerfProcess migration = BeginAs("anna", web, "deploy", "-before=echo begun; sleep 600", "app", "v4", "--", "true");
         migration.WaitForOutput("web | begun");

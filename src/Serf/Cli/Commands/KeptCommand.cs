@@ -91,7 +91,8 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
         }
 
         List<TurnClaim> claims = turns.Claims.FindAll(one => name is null || one.IsFor(statuses[0].Name));
-        context.Output.Write(TextOf(statuses, claims, isJson, hasName: name is not null));
+        List<KeptStatus> shown = context.IsTerminal && !isJson ? statuses.ConvertAll(KeptList.WithStop) : statuses;
+        context.Output.Write(TextOf(shown, claims, isJson, hasName: name is not null));
 
         // Scripts take any text on stderr for a warning.
         if (statuses.Count == 0 && !isJson && context.IsErrorTerminal)

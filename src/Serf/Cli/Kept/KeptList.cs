@@ -18,6 +18,20 @@ internal static class KeptList
 
     public static string[] VersionHeading => ["VERSION", "STATE", "BY", "WHEN", "NODES"];
 
+    /// <summary>For people. A node's tags mark a stopped run as they mark a failed one, and scripts read that.</summary>
+    public static KeptStatus WithStop(KeptStatus status)
+    {
+        if (status.Verdict != RolloutVerdict.Stopped || status.Attempt?.Serial != status.Serial)
+        {
+            return status;
+        }
+
+        // Some of them may have failed before the stop.
+        List<KeptNode> nodes = status.Nodes.ConvertAll(
+            static node => node.State == KeptNode.Failed ? node with { State = RememberedVersion.Unfinished } : node);
+        return status with { Nodes = nodes };
+    }
+
     /// <summary>A row for each name.</summary>
     public static string OfNames(List<KeptStatus> statuses)
     {

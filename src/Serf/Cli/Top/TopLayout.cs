@@ -269,7 +269,7 @@ internal static class TopLayout
         foreach (KeptStatus status in statuses)
         {
             // Longer lists would push the failed nodes off the screen.
-            List<string[]> rows = KeptList.VersionRows(status, now, nameCountMax: 2);
+            List<string[]> rows = KeptList.VersionRows(KeptList.WithStop(status), now, nameCountMax: 2);
             foreach ((RememberedVersion version, string[] row) in status.History.Zip(rows))
             {
                 Colour colour = ColourOf(status, version);
