@@ -18,7 +18,7 @@ services:
       SERF_AGENT_RETRY_JOIN: serf
       # Replace this command with your own.
       SERF_AGENT_EVENT_HANDLERS: user:config=tee /data/config
-      # Containers are scaled down and replaced, so no deploy waits for one that is gone.
+      # Containers are scaled down and replaced, so no rollout waits for one that is gone.
       SERF_AGENT_EPHEMERAL: "true"
       SERF_AGENT_TOMBSTONE_TIMEOUT: 10m
     # Keep SERF_AGENT_GRACE_PERIOD equal to this. Without it, some versions of podman kill the agent at once.

@@ -62,7 +62,7 @@ spec:
                 secretKeyRef: {name: serf, key: key}
             - {name: SERF_AGENT_RETRY_JOIN, value: serf}
             - {name: SERF_AGENT_GRACE_PERIOD, value: 10s}
-            # No deploy waits for a pod that is gone, and the agents of cluster.yaml are the voters of `serf once`.
+            # No rollout waits for a pod that is gone, and the agents of cluster.yaml are the voters of `serf once`.
             - {name: SERF_AGENT_EPHEMERAL, value: "true"}
             # Forget pods that are gone for good. Each member does that by itself, so all need these settings.
             - {name: SERF_AGENT_RECONNECT_TIMEOUT, value: 30s}

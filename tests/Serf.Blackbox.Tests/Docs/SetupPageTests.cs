@@ -1,5 +1,4 @@
 using System;
-using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Text.RegularExpressions;
@@ -39,6 +38,16 @@ public sealed partial class SetupPageTests : BlackboxTest
         esac
         """;
 
+    private const string Ssh = """
+        [ "$1" != -G ] || exit 0
+        while [ "${1#-}" != "$1" ]; do shift; done
+        cd $1 || exit 255
+        export N=${1#web} SERF_RPC_ADDR=unix://$PWD/etc/serf/serf.sock
+        unset SSH_AUTH_SOCK
+        shift
+        exec sh -c "$*"
+        """;
+
     private readonly Runbook _setup = Page("setup.md");
     private readonly Runbook _recipes = Page("recipes.md");
     private readonly PageShell _shell;
@@ -48,32 +57,29 @@ public sealed partial class SetupPageTests : BlackboxTest
     [Fact]
     public void The_setup_the_recipes_and_changes_of_machines_work_in_sequence()
     {
-        Require.Isolation("ip", "flock", "gzip");
+        Require.Isolation("ip", "flock", "gzip", "ssh-agent");
         WriteTools();
         int[] first = [1, 2, 3];
         Array.ForEach(first, Install);
-        Run(_setup["cluster"]);
-        Array.ForEach(first, AddHandler);
-        ILookup<bool, string> shown = _setup["deployed"].Split('\n').ToLookup(line => line.StartsWith('$'));
-        string printed = On(1, string.Join('\n', shown[true].Select(line => line[2..])));
-        Assert.Equal(Comparable(shown[false]), Comparable(printed.Replace(PathOf("web"), "", StringComparison.Ordinal).Split('\n')));
+        StartSshAgent();
+        OnWorkstation(_setup["cluster"]);
+        Array.ForEach(first, AddRights);
+        OnWorkstation("serf wait -alive=3");
+        OnWorkstation(_setup["deploy"].Replace("/srv/", $"{Folder}/$SERF_SELF_NAME/srv/", StringComparison.Ordinal));
         Assert.Contains("encrypted = true", On(1, "serf info"), StringComparison.Ordinal);
-        Assert.Equal("v1.2.3\nv1.2.3\nv1.2.3\n", Run("cat web?/srv/myapp/version"));
+        Assert.Equal("v1\nv1\nv1\n", Run("cat web?/srv/myapp/version"));
 
         Array.ForEach(first, FollowRecipes);
-        On(1, "serf wait -alive=3; serf event -keep -tag='role=^web$' deploy v2");
+        OnWorkstation("serf wait -alive=3; serf deploy -tag=role=web -file=deploy.sh app v2 -- sh deploy.sh");
         Assert.Equal("v2\nv2\nv2\n", Run("cat web?/srv/myapp/version"));
-        Assert.Equal("1\n", On(1, "serf handlers | grep -c user:deploy"));
 
         On(2, Page("security.md")["change"]);
         Install(4);
-        Run(_setup["add"].Split('\n')[0]);
-        On(4, _setup["handler"] + "mkdir -p /srv/myapp");
-        FollowRecipes(4);
-        On(4, "serf wait -name=web4 -tag=kept.deploy=v2 -alive=1");
+        On(4, "mkdir -p /srv/myapp; chown --reference=. /srv/myapp");
+        OnWorkstation(_setup["add"]);
+        On(4, "serf wait -name=web4 -tag=kept.app=v2 -alive=1");
         Assert.Equal("v2\n", Run("cat web4/srv/myapp/version"));
-        Run(_setup["add"].Split('\n')[1]);
-        Assert.Equal("v2\nv2\nv2\nv1.2.3\n", Run("cat web?/srv/myapp/version"));
+        FollowRecipes(4);
 
         On(3, _setup["retire"]);
         On(1, $"until serf members -status=left | grep -q web3; do sleep 0.1; done\n{_setup["remove"]}");
@@ -82,7 +88,7 @@ public sealed partial class SetupPageTests : BlackboxTest
 
         // The queue's own timeout applies, not that of serf.json.
         int[] remaining = [1, 2, 4];
-        Array.ForEach(remaining, server => On(server, """sed -i 's/"4m"/"1ms"/' /etc/serf/serf.json; serf reload"""));
+        Array.ForEach(remaining, server => On(server, """echo '{"handler_timeout": "1ms"}' > /etc/serf/serf.json; serf reload"""));
         WriteTool("gzip", "sleep 0.5; PATH=${PATH#*:}; exec gzip \"$@\"");
         On(4, $"echo text > /srv/jobs/a.log\n{_recipes["submit"]}until [ -e /srv/jobs/a.log.gz ]; do sleep 0.1; done");
         Assert.Equal("text\n", Run("gzip -d < jobs/a.log.gz"));
@@ -93,19 +99,12 @@ public sealed partial class SetupPageTests : BlackboxTest
     [GeneratedRegex(@"(?<![\w/])/(etc|srv|var)/")]
     private static partial Regex SystemPath();
 
-    /// <summary>A time, an ID, or what is left of a server's directory before the path of its handler.</summary>
-    [GeneratedRegex(@"(?<= after )[\d.]+m?s\b|\b\d+-[0-9a-f]{16}\b|\d(?=/etc/)")]
-    private static partial Regex Varying();
-
-    private static string[] Comparable(IEnumerable<string> lines) =>
-        [.. lines.Select(line => Varying().Replace(line, "").TrimEnd()).Order(StringComparer.Ordinal)];
-
     private void WriteTools()
     {
         Run("mkdir bin jobs");
         WriteTool("sudo", Sudo);
         WriteTool("apt", "mkdir -p etc/serf");
-        WriteTool("ssh", """cd $1; export N=${1#web} SERF_RPC_ADDR=unix://$PWD/etc/serf/serf.sock; shift; exec "$@" """);
+        WriteTool("ssh", Ssh);
         WriteTool("systemctl", Systemctl);
     }
 
@@ -117,11 +116,26 @@ public sealed partial class SetupPageTests : BlackboxTest
         On(server, _setup["install"]);
     }
 
-    private void AddHandler(int server) =>
-        On(server, _setup["handler"] + _setup["sandbox"].Replace("-o serf -g serf", "", StringComparison.Ordinal));
+    private void AddRights(int server) =>
+        On(server, _setup["sandbox"].Replace("-o serf -g serf", "-o $(stat -c %u .)", StringComparison.Ordinal));
+
+    private void StartSshAgent()
+    {
+        string asUser = TestUser.IsActive ? string.Join(' ', TestUser.Prefix) : "";
+        OnWorkstation($"""
+            mkdir .ssh
+            ssh-keygen -q -t ed25519 -N '' -C anna -f .ssh/id_ed25519
+            {asUser} ssh-agent -a "$SSH_AUTH_SOCK"
+            ssh-add .ssh/id_ed25519
+            """);
+    }
+
+    private void OnWorkstation(string commands) =>
+        Run($"export HOME=$PWD SSH_AUTH_SOCK=$PWD/ssh-agent.sock SERF_RPC_ADDR=ssh://web1\n{commands}");
 
     private void FollowRecipes(int server)
     {
+        On(server, "mkdir /etc/serf/handlers");
         foreach (string path in _recipes.Names.Where(name => name.StartsWith("/etc/serf/", StringComparison.Ordinal)))
         {
             // The servers share a host.

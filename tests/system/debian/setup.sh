@@ -18,12 +18,26 @@ follow() {
     check "the block '$1'" 'chmod 644 /home/admin/block; su - admin -c "umask 077; sh -e block"'
 }
 
-# The page's blocks for the workstation call this.
-ssh() (
-    host=$1
-    shift
-    inside "su - admin -c '$*'"
-)
+# This host is the workstation. Its ssh enters a system as the administrator.
+workstation=$directory/workstation
+mkdir -p "$workstation/.ssh" "$workstation/out"
+dpkg-deb --fsys-tarfile "$package" | tar -xO ./usr/bin/serf >"$workstation/out/serf"
+cat >"$workstation/out/ssh" <<END
+#!/bin/sh
+[ "\$1" != -G ] || exit 0
+while [ "\${1#-}" != "\$1" ]; do shift; done
+id=\$(cat "$directory/\$1.pid") || exit 255
+shift
+exec nsenter -t "\$id" -m -p -u -i -C -n --root --wd env -i /bin/su - admin -c "\$*"
+END
+chmod +x "$workstation/out/serf" "$workstation/out/ssh"
+ssh-keygen -q -t ed25519 -N '' -C admin -f "$workstation/.ssh/id_ed25519"
+
+# locally COMMANDS: runs the commands on the workstation, with the agent of the current system.
+locally() {
+    (cd "$workstation" && env HOME="$workstation" PATH="$workstation/out:$PATH" SERF_RPC_ADDR="ssh://$host" \
+        ssh-agent sh -ec "ssh-add -q .ssh/id_ed25519; $1") || fail "on the workstation: $1"
+}
 
 prepare() {
     create "web$1"
@@ -36,8 +50,7 @@ prepare() {
     await 'the service runs without a cluster' 'serf members | grep alive'
 }
 
-add_handler() {
-    follow handler
+add_rights() {
     follow sandbox
     follow polkit
 }
@@ -47,7 +60,8 @@ deploy() {
     version=$1
     shift
     host=$1
-    check "$version is deployed" "serf wait -alive=$# && serf event -wait -expect=$# deploy $version"
+    check 'all have joined' "serf wait -alive=$#"
+    locally "$(block deploy | sed "s/ app v1 / -expect=$# app $version /")"
     for host; do
         check "it is encrypted and runs $version" "serf info | grep 'encrypted = true' && grep -x $version /run/myapp"
     done
@@ -55,13 +69,13 @@ deploy() {
 
 say "Three servers"
 for number in 1 2 3; do prepare "$number"; done
-eval "$(block cluster)"
+locally "$(block cluster)"
 check 'the cluster is whole when join returns' '[ "$(serf members -status=alive -tag=role=web | wc -l)" = 3 ]'
 for host in web1 web2 web3; do
-    add_handler
+    add_rights
     check 'the configuration has no warning' 'su -s /bin/sh serf -c "serf agent -check -config-dir=/etc/serf" 2>&1 >/dev/null | { ! grep .; }'
     check 'only the agent can read the key' '[ "$(stat -c %U:%a /var/lib/serf/keyring.json)" = serf:600 ]'
-    check 'other users cannot send events' 'su - guest -c "serf event deploy v0" 2>&1 | grep "permission denied"'
+    check 'other users cannot send events' 'su - guest -c "serf event hello" 2>&1 | grep "permission denied"'
     check 'nothing listens on the RPC port' 'serf members -rpc-addr=127.0.0.1:7373 2>&1 | grep "connection refused"'
     check 'the log has no key' 'journalctl -u serf | grep -q Serf && ! journalctl | grep -F "$(cut -s -d\" -f2 /var/lib/serf/keyring.json)"'
     check 'a reload works' 'systemctl reload serf'
@@ -94,7 +108,8 @@ host=web1
 inside 'systemctl reboot' || :
 halted web1
 host=web2
-check 'a deploy misses the first server' '! serf event -wait=10s deploy v2 >/root/out 2>&1 && grep web1 /root/out'
+await 'the first server is down' '! serf members -status=alive | grep web1'
+locally "$(block deploy | sed 's/ app v1 / -expect=alive app v2 /')"
 boot web1 10.0.0.1
 await 'it rejoins and catches up' 'grep -x v2 /run/myapp'
 deploy v3 web1 web2 web3
@@ -108,7 +123,7 @@ deploy v4 web3 web2 web1
 
 say "A new machine"
 prepare 4
-add_handler
+add_rights
 cp "$directory/web2/root/token" "$directory/web4/root"
 nsenter -t "$(cat "$directory/web4.pid")" -n nft 'table ip t { chain c { type filter hook input priority 0; udp dport 7946 drop; }; }'
 check 'a blocked port is named' '! serf join -timeout=5s - </root/token >/root/out 2>&1 && grep UDP /root/out'
@@ -127,9 +142,11 @@ check 'the same token, from before the power cut, gets the new key' 'serf join -
 
 say "Another new machine"
 prepare 5
-add_handler
-eval "$(block add | sed s/web4/web5/g)"
-check 'it has the current version' 'grep -x v1.2.3 /run/myapp'
+add_rights
+host=web1
+locally "$(block add | sed s/web4/web5/g)"
+host=web5
+await 'it has the kept version' 'grep -x v4 /run/myapp'
 
 say "A removed machine"
 host=web3
