@@ -138,7 +138,7 @@ check 'the key is rotated meanwhile' 'serf keys -rotate'
 host=web4
 inside 'touch /etc/serf/go'
 await 'the join fails' 'grep "repeat this command" /root/out'
-check 'the same token, from before the power cut, gets the new key' 'serf join - </root/token | grep "has 4 members"'
+check 'the same token, from before the power cut, gets the new key' 'serf join -tag=role=web - </root/token | grep "has 4 members"'
 
 say "Another new machine"
 prepare 5
