@@ -68,6 +68,25 @@ public sealed class AlertTests : DeployCluster
     }
 
     [Fact]
+    public void A_failed_rollback_ends_its_alarm_and_its_alert_when_its_node_has_caught_up()
+    {
+        Machine web1 = Scraped("web1");
+        Machine web2 = Scraped("web2");
+        Ship(web1, "v1");
+        Write("fail-web2-v2", "");
+        Assert.Equal(1, Try(web1, "v2", "-batch=2").ExitCode);
+        Write("fail-web2-v1", "");
+        AssertEnds(1, "app is rolled back, except on web2", Anna(web1, "rollback", "app"));
+        AwaitMatch(web1, 0, "Rollout of app v1 failed on web2", "top");
+
+        File.Delete(PathOf("fail-web2-v1"));
+
+        AwaitRow(web1, 0, "app v1 - 2 of 2");
+        AwaitMatch(web1, 0, "\"ok\": true", "top", "-format=json");
+        AwaitSeries(web2, "serf_rollout_(failed|aborted)", "serf_rollout_aborted{name=\"app\"} 0");
+    }
+
+    [Fact]
     public void A_failed_rollout_shows_on_its_node_and_on_those_that_it_has_left_behind()
     {
         const string Metrics = "serf_rollout_(failed|missed)";

@@ -123,12 +123,32 @@ internal sealed class AlarmRules(
     private bool IsForgotten(ByteString key) =>
         kept.Exists(one => one.Name == RecordProbe.NameOf(key) && one is { IsDeleted: true, Attempt: null });
 
+    // A rollback keeps its version even if it fails on some nodes, and those then install it by themselves.
+    private bool HaveCaughtUp(FailedRollout rollout)
+    {
+        List<string> nodes = rollout.Nodes.FindAll(summaries.ContainsKey);
+        if (nodes.Count == 0 || rollout.Nodes.Exists(IsMissing))
+        {
+            return false;
+        }
+
+        return nodes.TrueForAll(node => _runs[rollout.Key].Any(run => run.Node == node && IsCatchUp(run.Record)));
+
+        bool IsCatchUp(RecordSummary record) => record is { State: RecordState.Ok, Mark.Origin: RunOrigin.CatchUp }
+            && record.Label == rollout.Label && record.Mark.Event.Time > rollout.Rollout.Time;
+    }
+
     /// <returns>Null unless the last rollout of the name has failed, and the records do not show that.</returns>
     public Alarm? UnrecordedFailure(IEnumerable<FailedRollout> ofName)
     {
         FailedRollout last = ofName.MaxBy(static one => (one.Rollout.Time, one.Rollout.Hash))!;
         List<RecordSummary> records = [.. _runs[last.Key].Select(static run => run.Record)];
         if (records.Exists(record => record.Mark.IsNewerThan(last.Rollout)) || (last.IsKept && IsForgotten(last.Key)))
+        {
+            return null;
+        }
+
+        if (last.IsKept && HaveCaughtUp(last))
         {
             return null;
         }

@@ -126,6 +126,18 @@ public sealed class AlarmRulesTests
         Assert.Empty(Alarms());
     }
 
+    [Theory]
+    [InlineData(2, 25, true)]
+    [InlineData(1, 25, false)]
+    [InlineData(2, 15, false)]
+    public void A_failed_kept_rollout_ends_when_its_node_has_since_caught_up_with_its_version(ulong version, ulong time, bool ends)
+    {
+        Node("web1", Batch(version) with { Mark = new(new(time, 1), default, version, "web1", RunOrigin.CatchUp) });
+        _summaries["web1"].FailedRollouts.Add(Refused(2) with { IsKept = true });
+
+        Assert.Equal(ends ? [] : ["Rollout of deploy v2 failed on web1|web1: refused"], Alarms());
+    }
+
     [Fact]
     public void A_member_that_cannot_tell_may_have_had_its_batch()
     {
