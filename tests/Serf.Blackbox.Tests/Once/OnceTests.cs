@@ -225,15 +225,17 @@ public sealed class OnceTests : BlackboxTest
         Assert.Equal(new CliResult("", "", 3), agent.Cli("once", "-of=1", "key", "--", "true"));
     }
 
-    [Fact]
-    public void A_command_that_ends_by_Ctrl_C_was_stopped()
+    [Theory]
+    [InlineData("echo ready; exec sleep 60", "signal: interrupt")]
+    [InlineData("trap 'kill $!; exit 130' INT; sleep 60 & echo ready; wait", "exit status 130")]
+    public void A_command_that_ends_by_Ctrl_C_was_stopped(string script, string reason)
     {
-        SerfProcess call = Begin(Voter("n0"), "-of=1", "key", "--", "sh", "-c", "echo ready; exec sleep 60");
+        SerfProcess call = Begin(Voter("n0"), "-of=1", "key", "--", "sh", "-c", script);
         call.WaitForOutput("ready\n");
 
         call.Send(Signal.Interrupt);
 
-        Assert.Equal((2, "Error: sh was stopped: signal: interrupt\n"), (call.WaitForExit(), call.Error));
+        Assert.Equal((2, $"Error: sh was stopped: {reason}\n"), (call.WaitForExit(), call.Error));
     }
 
     [Fact]

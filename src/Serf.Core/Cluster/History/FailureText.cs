@@ -105,7 +105,8 @@ internal static class FailureText
     }
 
     /// <summary>The command of <c>serf once</c> has the terminal of its user, who has pressed Ctrl-C.</summary>
-    public static bool IsControlC(string failure) => failure == "signal: interrupt";
+    /// <remarks>A program that cleans up after that signal exits with 130, as shells do.</remarks>
+    public static bool IsControlC(string failure) => failure is "signal: interrupt" or "exit status 130";
 
     /// <param name="failure">That of a run; empty for success.</param>
     /// <returns>Null if the run has ended in another way, for example by a signal, or has not begun.</returns>
