@@ -49,6 +49,7 @@ public sealed class HttpControlTests : BlackboxTest
         Assert.Equal(b.Run("history", "-format=json", "-name=deploy"), other.Get("/v1/history?name=deploy").Body);
         Assert.Equal(["run", "run"], Kinds(b.Run("history", "-format=json", "-name=deploy", "-node=b")));
         Assert.Equal(other.Get("/v1/history?name=deploy&node=b").Body, a.Run("history", "-format=json", "-name=deploy", "-node=b"));
+        Assert.EndsWith("}\n{\"error\":\"no member is named 'nobody'\"}\n", other.Get("/v1/history?node=b,nobody").Body, StringComparison.Ordinal);
         CliResult wrong = b.Cli("history", "-node=nobody");
         Assert.Equal((1, "Error reading history: no member is named 'nobody'\n"), (wrong.ExitCode, wrong.Output));
     }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Text;
+using Serf.Agent.Json;
 using Serf.Agent.Results;
 using Serf.Cluster.History;
 using Serf.Rpc.Protocol;
@@ -65,6 +66,7 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
         }
         else if (!_isOver)
         {
+            SendError();
             session.End();
         }
     }
@@ -74,6 +76,17 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
         _isOver = true;
         feeds.Others.Remove(this);
         agent.AbandonRecords(this);
+    }
+
+    // Only the whole history tells that a name in a list is no former member's either.
+    private void SendError()
+    {
+        if (view.Error is { } error)
+        {
+            using JsonWriter json = new();
+            json.BeginObject().Text("error"u8, error).EndObject();
+            session.Send(Encoding.UTF8.GetBytes(json.Take() + "\n"));
+        }
     }
 
     /// <returns>Whether the client accepts entries.</returns>
