@@ -1,5 +1,6 @@
 # An application with the agent as its sidecar, which joins the agents of cluster.yaml. It needs Kubernetes 1.29.
-# After the first command, every pod serves "v2" on port 8080, also a later one. The second has one pod work for 3 s:
+# After the first command, every pod shows the configuration "v2" on port 8080, also a later one. The second has one
+# pod work for 3 s:
 #
 #     kubectl exec serf-0 -- serf event -keep -tag 'role=^web$' config v2
 #     kubectl exec serf-0 -- serf event -wait work 3
@@ -123,7 +124,7 @@ spec:
               #!/bin/sh
               if grep '^v[0-9]' >/srv/next && mv /srv/next /srv/www/index.html
               then printf 'Status: 200 OK\r\n\r\n'
-              else printf 'Status: 400 Bad version\r\n\r\n'
+              else printf 'Status: 400 Bad configuration\r\n\r\n'
               fi
               END
               cat >/srv/admin/cgi-bin/work <<'END'
