@@ -90,6 +90,13 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
             return Delete(context, client, statuses[0], timeout);
         }
 
+        return Show(context, statuses, turns, name, isJson);
+    }
+
+    /// <param name="name">Null for all names.</param>
+    /// <returns>The exit code.</returns>
+    private int Show(CliContext context, List<KeptStatus> statuses, TurnReport turns, string? name, bool isJson)
+    {
         List<TurnClaim> claims = turns.Claims.FindAll(one => name is null || one.IsFor(statuses[0].Name));
         List<KeptStatus> shown = context.IsTerminal && !isJson ? statuses.ConvertAll(KeptList.WithStop) : statuses;
         context.Output.Write(TextOf(shown, claims, isJson, hasName: name is not null));

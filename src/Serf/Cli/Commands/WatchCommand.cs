@@ -117,11 +117,7 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             {
                 if (isFirstList)
                 {
-                    // A service may well begin with an empty list, but hardly with an unknown name.
-                    List<string> hints = changes is null
-                        ? MemberHints.OfNodes(nodes, known)
-                        : MemberHints.OfSelection(request, nodes, members, () => known);
-                    hints.ForEach(text => Hint.Write(context, text));
+                    ExplainList(context, request, nodes, changes is null ? null : members, known);
                 }
 
                 isFirstList = false;
@@ -143,6 +139,17 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             publisher.Advance();
             Thread.Sleep(PollInterval);
         }
+    }
+
+    /// <param name="shown">Null for a script, whose list may well be empty at first.</param>
+    private static void ExplainList(
+        CliContext context, MembersFilteredRequest request, List<string> nodes, List<RpcMember>? shown,
+        List<RpcMember> known)
+    {
+        List<string> hints = shown is null
+            ? MemberHints.OfNodes(nodes, known)
+            : MemberHints.OfSelection(request, nodes, shown, () => known);
+        hints.ForEach(text => Hint.Write(context, text));
     }
 
     private static void Show(CliContext context, List<ScreenRow> changes)

@@ -18,7 +18,7 @@ internal static class KeptList
 
     public static string[] VersionHeading => ["VERSION", "STATE", "BY", "WHEN", "NODES"];
 
-    /// <summary>For people. A node's tags mark a stopped run as they mark a failed one, and scripts read that.</summary>
+    /// <summary>For people. A node's tags mark a stopped run as failed, and scripts may read that.</summary>
     public static KeptStatus WithStop(KeptStatus status)
     {
         if (status.Verdict != RolloutVerdict.Stopped || status.Attempt?.Serial != status.Serial)
