@@ -1,0 +1,79 @@
+using System;
+using Serf.Cluster;
+using Serf.Rollouts;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Kept;
+using Serf.Simulation.Rollouts;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+/// <summary>A plain event that has waited on a node must not run after a later version was kept.</summary>
+public sealed class ReplacedPlainEventTests
+{
+    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 2));
+    private readonly KeptSubject _subject = new("site", isDeploy: false);
+
+    [Fact]
+    public void A_node_that_knows_only_the_attempt_of_a_first_rollout_skips_it_when_it_returns()
+    {
+        (Machine entry, Machine away) = (AddMachine(), AddMachine());
+        _cluster.Observers.Add(new StopAfterAttempt(away));
+        _cluster.Form(2);
+        _cluster.Run(3);
+        entry.Agent!.Send(_subject.Name, "first"u8.ToArray(), coalesce: false, static (_, _) => { });
+        entry.Agent.Send(_subject.Name, "waiting"u8.ToArray(), coalesce: false, static (_, _) => { });
+        _cluster.Run(3);
+        RollOut(entry);
+        Assert.Null(away.Agent);
+
+        // That is longer than the pause after an interrupted run, and shorter than the wait for a member's table.
+        _cluster.Isolate([away.Slot], seconds: 45);
+        _cluster.Start(away);
+        _cluster.Run(90);
+
+        Assert.Equal([true, false], away.Runs.ConvertAll(KeptRunChecker.IsPlain));
+    }
+
+    private Machine AddMachine()
+    {
+        Machine machine = _cluster.Add();
+        machine.Tags = Tags.From([KeptRelease.Tag]);
+        machine.Handlers.Add("user:site=site0");
+        return machine;
+    }
+
+    private void RollOut(Machine entry)
+    {
+        WantedVersion wanted = new([1], EventTarget.Of([], [KeptRelease.Tag]), new() { Batch = "1" });
+        KeptChecker checker = new(_cluster, _subject, new KeptRunChecker(_cluster, _subject));
+        KeptClient client = new(_subject, checker, new RolloutClients(_cluster), _cluster);
+        client.Begin(entry.Agent!, _ => client.RollOut(wanted, target =>
+        {
+            RolloutOptions options = new(_subject.Name, target, wanted.Payload, new NodeCount(1))
+            {
+                Expectation = new(1, IsShare: false),
+            };
+            return new KeptRelease(1, Files: null, new SentRollout(options), entry);
+        }));
+        _cluster.RunUntil(() => client.IsBusy ? "the rollout has not ended" : null, seconds: 240);
+        _cluster.Run(20);
+    }
+
+    // The machine stops during its first run, and hears of no batch.
+    private sealed class StopAfterAttempt(Machine machine) : AgentObserver
+    {
+        public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
+        {
+            if (agent.Machine == machine && machine.LifeCount == 1 && userEvent.Keep is { Step: KeepStep.Attempt })
+            {
+                machine.Cluster.Isolate([machine.Slot], seconds: 20);
+                machine.Cluster.After(0.5, () => agent.Terminate(leaves: true, static () => { }));
+            }
+        }
+
+        public override void OnRunStarted(SimRun run) =>
+            (run.Duration, run.Failure) = (TimeSpan.FromSeconds(run.Machine == machine ? 5 : 1), null);
+    }
+}
