@@ -23,8 +23,9 @@ COMMIT_1.12.33 := 026319d8
 COMMIT_1.18.0 := bdf2613d
 COMMIT_1.19.0 := 864c7b32
 COMMIT_1.20.0 := 7cc76cd2
+COMMIT_1.21.0 := 08194e60
 # The releases whose tests and samples must still pass, and those from which a cluster must upgrade.
-TESTED_RELEASES := 1.19.0 1.20.0
+TESTED_RELEASES := 1.19.0 1.20.0 1.21.0
 ALL_RELEASES := 1.12.33 1.18.0 $(TESTED_RELEASES)
 
 # $(call selected,RELEASES): those that RELEASE= names, as 1.20 or 1.20.0, or all of them.
