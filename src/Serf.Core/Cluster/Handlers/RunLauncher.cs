@@ -237,10 +237,19 @@ internal abstract partial class RunLauncher<TScript>(
             return false;
         }
 
-        observer.Report(
-            LogLevel.Info,
-            $"agent: Event {userEvent.Name} {userEvent.Id} has expired: "
-            + $"script '{script.Command}' does not run for it");
+        string text =
+            $"agent: Event {userEvent.Name} {userEvent.Id} has expired: script '{script.Command}' does not run for it";
+
+        // The sender has set no such limit, and no other worker will get the job.
+        if (invocation.Lease is not null && IsInTime(userEvent, ageMax: TimeSpan.Zero))
+        {
+            observer.Report(LogLevel.Warn, $"{text}. The job is dropped, because it is older than handler_max_age");
+        }
+        else
+        {
+            observer.Report(LogLevel.Info, text);
+        }
+
         return true;
     }
 }
