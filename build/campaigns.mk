@@ -71,7 +71,7 @@ campaign: SIM := dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll
 campaign: prerequisites-test ## run every kind of world with the seeds of one round: ROUND=1
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
 	@status=0; first=$$((10000 + $(ROUND) % 1900 * 500)); \
-	for world in all once files commands links; do $(SIM) -$$world $$first..$$((first + 499)) || status=1; done; \
+	for world in all once files commands links order; do $(SIM) -$$world $$first..$$((first + 499)) || status=1; done; \
 	for base in 0 1000000 3000000; do \
 	  $(SIM) -seeds $$((base + first))..$$((base + first + 499)) -jobs $(JOBS) || status=1; \
 	done; exit $$status

@@ -9,6 +9,7 @@ using Serf.Simulation.Files;
 using Serf.Simulation.Kept;
 using Serf.Simulation.Links;
 using Serf.Simulation.Once;
+using Serf.Simulation.Order;
 using Serf.Simulation.Overload;
 using Serf.Simulation.Reports;
 using Serf.Simulation.Scale;
@@ -28,6 +29,7 @@ internal static class Program
         + "       serf-sim -files A..B [-log]\n"
         + "       serf-sim -links A..B [-log]\n"
         + "       serf-sim -overload A..B [-log]\n"
+        + "       serf-sim -order A..B [-log]\n"
         + "       serf-sim -commands A..B [-log]\n"
         + "       serf-sim -nodes N [-converged] [-seed N] [-loss P] [-killed] [-deaths N] [-work MICROSECONDS]\n"
         + "                        [-profile lan|wan|local] [-svg FILE]\n"
@@ -70,6 +72,7 @@ internal static class Program
             "-links" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new LinkWorld(seed, sights, logs).Run()),
             "-overload" =>
                 Scenarios.RunMany(seeds, excuses, (seed, sights) => new OverloadWorld(seed, sights, logs).Run()),
+            "-order" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new OrderWorld(seed, sights, logs).Run()),
             "-commands" => Scenarios.RunMany(seeds, excuses, RunCommandWorld),
             "-once" => OnceWorld.RunMany(seeds.First, seeds.Last),
             _ => null,

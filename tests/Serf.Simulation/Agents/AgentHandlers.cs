@@ -114,7 +114,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
 
     public bool TryPass(HandlerInvocation invocation, bool isMerging)
     {
-        Action<HandlerInvocation> take = isMerging ? _scheduler.Merging : _scheduler.Accept;
+        Action<HandlerInvocation> take = isMerging ? _scheduler.Merging : Accept;
         Post(() => take(invocation));
         return true;
     }
@@ -128,7 +128,17 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
     IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) =>
         Machine.Processes.Find(process, start);
 
-    void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation) => Processes.Start(queue, invocation);
+    void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation)
+    {
+        if (Machine.Scripts is { } scripts)
+        {
+            scripts.Start(_agent, queue, invocation);
+        }
+        else
+        {
+            Processes.Start(queue, invocation);
+        }
+    }
 
     void ICommandHost.Start(CommandRun run, HandlerInvocation invocation) => Processes.Start(run, invocation);
 
@@ -195,9 +205,19 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
     void IHandlerObserver.ReleaseFiles(FileClaim claim) =>
         _agent.Post(now => _agent.Host.Serf.Files.Release(claim, now));
 
+    private void Accept(HandlerInvocation invocation)
+    {
+        Machine.Scripts?.Checker.OnArrival(invocation.Event);
+        _scheduler.Accept(invocation);
+    }
+
     private void End(HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
     {
-        UserEvent userEvent = (UserEvent)invocation.Event;
+        if (invocation.Event is not UserEvent userEvent)
+        {
+            return;
+        }
+
         _agent.Note($"ends {userEvent.Name} {userEvent.Id}: {outcome.Failure ?? "ok"}{(isOver ? "" : ", for now")}");
         Machine.Outputs.Of(userEvent.Id).NoteResult(RunResults.Of(invocation, handler, outcome, isOver, WallTime));
         Cluster.Tell(observer => observer.OnOutcome(_agent, invocation, handler, outcome, isOver));

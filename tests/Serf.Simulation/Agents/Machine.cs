@@ -7,6 +7,7 @@ using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation.Handlers;
 using Serf.Simulation.Nodes;
+using Serf.Simulation.Order;
 using Serf.Simulation.Stores;
 using Serf.Wire.Messages;
 
@@ -68,6 +69,9 @@ internal sealed class Machine
     public bool HasPersistentHandlers { get; set; }
 
     public int ProcessCountMax { get; set; } = 4;
+
+    /// <summary>Null unless these run in place of the workloads' programs, and for member events too.</summary>
+    public OrderedScripts? Scripts { get; set; }
 
     /// <summary>The setting <c>user_event_size_limit</c>; null for its default.</summary>
     public int? EventSizeMax { get; set; }

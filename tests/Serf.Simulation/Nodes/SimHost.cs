@@ -321,6 +321,11 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
 
     void ISerfEffects.Deliver(SerfEvent serfEvent)
     {
+        if (serfEvent is MemberEvent && _agent is { Machine.Scripts: not null })
+        {
+            _agent.Link.Deliver(serfEvent);
+        }
+
         if (serfEvent is UserEvent own && _agent is not null)
         {
             _agent.Take(own, isMerging: false);

@@ -11,6 +11,13 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>The number of this run of the event: 1 for the first.</summary>
     public int Attempt { get; init; } = 1;
 
+    /// <summary>The scheduler sets it, unless it follows from the event's position in the store.</summary>
+    public Arrival Arrival
+    {
+        get => field == default && IsStored ? Arrival.OfStored(((UserEvent)Event).Position) : field;
+        init;
+    }
+
     /// <summary>This run began before the agent's start. Its end is to be reported.</summary>
     public bool IsInterrupted { get; init; }
 

@@ -19,8 +19,11 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     private const int EventWeight = 128;
     private const int MemberWeight = 256;
 
-    private readonly Queue<HandlerInvocation> _waiting = [];
+    private readonly Queue<WaitingRun> _waiting = [];
     private readonly MemberBacklog _merged = new(Limits.LateMemberCountMax);
+
+    // The place of each filter in the configuration of all handlers.
+    private readonly List<int> _ranks = [];
     private HandlerInvocation? _mergedLast;
     private long _weight;
 
@@ -40,6 +43,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
 
     /// <summary>The command keeps running, and receives one event at a time.</summary>
     public bool IsWorker { get; init; }
+
+    /// <summary>It takes part in the <see cref="MemberEventOrder"/>, also after a reload has removed it.</summary>
+    public bool HandlesOnlyMembers { get; private set; }
 
     public override int ProcessCount => IsWorker ? 0 : 1;
 
@@ -92,6 +98,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
 
     public int WaitingCount => _waiting.Count;
 
+    /// <summary>The next event apart from those of the <see cref="Source"/>; null for none.</summary>
+    public HandlerInvocation? FirstWaiting => _waiting.TryPeek(out WaitingRun first) ? first.Invocation : null;
+
     /// <summary>The user events of the handler if there is an event store.</summary>
     public HandlerSource? Source { get; set; }
 
@@ -126,7 +135,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
 
     // Like a stored event, a retry that a user has requested does not overlap a process of an earlier agent. A
     // removed handler cannot wait, because it is discarded when it is idle.
-    private bool WaitsForOrphan => Stored is { Orphan: not null } && Filters.Count > 0 && _waiting.Peek().IsRepeat;
+    private bool WaitsForOrphan => Stored is { Orphan: not null } && Filters.Count > 0 && FirstWaiting!.IsRepeat;
 
     /// <summary>Whether the command runs or waits for its turn.</summary>
     public bool IsActive { get; set; }
@@ -160,9 +169,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         int runs = 0;
         int lost = 0;
         bool isKept = false;
-        foreach (EventFilter filter in Filters)
+        for (int index = 0; index < Filters.Count; index++)
         {
-            if (!filter.Matches(invocation.Event))
+            if (!Filters[index].Matches(invocation.Event))
             {
                 continue;
             }
@@ -184,7 +193,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
             else
             {
                 runs++;
-                Enqueue(invocation);
+                Enqueue(new WaitingRun(invocation, _ranks[index]));
             }
         }
 
@@ -192,21 +201,32 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         return (runs, lost);
     }
 
-    /// <summary>Dequeues the next event. Events of the store come last, because there may be many.</summary>
-    public HandlerInvocation Take()
+    /// <summary>The oldest run that can begin. The handler must be ready, and take no jobs.</summary>
+    /// <inheritdoc cref="IsReady" path="/param"/>
+    public WaitingRun Oldest(long now, bool takesStored) =>
+        takesStored && IsStoredOldest(now) ? RunOf(Stored!.Next) : _waiting.Peek();
+
+    /// <summary>A stored event can begin, and has arrived before all other events that wait.</summary>
+    public bool IsStoredOldest(long now) =>
+        Stored is { } stored && stored.IsReady(now)
+        && (FirstWaiting is not { } first || stored.Next.Arrival.IsBefore(first.Arrival));
+
+    /// <summary>Dequeues the next event.</summary>
+    /// <param name="prefersStored">Otherwise events of the store come last, because there may be many.</param>
+    public HandlerInvocation Take(bool prefersStored = false)
     {
-        if (_waiting.Count == 0)
+        if (prefersStored || _waiting.Count == 0)
         {
             return WithOptions(Source!.Begin());
         }
 
-        HandlerInvocation invocation = WithOptions(_waiting.Dequeue());
+        HandlerInvocation invocation = WithOptions(_waiting.Dequeue().Invocation);
         _weight -= Weigh(invocation.Event);
         if (_mergedLast is not null && _waiting.Count <= depthMax / 2)
         {
             foreach (MemberEvent changed in _merged.Take())
             {
-                Enqueue(_mergedLast with { Event = changed });
+                Enqueue(RunOf(_mergedLast with { Event = changed }));
             }
 
             _mergedLast = null;
@@ -219,10 +239,19 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public void BeginChange()
     {
         Filters = [];
+        _ranks.Clear();
         IsOnce = false;
         Options.Clear();
         Source?.Filters = Filters;
         Slot?.ReleaseAll();
+    }
+
+    /// <param name="rank">Its place in the configuration of all handlers.</param>
+    public void AddFilter(EventFilter filter, int rank)
+    {
+        Filters.Add(filter);
+        _ranks.Add(rank);
+        HandlesOnlyMembers = !IsWorker && Filters.TrueForAll(static one => one.IsForMembers);
     }
 
     /// <summary>Skips all waiting events.</summary>
@@ -232,7 +261,10 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public long Skip(ulong end, List<HandlerInvocation> dropped)
     {
         long count = CountWaiting(end);
-        dropped.AddRange(_waiting);
+        foreach (WaitingRun run in _waiting)
+        {
+            dropped.Add(run.Invocation);
+        }
 
         // Without a last result, a later agent could not tell such an event from one whose retry has succeeded.
         dropped.AddRange(Stored?.FindRetries() ?? []);
@@ -249,7 +281,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public long CountWaiting(ulong end) => _waiting.Count + (Stored?.CountWaiting(end) ?? 0);
 
     /// <summary>Adds a run that a user has requested, even if the queue is full.</summary>
-    public void Repeat(HandlerInvocation invocation) => Enqueue(invocation);
+    public void Repeat(HandlerInvocation invocation) => Enqueue(RunOf(invocation));
 
     private HandlerInvocation WithOptions(HandlerInvocation invocation)
     {
@@ -257,10 +289,17 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         return options == default ? invocation : invocation with { Options = options };
     }
 
-    private void Enqueue(HandlerInvocation invocation)
+    // After a reload, no filter may match an event that was waiting.
+    private WaitingRun RunOf(HandlerInvocation invocation)
     {
-        _waiting.Enqueue(invocation);
-        _weight += Weigh(invocation.Event);
+        int index = Filters.FindIndex(filter => filter.Names(invocation.Event));
+        return new WaitingRun(invocation, index < 0 ? int.MaxValue : _ranks[index]);
+    }
+
+    private void Enqueue(WaitingRun run)
+    {
+        _waiting.Enqueue(run);
+        _weight += Weigh(run.Invocation.Event);
     }
 
     /// <summary>The memory that an event uses while it waits, in bytes.</summary>

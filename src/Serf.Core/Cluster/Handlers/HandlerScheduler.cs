@@ -20,6 +20,7 @@ internal sealed class HandlerScheduler(
     : RunLauncher<HandlerQueue>(observer, host, commandHost)
 {
     private readonly List<HandlerQueue> _slots = [];
+    private long _arrivalCount;
 
     public HandlerTable Table { get; } = new(observer, host, queueDepthMax);
 
@@ -30,8 +31,7 @@ internal sealed class HandlerScheduler(
 
     public RunRecorder Records => Commands.Records;
 
-    /// <summary>The queues of commands that may run now, in the order of their turns.</summary>
-    public Queue<HandlerQueue> Ready { get; } = [];
+    public ReadyHandlers Ready => field ??= new(Table, MemberOrder);
 
     public HandlerRetryPolicy Retries
     {
@@ -69,6 +69,11 @@ internal sealed class HandlerScheduler(
 
     public override bool IsSyncing => base.IsSyncing || Commands.IsSyncing;
 
+    private MemberEventOrder MemberOrder => field ??= new(Table, Observer);
+
+    // With a single process, all runs keep the order of their events, as in the original.
+    private bool IsSerial => ProcessCountMax == 1;
+
     /// <inheritdoc cref="HandlerTable.Configure"/>
     public void Configure(IReadOnlyList<HandlerRule> handlers, ulong end)
     {
@@ -84,6 +89,12 @@ internal sealed class HandlerScheduler(
     /// <summary>Adds an event to the queues of all handlers that match.</summary>
     public void Accept(HandlerInvocation invocation)
     {
+        // A stored event that has waited to be merged arrives later than its position says.
+        if (invocation.Arrival.StoredEnd <= StoredEnd)
+        {
+            invocation = WithNextArrival(invocation);
+        }
+
         RecordPosition(invocation.Event);
         foreach (HandlerQueue queue in Table.Queues)
         {
@@ -174,6 +185,7 @@ internal sealed class HandlerScheduler(
                 List<HandlerInvocation> dropped = [];
                 count += queue.Skip(StoredEnd, dropped);
                 dropped.ForEach(run => Observer.Dropped(run, command, "skipped"));
+                MemberOrder.OnProgress(queue);
                 if (count > 0)
                 {
                     AddGap(queue);
@@ -195,7 +207,7 @@ internal sealed class HandlerScheduler(
             return false;
         }
 
-        queue.Repeat(invocation);
+        queue.Repeat(WithNextArrival(invocation));
         Activate(queue);
         return true;
     }
@@ -212,25 +224,39 @@ internal sealed class HandlerScheduler(
                 return false;
             }
 
-            HandlerQueue queue = Ready.Dequeue();
-            if (queue.IsReady(Host.Now, !LeavesStored))
+            if (Ready.Take(IsSerial, Host.Now, !LeavesStored) is not { } queue)
             {
-                Begin(queue);
+                return false;
             }
-            else
-            {
-                queue.IsActive = false;
-            }
+
+            Begin(queue);
         }
 
         return true;
+    }
+
+    /// <inheritdoc cref="HandlerSource.Pause"/>
+    public string PauseOf(HandlerQueue queue)
+    {
+        if (queue.IsAbsent)
+        {
+            return "for its application";
+        }
+
+        if (queue.Running is null && MemberOrder.FindHolder(queue) is { } holder)
+        {
+            return $"for script '{holder.Command}'";
+        }
+
+        return queue.Source?.Pause ?? "";
     }
 
     /// <summary>Begins a run for the next event of a handler.</summary>
     public void Begin(HandlerQueue queue)
     {
         queue.BegunAt = Host.Now;
-        HandlerInvocation invocation = queue.Take();
+        bool prefersStored = IsSerial && !queue.IsWorker && !LeavesStored && queue.IsStoredOldest(queue.BegunAt);
+        HandlerInvocation invocation = queue.Take(prefersStored);
         ReadStored(queue);
         if (invocation.Retry is { Signer: { } signer, Rejection: null })
         {
@@ -360,6 +386,11 @@ internal sealed class HandlerScheduler(
 
         GiveBackRemovedFetches();
         long next = Math.Min(ShareJobs(), Records.Advance());
+        if (!IsSerial)
+        {
+            next = Math.Min(next, MemberOrder.Advance(Host.Now));
+        }
+
         if (LeavesStored || Host.IsEnding)
         {
             return next;
@@ -401,8 +432,7 @@ internal sealed class HandlerScheduler(
     {
         if (!queue.IsActive && !queue.IsWorker && queue.IsReady(Host.Now, !LeavesStored))
         {
-            queue.IsActive = true;
-            Ready.Enqueue(queue);
+            Ready.Add(queue);
         }
     }
 
@@ -589,6 +619,9 @@ internal sealed class HandlerScheduler(
         return next;
     }
 
+    private HandlerInvocation WithNextArrival(HandlerInvocation invocation) =>
+        invocation with { Arrival = new Arrival(StoredEnd, ++_arrivalCount) };
+
     private void RecordPosition(SerfEvent serfEvent)
     {
         if (serfEvent is UserEvent { Position: not EventStore.NoPosition } stored)
@@ -601,6 +634,7 @@ internal sealed class HandlerScheduler(
     {
         queue.IsActive = false;
         EndRun(queue);
+        MemberOrder.OnProgress(queue);
     }
 
     /// <summary>A command that a reload has removed does not start. Its successor, if any, takes the event.</summary>

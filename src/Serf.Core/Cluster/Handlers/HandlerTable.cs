@@ -64,8 +64,9 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
             known.TryAdd(((queue.Command, queue.IsWorker, queue.TakesJobs), queue.SlotNumber), queue);
         }
 
-        foreach (HandlerRule handler in handlers)
+        for (int rank = 0; rank < handlers.Count; rank++)
         {
+            HandlerRule handler = handlers[rank];
             int first = FirstSlotOf(handler, handlers);
             for (int slot = first; slot < first + (handler.Options.Concurrency ?? 1); slot++)
             {
@@ -81,7 +82,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                     _queues.Add(queue);
                 }
 
-                queue.Filters.Add(handler.Filter);
+                queue.AddFilter(handler.Filter, rank);
                 queue.Options[handler.Filter] =
                     handler.Options.Or(queue.Options.GetValueOrDefault(handler.Filter));
                 queue.IsOnce |= handler.IsOnce;

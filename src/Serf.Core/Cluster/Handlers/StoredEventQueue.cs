@@ -94,6 +94,13 @@ internal sealed class StoredEventQueue : HandlerSource
     /// <summary>The store is being read for this handler.</summary>
     public bool IsReading { get; set; }
 
+    /// <summary>The next event, if there is one, is being read.</summary>
+    public bool WaitsForStore => IsReading && _waiting.Count == 0;
+
+    /// <summary>The event that <see cref="Begin"/> would take. The handler must be ready.</summary>
+    public HandlerInvocation Next =>
+        FindDueRetry() is >= 0 and int retry ? _retries[retry].Invocation : _waiting.First!.Value;
+
     /// <summary>The position at which reading the store continues.</summary>
     public ulong Cursor { get; private set; }
 
@@ -281,7 +288,7 @@ internal sealed class StoredEventQueue : HandlerSource
 
     public override HandlerInvocation Begin()
     {
-        int retry = _retries.FindIndex(one => one.At <= Host.Now);
+        int retry = FindDueRetry();
         HandlerInvocation invocation = retry < 0 ? _waiting.First!.Value : _retries[retry].Invocation;
         if (retry < 0)
         {
@@ -506,6 +513,8 @@ internal sealed class StoredEventQueue : HandlerSource
 
         return null;
     }
+
+    private int FindDueRetry() => _retries.FindIndex(one => one.At <= Host.Now);
 
     private void EndDoubtIfIdle()
     {

@@ -342,7 +342,8 @@ internal static class Settings
         Default = Limits.HandlerCountMax,
         Flag = "handler-concurrency=N",
         Help = "Maximum handlers running at once. The upper limit is 64. A handler runs in parallel with "
-            + "itself only with the `concurrency:` option.",
+            + "itself only with the `concurrency:` option. With 1, handlers run in HashiCorp Serf's order: the oldest "
+            + "event first, and its handlers as they are configured.",
         IsReloaded = true,
     };
 
@@ -402,8 +403,9 @@ internal static class Settings
     public static readonly DurationSetting HandlerAgeMax = new("handler_max_age", Events)
     {
         ComputedDefault = "no limit",
-        Help = "Skip user events older than this instead of running their handlers. To set a limit for a "
-            + "single event, use `serf event -expires`. Both limits require synchronized clocks.",
+        Help = "Skip user events older than this instead of running their handlers. An older job is dropped, "
+            + "with a warning in the log. To set a limit for a single event, use `serf event -expires`. Both limits "
+            + "require synchronized clocks.",
         IsReloaded = true,
     };
 

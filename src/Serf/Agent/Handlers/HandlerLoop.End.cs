@@ -82,7 +82,7 @@ internal sealed partial class HandlerLoop
             queue.CountWaiting(scheduler.StoredEnd),
             queue.Source is null ? -1 : (long)(queue.Stored?.Checkpoint.Progress.Next ?? scheduler.StoredEnd),
             queue.LastStatus,
-            queue.IsAbsent ? "for its application" : queue.Source?.Pause ?? "",
+            scheduler.PauseOf(queue),
             queue is { TakesJobs: true, Running: UserEvent heldJob } ? heldJob.Id.ToString() : "")
         {
             BegunAt = queue.BegunAt,

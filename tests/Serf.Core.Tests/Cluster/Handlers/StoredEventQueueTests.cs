@@ -45,7 +45,7 @@ public sealed class StoredEventQueueTests
         StoredEventQueue stored = new(new Host(), checkpoint, next: 0, TimeSpan.FromSeconds(1));
         HandlerQueue queue = new("true", depthMax: 8) { Source = stored };
         queue.BeginChange();
-        queue.Filters.Add(HandlerRule.Parse("user=true")[0].Filter);
+        queue.AddFilter(HandlerRule.Parse("user=true")[0].Filter, rank: 0);
         stored.Open([], isWorker: false);
         stored.Fill([At(0), At(1)], next: 2, end: 2, keepsOrder);
         HandlerInvocation first = stored.Begin();

@@ -15,7 +15,7 @@ public sealed class HandlerOverflowTests
 {
     private readonly HandlerQueue _queue = new("true", depthMax: 4);
 
-    public HandlerOverflowTests() => _queue.Filters.AddRange(EventFilter.ParseList("*"u8));
+    public HandlerOverflowTests() => _queue.AddFilter(new EventFilter("*", default), rank: 0);
 
     [Fact]
     public void A_handler_that_sleeps_holds_up_nobody_and_its_loss_is_counted()
@@ -90,8 +90,9 @@ public sealed class HandlerOverflowTests
     [Fact]
     public void Only_members_that_the_handler_asked_for_are_kept()
     {
-        _queue.Filters.Clear();
-        _queue.Filters.AddRange(EventFilter.ParseList("user,member-failed"u8));
+        _queue.BeginChange();
+        _queue.AddFilter(new EventFilter("user", default), rank: 0);
+        _queue.AddFilter(new EventFilter("member-failed", default), rank: 1);
         Fill();
         Accept(SerfEventKind.MemberJoin, "a");
         Accept(SerfEventKind.MemberFailed, "b");
