@@ -276,6 +276,7 @@ internal sealed partial class EventStore
             return;
         }
 
+        packed.FirstChunkNumber = open.FirstChunkNumber;
         _segments[index] = packed;
         _chunks.Forget();
         _directory.Remove(open.File);

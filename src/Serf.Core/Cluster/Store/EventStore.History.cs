@@ -95,11 +95,11 @@ internal sealed partial class EventStore
     {
         foreach (StoreSegment segment in _segments)
         {
-            int chunk = segment.First == place.Segment ? place.Chunk : 0;
+            int chunk = segment.First == place.Segment ? Math.Max(place.Chunk - segment.FirstChunkNumber, 0) : 0;
             if (segment.First >= place.Segment && chunk < segment.Chunks.Length)
             {
                 records = _chunks.Read(segment, chunk);
-                place = new HistoryCursor(segment.First, chunk + 1);
+                place = new HistoryCursor(segment.First, segment.FirstChunkNumber + chunk + 1);
                 return true;
             }
         }

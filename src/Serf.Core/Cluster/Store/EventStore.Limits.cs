@@ -134,6 +134,14 @@ internal sealed partial class EventStore
         return false;
     }
 
+    private void SubtractSums(StoreSegment segment)
+    {
+        foreach (ref readonly StoreSegment.BlockPart part in segment.Parts)
+        {
+            Sums.Add(part.Block, unchecked(0 - part.Sum));
+        }
+    }
+
     private bool TryDropOldest()
     {
         StoreSegment oldest = _segments[0];
@@ -164,11 +172,7 @@ internal sealed partial class EventStore
         }
 
         _segments.RemoveAt(0);
-        foreach (ref readonly StoreSegment.BlockPart part in oldest.Parts)
-        {
-            Sums.Add(part.Block, unchecked(0 - part.Sum));
-        }
-
+        SubtractSums(oldest);
         Forget();
         _directory.Remove(oldest.File);
         _directory.Remove(StoreIndex.FileOf(oldest.First));

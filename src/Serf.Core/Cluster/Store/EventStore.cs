@@ -187,30 +187,6 @@ internal sealed partial class EventStore
         return [.. found];
     }
 
-    /// <summary>
-    /// False if queries would use up the room that <see cref="AddNotes"/> reserves for other records.
-    /// </summary>
-    public bool HasRoomForQueries =>
-        _segments[^1].Count > 0 || _segments[^1].Size < _options.FileSize * 3 / 4;
-
-    /// <summary>Adds what <see cref="AuxiliaryRecords"/> has written.</summary>
-    /// <returns>Null, or the reason why it was not written.</returns>
-    /// <param name="areCompletions">They are completions, which an earlier release needs after a rollback.</param>
-    public string? AddNotes(ReadOnlySpan<byte> records, bool areCompletions = false)
-    {
-        // A segment without an event is never finished. Notes beyond its size are dropped, so that it does
-        // not grow forever. Completions get more room: a long queue can be drained without any new event arriving.
-        long sizeMax = areCompletions ? Limits.StoreFileSizeMax / 2 : _options.FileSize;
-        if (_segments[^1].Count == 0 && _segments[^1].Size >= sizeMax)
-        {
-            return null;
-        }
-
-        _output.Clear();
-        _output.Write(records);
-        return WriteOutput();
-    }
-
     /// <summary>Reads events in their order, as many as fit into about one chunk.</summary>
     /// <param name="position">Advanced past the last event that was read or found unreadable.</param>
     public void Read(ref ulong position, List<UserEvent> events)

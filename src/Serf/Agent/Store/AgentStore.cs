@@ -31,7 +31,6 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     private readonly StoreDirectory _directory;
     private readonly WorkerThread<StoreWork> _thread;
     private NodeLoop? _loop;
-    private volatile bool _takesQueries = true;
 
     // Records that wait for the disk. They are written as one batch.
     private readonly ByteBuffer _notes = new();
@@ -138,7 +137,7 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     public void Add(HistoryEntry entry)
     {
         // Runs are written with their output, by the other method. The node writes completions itself.
-        if (entry.IsOfQuery ? _takesQueries : !entry.IsOfRun && entry.Kind != HistoryEntry.Done)
+        if (entry.IsOfQuery || (!entry.IsOfRun && entry.Kind != HistoryEntry.Done))
         {
             Record(entry);
         }
@@ -262,8 +261,6 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
             {
                 _loop!.Post(reply);
             }
-
-            _takesQueries = Events.HasRoomForQueries;
         }
 
         if (_thread.IsLastBatch)

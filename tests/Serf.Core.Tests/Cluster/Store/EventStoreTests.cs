@@ -96,25 +96,6 @@ public class EventStoreTests
     }
 
     [Fact]
-    public void Queries_leave_room_for_other_notes_in_a_file_without_events()
-    {
-        EventStore store = Open();
-        using ByteBuffer note = new();
-        AuxiliaryRecords.Write(new HistoryEntry(Now, HistoryEntry.Query, new string('q', 200)), note);
-        for (int count = 0; count < 30_000 && store.HasRoomForQueries; count++)
-        {
-            Assert.Null(store.AddNotes(note.Written));
-        }
-
-        Assert.False(store.HasRoomForQueries);
-        long size = store.Size;
-        Assert.Null(store.AddNotes(note.Written));
-        Assert.Equal(size + note.Length, store.Size);
-        Assert.Null(store.Append([Event(1, "a", null)], Now));
-        Assert.True(store.HasRoomForQueries);
-    }
-
-    [Fact]
     public void A_write_that_was_cut_off_anywhere_loses_nothing_before_it()
     {
         EventStore store = Open();
@@ -329,7 +310,7 @@ public class EventStoreTests
         {
             using ByteBuffer record = new();
             AuxiliaryRecords.Write(new JobCompletion(new EventId(1, hash), JobOutcome.Ok, 7, Now), isAgain: false, record);
-            Assert.Null(store.AddNotes(record.Written, areCompletions: true));
+            Assert.Null(store.AddNotes(record.Written));
         }
 
         int count = 0;

@@ -62,6 +62,15 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     /// <summary>The log names the events that cannot be read.</summary>
     public bool IsLossLogged { get; set; }
 
+    /// <summary>The history before the first event of an open segment.</summary>
+    public NoteSizes Notes { get; private set; }
+
+    /// <summary>
+    /// What a <see cref="HistoryCursor"/> calls the first chunk. It rises when notes are dropped, so that a reader
+    /// skips none of the others.
+    /// </summary>
+    public int FirstChunkNumber { get; set; }
+
     public ReadOnlySpan<Chunk> Chunks => CollectionsMarshal.AsSpan(_chunks);
 
     /// <summary>In the order of the chunks.</summary>
@@ -99,6 +108,11 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
         chunk.Size += size;
         chunk.RawSize += size;
         Size += size;
+        if (Count == 0)
+        {
+            Notes = Notes.Add(kind, size);
+        }
+
         if (content is { IsTime: true })
         {
             NewestAt = content.Value.AcceptedAt;
