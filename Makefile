@@ -45,7 +45,7 @@ SOURCES := $(shell find src dist/serf.service rd.xml build/static-link.targets b
 
 all: out/serf texts ## build the program: out/serf
 
-demo: out/serf ## start three local agents, deploy to them, and roll a failed deploy back
+demo: out/serf ## start three local agents, and show events, a work queue and a deploy
 	@sh build/demo.sh out/serf
 
 run: out/serf ## build if needed and start an agent; ARGS= takes its flags

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Starts three local agents and deploys to them. The second version fails on one node, and is rolled back.
-# The README shows the output.
+# Starts three local agents, and shows an event, a node that catches up, a work queue and a deploy.
+# The README shows a part of the output.
 # demo.sh [BINARY]
 set -eu
 
@@ -12,13 +12,12 @@ seconds_max=20
 
 directory=$(mktemp -d)
 cd "$directory"
-pids=
 
 finish() {
     status=$?
     trap - EXIT INT TERM
-    for pid in $pids; do
-        kill -KILL "$pid" 2>/dev/null || :
+    for n in $nodes; do
+        [ ! -e "web$n.pid" ] || kill -KILL "$(cat "web$n.pid")" 2>/dev/null || :
     done
     wait 2>/dev/null || :
     rm -rf "$directory"
@@ -34,7 +33,7 @@ say() {
 
 show() {
     printf '$ serf %s\n' "$*"
-    "$serf" "$@"
+    "$serf" "$@" 2>&1 || fail "serf $1 exited with code $?"
 }
 
 fail() {
@@ -58,72 +57,84 @@ await() {
     done
 }
 
-members_alive() {
-    [ "$("$serf" members -rpc-addr="127.0.0.$1:$rpc_port" -status=alive | grep -c web)" = 3 ]
+show_file() {
+    echo "\$ cat $1"
+    cat "$1"
 }
 
-ended() {
-    ! kill -0 "$1" 2>/dev/null
-}
-
-say "Start three agents that accept commands from your key."
-export DEMO="$directory" SERF_SIGN=me.key SERF_RPC_ADDR="127.0.0.1:$rpc_port"
-echo '$ serf keygen -sign=me.key'
-key=$("$serf" keygen -sign=me.key)
-echo "{\"run_signers\": [\"me:$key\"]}" >serf.json
-echo '$ cat serf.json'
-cat serf.json
-for n in $nodes; do
-    set -- agent -node="web$n" -bind="127.0.0.$n:$gossip_port" -rpc-addr="127.0.0.$n:$rpc_port" \
-        -event-store="web$n" -config-file=serf.json
+# start NUMBER FLAG...
+start() {
+    node=web$1
+    address=127.0.0.$1
+    shift
+    set -- agent -config-file=serf.json -node="$node" -bind="$address:$gossip_port" -rpc-addr="$address:$rpc_port" \
+        -event-store="$node" "$@"
     echo "\$ serf $* &"
-    "$serf" "$@" >"web$n.log" 2>&1 &
-    pids="$pids $!"
-    eval "pid$n=$!"
+    : >"$node.log"
+    "$serf" "$@" >>"$node.log" 2>&1 &
+    echo $! >"$node.pid"
+    await "$node to start" grep -q 'Log data will now stream' "$node.log"
+}
+
+is_failed() {
+    "$serf" members -status=failed | grep -q "$1"
+}
+
+# has_lines FILE COUNT
+has_lines() {
+    [ "$(wc -l <"$1")" -eq "$2" ]
+}
+
+export SERF_SIGN=me.key SERF_RPC_ADDR="127.0.0.1:$rpc_port"
+key=$("$serf" keygen -sign=me.key)
+cat >serf.json <<END
+{
+  "event_handlers": [
+    "user:backup=sh backup.sh",
+    "one:queue=echo \$SERF_SELF_NAME took \$(cat) >> jobs.txt"
+  ],
+  "run_signers": ["me:$key"]
+}
+END
+cat >backup.sh <<'END'
+echo "saved $(cat)" | tee -a "$SERF_SELF_NAME.txt"
+END
+cat >deploy.sh <<'END'
+echo "installed $SERF_DEPLOY_VERSION"
+END
+
+say "Start three agents. Their handlers are shell commands, which get an event's payload on stdin."
+show_file serf.json
+show_file backup.sh
+start 1
+start 2 -join="127.0.0.1:$gossip_port"
+start 3 -join="127.0.0.1:$gossip_port"
+show wait -alive=3 -timeout="${seconds_max}s"
+
+say "Send an event. Every node runs its handler, and reports the result."
+show event -wait backup logs
+
+say "Kill web3, and send an event while it is down. When it is back, it catches up."
+pid=$(cat web3.pid)
+echo "\$ kill -KILL $pid"
+kill -KILL "$pid"
+wait "$pid" 2>/dev/null || :
+rm web3.pid
+await "web3 to be listed as failed" is_failed web3
+show members -status=failed
+show event backup mail
+start 3 -join="127.0.0.1:$gossip_port"
+await "web3 to catch up" grep -q mail web3.txt
+show_file web3.txt
+
+say "A one: handler makes the nodes workers of a queue. Only one of them takes each item."
+for item in item item2 item3; do
+    show event -coalesce=false queue "$item"
 done
-for n in $nodes; do
-    await "web$n to start" grep -q 'Log data will now stream' "web$n.log"
-done
+await "each item to run once" has_lines jobs.txt 3
+show_file jobs.txt
 
-say "Join them into one cluster."
-echo "\$ export SERF_RPC_ADDR=$SERF_RPC_ADDR SERF_SIGN=$SERF_SIGN"
-show join "127.0.0.2:$gossip_port" "127.0.0.3:$gossip_port"
-for n in $nodes; do
-    await "web$n to see three members" members_alive "$n"
-done
-show members
+say "Deploys are built on events. This one sends a script, signed with the key that run_signers lists."
+show deploy -file=deploy.sh app v1 -- sh deploy.sh
 
-say "A deploy runs any command, with the files that you send."
-cat >deploy.sh <<'SCRIPT'
-if [ -e "$DEMO/$SERF_SELF_NAME.full" ]; then
-    echo "no space left on device" >&2
-    exit 1
-fi
-echo "$SERF_DEPLOY_VERSION" > "$DEMO/$SERF_SELF_NAME.version"
-SCRIPT
-echo '$ cat deploy.sh'
-cat deploy.sh
-show deploy -batch=1 -file=deploy.sh app v1 -- sh deploy.sh || fail "the deploy of v1 has failed"
-
-say "Pretend that web2's disk is full. The next deploy stops there, and v1 stays the kept version."
-echo '$ touch web2.full'
-touch web2.full
-if show deploy -batch=1 -file=deploy.sh app v2 -- sh deploy.sh; then
-    fail "the deploy of v2 should have failed on web2"
-fi
-
-say "Fix web2, and undo that deploy."
-echo '$ rm web2.full'
-rm web2.full
-show rollback app v1 || fail "the rollback has failed"
-show kept app || fail "a node lacks the kept version"
-[ "$(sort -u web?.version)" = v1 ] || fail "not all nodes have v1"
-
-say "Stop the agents."
-for n in $nodes; do
-    show leave -rpc-addr="127.0.0.$n:$rpc_port"
-    eval "pid=\$pid$n"
-    await "web$n to exit" ended "$pid"
-    wait "$pid" || fail "web$n exited with code $?"
-done
-pids=
+say "The demo now stops its agents. To try it yourself, follow docs/tutorial.md."

@@ -20,7 +20,7 @@ commands=$(echo "$general" | sed -n 's/^    \([a-z][a-z-]*\)  .*/\1/p')
 cat <<HEAD
 .TH SERF 1 "" "serf $version" "User Commands"
 .SH NAME
-serf \\- run deploys, commands and event handlers on a cluster of servers
+serf \\- run event handlers, commands and deploys on a cluster of servers
 .SH SYNOPSIS
 .B serf
 .I COMMAND

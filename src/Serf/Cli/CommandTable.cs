@@ -26,8 +26,15 @@ internal static class CommandTable
     private const string Introduction = """
         Usage: serf [--version] [--help] COMMAND [ARGUMENTS]
 
-        Serf runs your commands on all your servers and shows which servers are up.
-        Every server runs an agent; there is no central server.
+        Serf tracks which of your servers are up, and runs your scripts on them when
+        you send an event, or when a server joins, leaves or fails. Every server runs
+        an agent; there is no central server.
+
+        Start an agent with a handler, send an event, and see each node's result:
+          $ serf agent -bind=127.0.0.1 -event-handler=user:greet=cat > serf.log &
+          $ serf wait && serf event -wait greet hello
+
+        Work queues, remote commands and deploys are built on events.
         For a command's options and examples, run "serf help COMMAND".
 
         """;

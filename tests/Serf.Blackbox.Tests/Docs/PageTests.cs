@@ -33,15 +33,35 @@ public sealed partial class PageTests : BlackboxTest
         Follow(page, stepCountMin);
     }
 
-    [Theory]
-    [InlineData("README.md")]
-    public void The_demo_prints_what_the_page_shows_first(string page)
+    [Fact]
+    public void The_first_example_of_the_README_prints_what_it_says()
+    {
+        Require.Isolation();
+        Directory.CreateDirectory(PathOf("out"));
+        WriteProgram("out/serf", "#!/bin/sh\nexec serf \"$@\"\n");
+        Follow("README.md", 1);
+    }
+
+    [Fact]
+    public void The_example_of_the_general_help_runs_a_handler()
+    {
+        Require.Isolation();
+        using PageShell shell = new(Folder);
+
+        Assert.EndsWith(
+            "(cat): hello\n1 of 1 nodes succeeded\n", shell.Run("serf -h | sed -n 's/^  [$] //p' | sh"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_demo_prints_what_the_README_shows_of_it()
     {
         Require.Isolation();
         string root = Binaries.RepositoryRoot();
         string[] shown =
         [
-            .. File.ReadLines(Path.Combine(root, page))
+            .. File.ReadLines(Path.Combine(root, "README.md"))
+                .SkipWhile(line => line != "## What is built on events")
+                .Skip(1)
                 .TakeWhile(line => !line.StartsWith("## ", StringComparison.Ordinal))
                 .Where(line => line.StartsWith("    ", StringComparison.Ordinal))
                 .Select(line => line.Trim())
@@ -51,7 +71,7 @@ public sealed partial class PageTests : BlackboxTest
         string output = shell.Run($"sh '{root}/build/demo.sh' '{Binaries.Ours}' 2>&1 && echo finished");
         string[] printed = output.Split('\n');
 
-        Assert.StartsWith("$ serf deploy ", shown[0], StringComparison.Ordinal);
+        Assert.Equal("$ serf event -coalesce=false queue item", shown[0]);
         Assert.All(shown.Append("finished"), line => Assert.True(printed.Contains(line), $"{line}\nis not in\n{output}"));
     }
 
