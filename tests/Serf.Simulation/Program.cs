@@ -6,6 +6,7 @@ using Serf.Simulation.Commands;
 using Serf.Simulation.Everything;
 using Serf.Simulation.Failures;
 using Serf.Simulation.Files;
+using Serf.Simulation.Jobs;
 using Serf.Simulation.Kept;
 using Serf.Simulation.Links;
 using Serf.Simulation.Once;
@@ -31,6 +32,7 @@ internal static class Program
         + "       serf-sim -overload A..B [-log]\n"
         + "       serf-sim -order A..B [-log]\n"
         + "       serf-sim -commands A..B [-log]\n"
+        + "       serf-sim -signed A..B [-log]\n"
         + "       serf-sim -nodes N [-converged] [-seed N] [-loss P] [-killed] [-deaths N] [-work MICROSECONDS]\n"
         + "                        [-profile lan|wan|local] [-svg FILE]\n"
         + "       serf-sim -failures NODES [-seeds COUNT] [-jobs N] [-only killed,silent,...] [-suspicion N] [-log SEED]\n";
@@ -74,6 +76,8 @@ internal static class Program
                 Scenarios.RunMany(seeds, excuses, (seed, sights) => new OverloadWorld(seed, sights, logs).Run()),
             "-order" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new OrderWorld(seed, sights, logs).Run()),
             "-commands" => Scenarios.RunMany(seeds, excuses, RunCommandWorld),
+            "-signed" =>
+                Scenarios.RunMany(seeds, excuses, (seed, sights) => new SignedJobWorld(seed, sights, logs).Run()),
             "-once" => OnceWorld.RunMany(seeds.First, seeds.Last),
             _ => null,
         };

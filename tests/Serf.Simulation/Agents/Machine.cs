@@ -57,6 +57,9 @@ internal sealed class Machine
     /// <summary>The names in <c>signers</c>.</summary>
     public List<string> SignedNames { get; } = [];
 
+    /// <inheritdoc cref="Limits.UsedSignatureCountMax"/>
+    public int SignatureCountMax { get; set; } = Limits.UsedSignatureCountMax;
+
     /// <summary>It has <c>run_signers</c>.</summary>
     public bool AllowsCommands { get; set; } = true;
 

@@ -37,7 +37,8 @@ internal sealed class SimAgent : IHandlerLinkHost
         Boot = machine.Boot;
         SignatureDisk signatures = new(this);
         UsedSignatures used = new(
-            signatures.Open(), signatures, WallTime, runTime: () => SimStore.TimeOf(Now) - SimStore.TimeOf(StartedAt));
+            signatures.Open(), signatures, WallTime, machine.SignatureCountMax,
+            runTime: () => SimStore.TimeOf(Now) - SimStore.TimeOf(StartedAt));
         Gate = new(SimSigner.Verify, used, signatures);
         Results = new AgentResults(this);
         FileHost = machine.Store is null ? null : new SimFileHost(this);

@@ -39,6 +39,7 @@ internal static class FailureText
     public const string Unchecked = "not checked yet";
 
     private const string RefusalPrefix = "refused: ";
+    private const string EarlierPrefix = "; before: ";
     private const string StopPrefix = "stopped by ";
     private const string ExitPrefix = "exit status ";
     private const string ReplacedPrefix = "skipped, because the newer event ";
@@ -69,7 +70,20 @@ internal static class FailureText
     public static string Refusal(string reason) => RefusalPrefix + reason;
 
     public static bool IsUnsigned(string failure) =>
-        failure is RefusalPrefix + Unsigned or RefusalPrefix + UnsignedRetry;
+        failure.Split(EarlierPrefix)[0] is RefusalPrefix + Unsigned or RefusalPrefix + UnsignedRetry;
+
+    /// <summary>Why a job does not run, followed by the last failure of its program if it has had one.</summary>
+    /// <param name="earlier">The job's reason so far, which may be such a text itself.</param>
+    public static string WithEarlier(string obstacle, string earlier)
+    {
+        if (KindOf(earlier) == FailureKind.Refused)
+        {
+            earlier = earlier.Split(EarlierPrefix, 2) is [_, { } ofProgram] ? ofProgram : "";
+        }
+
+        // A job's reason is short, so any advice after a semicolon makes room.
+        return earlier.Length == 0 ? obstacle : obstacle.Split("; ")[0] + EarlierPrefix + earlier;
+    }
 
     public static string Unwritable(string error) => UnwritablePrefix + error;
 

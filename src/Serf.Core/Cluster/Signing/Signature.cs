@@ -54,7 +54,7 @@ internal sealed class Signature
     /// <summary>The longest time limit: 194 days.</summary>
     public static TimeSpan LimitMax { get; } = TimeSpan.FromSeconds((1 << (8 * LimitSize)) - 1);
 
-    /// <summary>The time limit of an event or a job, unless its sender chooses one.</summary>
+    /// <summary>The time limit of an event or a job whose sender asks for a signature, and chooses none.</summary>
     public static TimeSpan EventLimit => TimeSpan.FromHours(24);
 
     /// <summary>That of a query, a retry or a stop. They are not stored, so it only allows for the clocks.</summary>
@@ -65,6 +65,8 @@ internal sealed class Signature
 
     /// <inheritdoc cref="SignedAt"/>
     public long ExpiresAt { get; }
+
+    public TimeSpan Limit => TimeSpan.FromMilliseconds(ExpiresAt - SignedAt);
 
     /// <summary>Identifies a valid signature. Nobody can choose it without the private key.</summary>
     public ulong Fingerprint { get; }

@@ -22,6 +22,9 @@ internal sealed class SignatureFormat() : JournalFormat(
     // A check begins and ends with this, so that a damaged one is still recognized. As an expiry time it is negative.
     private static ReadOnlySpan<byte> Mark => [0x63, 0x68, 0x65, 0x63, 0x6B, 0xFF, 0xFF, 0xFF];
 
+    /// <summary>A record of this signature would be read as a check.</summary>
+    public static bool LooksLikeCheck(Signature signature) => signature.Proof.StartsWith(Mark);
+
     public override int VersionOf(ReadOnlySpan<byte> file) => VersionAfter("serf-signatures "u8, file);
 
     public override FileContent Unwrap(ReadOnlySpan<byte> file)

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
@@ -40,6 +41,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     public const string NoCommands = "run_signers is not set";
     public const string Replayed = "the signature was used before";
     public const string BelowFloor = "the signature is older than those that this node remembers";
+    public const string Early = "the signer's clock is more than 10 minutes ahead of this node's";
 
     public const string Recovering =
         "this node has lost its used signatures; sign again when its agent has run for 10 minutes";
@@ -48,7 +50,6 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     public const long LeadMillisecondsMax = 10 * 60 * 1000;
 
     private const string Expired = "the signature has expired";
-    private const string Early = "the signer's clock is more than 10 minutes ahead of this node's";
 
     private volatile Signers _signers = Signers.None;
     private volatile bool _isClockOutvoted;
@@ -117,30 +118,59 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// Checks a job that is about to run or to be retried, and sets its admission. The job may have come from
     /// another member's table, and the retry may have been accepted by a node without signers.
     /// </summary>
-    /// <returns>The decision about the retry; null if there is none, or if it needs no signature.</returns>
-    public Admission? AdmitJob(UserEvent job, RetryRequest retry, long wallTime)
+    /// <returns>
+    /// The event for the run. After a retry it is a copy, because the retry renews nothing for other handlers.
+    /// </returns>
+    public UserEvent AdmitJob(UserEvent job, RetryRequest retry, long wallTime)
     {
         if (_signers.Of(job.Name) is not { } signers)
         {
-            return null;
+            return job;
         }
 
         // The key may have been added since the refusal, or the clock may have caught up.
         if (job.Admission is null or { Rejection: Early or Expired }
             || (retry.Number != 0 && job.Admission.Rejection is not null))
         {
-            ulong place = job.Position == EventStore.NoPosition ? JobPlaceOf(job) : PlaceOf(job);
-            job.Admission = Admit(signers, job.Signature, job.Content, place, wallTime);
+            job.Admission = Admit(signers, job.Signature, job.Content, PlaceOfJob(job), wallTime);
+        }
+
+        if (retry.Number == 0)
+        {
+            return job;
         }
 
         // The job's state, not this node, remembers which retries were used.
-        Admission? found = retry.Number == 0 ? null
-            : retry.Signature is null ? new(null, FailureText.UnsignedRetry)
-            : Verify(signers, retry.Signature, RetryOf(job.Id));
-        return found is { Rejection: null }
-            ? found with { Rejection = TimeError(retry.Signature!, wallTime) }
-            : found;
+        UserEvent retried = job.At(job.LamportTime);
+        retried.Admission = IdentifyRetry(job, retry) is { Rejection: { } rejection }
+            ? job.Admission with { Rejection = rejection, IsInDoubt = false }
+            : Renew(job, retry.Signature!, wallTime);
+        return retried;
     }
+
+    /// <summary>Checks who has signed the retry of a job. <see cref="AdmitJob"/> decides about the time.</summary>
+    /// <returns>Null if there is no retry, or if it needs no signature.</returns>
+    public Admission? IdentifyRetry(UserEvent job, RetryRequest retry)
+    {
+        if (retry.Number == 0 || _signers.Of(job.Name) is not { } signers)
+        {
+            return null;
+        }
+
+        return retry.Signature is null
+            ? new(null, FailureText.UnsignedRetry)
+            : Verify(signers, retry.Signature, RetryOf(job.Id)) with { Validity = Validity.Always };
+    }
+
+    /// <summary>Checks the retry of a job when a client asks for it. Its signature must be fresh then.</summary>
+    public string? RejectionOfRetry(UserEvent job, RetryRequest retry, long wallTime) =>
+        IdentifyRetry(job, retry) is { } found ? found.Rejection ?? TimeError(retry.Signature!, wallTime) : null;
+
+    /// <summary>Keeps the signatures of jobs when others are forgotten for lack of room.</summary>
+    /// <param name="jobs">Returns the jobs that have not ended, the most important first.</param>
+    public void KeepSignaturesOf(Func<IEnumerable<UserEvent>> jobs) => used.Jobs = () => jobs()
+        .Where(job => job.Signature is not null && _signers.Of(job.Name) is not null)
+        .Select(job => (job.Signature!, PlaceOfJob(job)));
 
     /// <param name="target">The filters of the query, as <see cref="EventTarget.Bytes"/>.</param>
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
@@ -178,7 +208,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         return found.Rejection is not null || found.Validity == Validity.Always ? found
             : used.Find(userEvent.Signature!) is not { } first
                 ? found with { Rejection = TimeError(userEvent.Signature!, wallTime) }
-            : first == PlaceOf(userEvent) ? found
+            : first == PlaceOf(userEvent) && used.HasTimeOf(userEvent.Signature!) ? found
             : found with { Rejection = Replayed };
     }
 
@@ -220,6 +250,31 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     // Stands for the position of a job that is not in the event store. No store has that many events.
     private static ulong JobPlaceOf(UserEvent job) => (job.Id.Mixed >> 2) | (1UL << 63);
+
+    private ulong PlaceOfJob(UserEvent job) => job.IsStored ? PlaceOf(job) : JobPlaceOf(job);
+
+    // A retry changes only the time. It makes neither a replay nor an unknown key acceptable.
+    private Admission Renew(UserEvent job, Signature retry, long wallTime)
+    {
+        Admission found = job.Admission!;
+        if (found.Rejection is not (null or Expired))
+        {
+            return found;
+        }
+
+        bool isRecorded = found.Rejection is null || found.IsInDoubt;
+        if (!isRecorded)
+        {
+            if (FloorError(job.Signature!, wallTime) is { } error)
+            {
+                return found with { Rejection = error };
+            }
+
+            used.Add(job.Signature!, PlaceOfJob(job), wallTime, isInDoubt: true);
+        }
+
+        return new(found.Signer, Rejection: null, Validity.OfJob(job, retry), used.AddedCount);
+    }
 
     // The event may arrive after another member's table has brought it as a job.
     private ulong PlaceOf(UserEvent userEvent) =>
@@ -275,7 +330,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         }
 
         // Only the store delivers the same event twice: each handler reads it from the store after a restart.
-        if (first != position || position == EventStore.NoPosition)
+        if (first != position || position == EventStore.NoPosition || !used.HasTimeOf(signature!))
         {
             return found with { Rejection = Replayed };
         }
@@ -305,13 +360,11 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             ? Verify(signers, signature, content, "the key is not in run_signers")
             : new(null, NoCommands);
 
-    private string? TimeError(Signature signature, long wallTime)
-    {
-        if (ClockError(Validity.Of(signature), wallTime) is { } error)
-        {
-            return error;
-        }
+    private string? TimeError(Signature signature, long wallTime) =>
+        ClockError(Validity.Of(signature), wallTime) ?? FloorError(signature, wallTime);
 
+    private string? FloorError(Signature signature, long wallTime)
+    {
         if (signature.SignedAt >= used.FloorAt(wallTime))
         {
             return null;

@@ -30,7 +30,7 @@ internal sealed class UsedSignatures
 {
     public const int RecordSize = 4 * sizeof(ulong);
 
-    // An expired signature is kept this long, in case the clock is set back.
+    // The expired signature of a request is kept this long, in case the clock is set back.
     private const long GraceMilliseconds = 24 * 60 * 60 * 1000;
     private const int CountMin = 1024;
 
@@ -96,8 +96,16 @@ internal sealed class UsedSignatures
     /// <summary>The number that the file has given to the last signature; 0 for none.</summary>
     public long AddedCount { get; private set; }
 
+    /// <summary>The unverified signatures of the jobs that have not ended, with their positions.</summary>
+    public Func<IEnumerable<(Signature Signature, ulong Position)>> Jobs { get; set; } = static () => [];
+
     // The floor that the file holds, unless the node is recovering.
     private long FixedFloor => Math.Max(_floor, _recoveredFloor);
+
+    private int KeptCountMax => _countMax * 3 / 4;
+
+    // This leaves a sixth of the room to recent signatures, so that the floor stays behind the present.
+    private int JobCountMax => KeptCountMax * 5 / 6;
 
     /// <summary>The milliseconds for which the agent has run. May be called from any thread.</summary>
     public long RunTimeAt(long wallTime) => _runTime?.Invoke() ?? (wallTime - _openedAt);
@@ -134,6 +142,9 @@ internal sealed class UsedSignatures
     /// </returns>
     public ulong? Find(Signature signature) =>
         _uses.TryGetValue(signature.Fingerprint, out Use? use) ? use.Position : null;
+
+    /// <summary>False if the record is from one of the <see cref="Jobs"/> whose time was forged.</summary>
+    public bool HasTimeOf(Signature signature) => _uses[signature.Fingerprint].SignedAt == signature.SignedAt;
 
     /// <summary>The signature was recorded without a verdict about its time.</summary>
     public bool WasInDoubt(Signature signature) =>
@@ -175,11 +186,9 @@ internal sealed class UsedSignatures
         kept.Sort(static (one, other) => one.SignedAt != other.SignedAt
             ? one.SignedAt.CompareTo(other.SignedAt)
             : one.Fingerprint.CompareTo(other.Fingerprint));
-        int excess = kept.Count - (_countMax * 3 / 4);
-        if (excess > 0)
+        if (kept.Count > KeptCountMax)
         {
-            _floor = Math.Max(_floor, kept[excess - 1].SignedAt + 1);
-            kept.RemoveRange(0, excess);
+            ForgetOldest(kept, wallTime);
         }
 
         _tidyCount = Math.Min(Math.Max(2 * kept.Count, CountMin), _countMax);
@@ -200,6 +209,37 @@ internal sealed class UsedSignatures
         AddedCount = _file?.Add(output.Written, replaces: true) ?? 0;
     }
 
+    /// <param name="kept">The oldest first.</param>
+    private void ForgetOldest(List<Use> kept, long wallTime)
+    {
+        List<Use> ofJobs = [.. UsesOfJobs(wallTime).DistinctBy(static use => use.Fingerprint).Take(JobCountMax)];
+        HashSet<Use> spared = [.. ofJobs];
+        kept.RemoveAll(spared.Contains);
+        int excess = kept.Count + ofJobs.Count - KeptCountMax;
+        _floor = Math.Max(_floor, kept[excess - 1].SignedAt + 1);
+        kept.RemoveRange(0, excess);
+        kept.AddRange(ofJobs.FindAll(use => use.SignedAt < _floor || _uses.ContainsKey(use.Fingerprint)));
+    }
+
+    // A job from a member's table has no record until this node takes it, and the floor may have passed it by then.
+    // Verifying a whole table here would stall the node, and each job is verified before its run.
+    private IEnumerable<Use> UsesOfJobs(long wallTime)
+    {
+        long floor = FloorAt(wallTime);
+        foreach ((Signature signature, ulong position) in Jobs())
+        {
+            bool isReserved = signature.Fingerprint == LossMark || SignatureFormat.LooksLikeCheck(signature);
+            if (_uses.TryGetValue(signature.Fingerprint, out Use? use))
+            {
+                yield return use;
+            }
+            else if (signature.SignedAt >= floor && !IsRecovering && !isReserved)
+            {
+                yield return new(signature.Fingerprint, position | DoubtBit, signature.SignedAt, signature.ExpiresAt);
+            }
+        }
+    }
+
     private sealed class Use(ulong fingerprint, ulong place, long signedAt, long expiresAt)
     {
         public ulong Fingerprint => fingerprint;
@@ -215,8 +255,12 @@ internal sealed class UsedSignatures
         /// <summary>The agent's run time when it got the signature; 0 if an earlier agent did.</summary>
         public long KnownSince { get; init; }
 
+        // The signature of an event stays after its expiry, or a retry could renew its replay as a job.
+        private bool IsOfRequest =>
+            place == Store.EventStore.NoPosition && expiresAt - signedAt <= Signature.RequestLimit.TotalMilliseconds;
+
         // The monotonic clock must agree, because a wall clock that is ahead will be set back.
-        public bool IsObsolete(long wallTime, long runTime) => expiresAt + GraceMilliseconds <= wallTime
+        public bool IsObsolete(long wallTime, long runTime) => IsOfRequest && expiresAt + GraceMilliseconds <= wallTime
             && runTime - KnownSince >= expiresAt - signedAt + SignatureGate.LeadMillisecondsMax;
 
         public void Write(ByteBuffer output)

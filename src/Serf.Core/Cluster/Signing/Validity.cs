@@ -1,3 +1,5 @@
+using System;
+
 namespace Serf.Cluster.Signing;
 
 /// <summary>
@@ -11,6 +13,26 @@ internal readonly record struct Validity(long From, long Until, long SentAt)
 
     public static Validity Of(Signature signature) =>
         new(signature.SignedAt - SignatureGate.LeadMillisecondsMax, signature.ExpiresAt, signature.SignedAt);
+
+    /// <summary>A retry may wait in its queue for as long as its job, so its own short limit ends nothing.</summary>
+    /// <param name="retry">The signature of the job's last retry; null for none.</param>
+    public static Validity OfJob(UserEvent job, Signature? retry)
+    {
+        if (job.Signature is not { } signature)
+        {
+            return Always;
+        }
+
+        if (retry is null || retry.SignedAt < signature.SignedAt)
+        {
+            return Of(signature);
+        }
+
+        long renewedUntil = Math.Max(retry.SignedAt + (long)signature.Limit.TotalMilliseconds, retry.ExpiresAt);
+        return SignatureLimit.IsRenewable(job)
+            ? Of(retry) with { Until = renewedUntil }
+            : Of(signature) with { From = Of(retry).From };
+    }
 
     public Validity EndingBy(long until, long sentAt) => until < Until ? new(From, until, sentAt) : this;
 

@@ -70,7 +70,7 @@ internal interface IJobQueues
     /// </summary>
     bool MayBeOpen(EventId id);
 
-    /// <summary>Lets a failed job wait again, with all its attempts.</summary>
+    /// <summary>Lets a failed job, or one whose signature has expired, wait again with all its attempts.</summary>
     /// <param name="retry">Its number must not be 0. Repeating a number has no effect.</param>
     /// <returns>Null, or why the job is not retried.</returns>
     string? Retry(EventId id, RetryRequest retry, Instant now);
@@ -114,6 +114,9 @@ internal sealed record QueueSummary(
 {
     /// <summary>Only from an agent before release 1.20: older events that are in none of the other counts.</summary>
     public int OverflowCount { get; init; }
+
+    /// <summary>Why not even a free worker runs the oldest waiting job; or empty.</summary>
+    public string WaitReason { get; init; } = "";
 }
 
 /// <summary>A node that runs jobs of a queue.</summary>

@@ -166,7 +166,7 @@ internal sealed class JobAttempts(
                     FailureCount = Increment(last.FailureCount),
                     DelaySeconds = (byte)_backoff.DelayAfter(last.FailureCount).TotalSeconds,
                     FailedOn = WithSelf(last.FailedOn),
-                    Reason = ReasonOf(outcome),
+                    Reason = ReasonOf(outcome, last.Reason),
                 },
                 now);
             ReportIfFailed(job, now);
@@ -247,8 +247,14 @@ internal sealed class JobAttempts(
     private static ushort Increment(ushort count) => (ushort)Math.Min(count + 1, ushort.MaxValue);
 
     // The failure, and the last line of the output.
-    private static ByteString ReasonOf(RunOutcome outcome)
+    private static ByteString ReasonOf(RunOutcome outcome, ByteString earlier)
     {
+        // No program has run, so the earlier failure still says what is to be repaired.
+        if (outcome.Kind == FailureKind.Refused)
+        {
+            return JobState.Shorten(ByteText.ToBytes(FailureText.WithEarlier(outcome.Failure!, earlier.ToString())));
+        }
+
         ReadOnlySpan<byte> output = outcome.Output.AsSpan().TrimEnd("\r\n "u8);
         ReadOnlySpan<byte> line = output[(output.LastIndexOf((byte)'\n') + 1)..];
         byte[] failure = ByteText.ToBytes(outcome.Failure!);
@@ -283,11 +289,12 @@ internal sealed class JobAttempts(
         updater.Merge(job, running with { At = Node.WallTime, DelaySeconds = 0 }, now);
         _unannounced.Add((job, job.State));
         NotifyWitness(job, new JobUpdate(job.Id, null, job.State));
-        return new HandlerInvocation(job.Event, Node.Name, Node.Tags)
+        UserEvent admitted = Node.Effects.Gate?.AdmitJob(job.Event, last.Retry, Node.WallTime) ?? job.Event;
+        return new HandlerInvocation(admitted, Node.Name, Node.Tags)
         {
             Attempt = last.RunCount + 1,
             Lease = new HeldLease(job, last.FailureCount) { Age = JobDoubt.AgeOf(job, now) },
-            Retry = Node.Effects.Gate?.AdmitJob(job.Event, last.Retry, Node.Effects.WallTime),
+            Retry = Node.Effects.Gate?.IdentifyRetry(job.Event, last.Retry),
         };
     }
 

@@ -25,12 +25,8 @@ internal static class JobDoubt
         TimeSpan lifetime = TimeSpan.FromSeconds(job.Event.Origin.Lifetime);
         if (job.Event.Signature is { } signature && node.Effects.Gate?.Signers.Of(job.Event.Name) is not null)
         {
-            validity = Validity.Of(signature);
-            lifetime = TimeSpan.FromMilliseconds(signature.ExpiresAt - signature.SignedAt);
-            if (job.State.Retry.Signature is { } retry && Validity.Of(retry).IsEarlyAt(wallTime))
-            {
-                return true;
-            }
+            validity = Validity.OfJob(job.Event, job.State.Retry.Signature);
+            lifetime = TimeSpan.FromMilliseconds(validity.Until - signature.SignedAt);
         }
 
         if (!validity.IsEndInDoubtAt(wallTime))

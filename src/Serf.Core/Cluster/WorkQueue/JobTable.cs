@@ -70,6 +70,12 @@ internal sealed partial class JobTable(long room)
         }
     }
 
+    /// <summary>The events of the open and the failed jobs.</summary>
+    public IEnumerable<UserEvent> EventsOfShortQueuesFirst() => Queues
+        .OrderBy(static queue => queue.Open.Count + queue.Failed.Count)
+        .SelectMany(static queue => queue.Open.Concat(queue.Failed))
+        .Select(static job => job.Event);
+
     public Job? Find(EventId id) => _jobs.GetValueOrDefault(id);
 
     public JobQueue? Find(ByteString name) => _byName.GetValueOrDefault(name);

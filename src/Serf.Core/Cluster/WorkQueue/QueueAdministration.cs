@@ -15,7 +15,7 @@ internal sealed class QueueAdministration(
     NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, JobClassifier classifier,
     JobUpdater updater, JobAttempts attempts, WorkerRegistry registry, MinorityGuard guard, LeaseRequester requester,
     JobUpdateReplicator replicator, OutdatedMembers outdated, EventWithdrawals withdrawals, JobScanner? scanner,
-    UnhandledEvents? unhandled)
+    UnhandledEvents? unhandled, JobObstacles obstacles)
     : NodePart(node), IJobQueues
 {
     private const int UnconfirmedCountMax = 256;
@@ -155,24 +155,15 @@ internal sealed class QueueAdministration(
             return null;
         }
 
-        if (last.Phase != JobPhase.Failed)
+        bool needsRenewal = last.Phase == JobPhase.Waiting && obstacles.HasExpiredSignature(job);
+        if (last.Phase != JobPhase.Failed && !needsRenewal)
         {
             return $"job {id} has not failed: it is {peers.PhaseOf(job).Label()}";
         }
 
-        if (job.ExpiresAt < Node.WallTime)
+        if (obstacles.OfRetry(job, retry) is { } obstacle)
         {
-            return $"job {id} has expired: send it again, or cancel it";
-        }
-
-        if (retry.Signature?.SignedAt <= last.Retry.Signature?.SignedAt)
-        {
-            return FailureText.Refusal("the signature was used before");
-        }
-
-        if (Node.Effects.Gate?.AdmitJob(job.Event, retry, Node.Effects.WallTime)?.Rejection is { } rejection)
-        {
-            return FailureText.Refusal(rejection);
+            return obstacle;
         }
 
         // The operator has probably repaired something.
@@ -368,9 +359,9 @@ internal sealed class QueueAdministration(
         string name = hash == 0 ? "" : peers.Find(hash)?.Member.Name.ToString() ?? $"{hash:x8}";
         JobPhase phase = peers.PhaseOf(job);
         JobState state = job.State;
-        if (phase == JobPhase.Waiting && job.Event.Target is { } target && !HasWorker(job, target))
+        if (phase == JobPhase.Waiting && obstacles.OfWaiting(job) is { } obstacle)
         {
-            state = state with { Reason = ByteString.FromText($"no worker matches {target}") };
+            state = state with { Reason = ByteString.FromText(FailureText.WithEarlier(obstacle, $"{state.Reason}")) };
         }
 
         return new JobInfo(job.Id, job.Event, job.AcceptedAt, phase, name, state)
@@ -380,19 +371,10 @@ internal sealed class QueueAdministration(
         };
     }
 
-    private bool HasWorker(Job job, EventTarget target)
-    {
-        if (job.Queue.HasOwnHandler && target.Selects(Node.Name, Node.Tags))
-        {
-            return true;
-        }
-
-        return registry.WorkersOf(job.Queue.Name).Exists(peer => target.Selects(peer.Member.Name, peer.Member.Tags));
-    }
-
     private QueueSummary Summarize(JobQueue queue, Instant now)
     {
         int runningCount = queue.Running.Count(job => peers.PhaseOf(job) == JobPhase.Running);
+        Job? oldest = queue.Open.FirstOrDefault(job => peers.PhaseOf(job) == JobPhase.Waiting);
         return new QueueSummary(
             queue.Name,
             IsQueue(queue.Name),
@@ -402,7 +384,10 @@ internal sealed class QueueAdministration(
             OldestAtOf(queue),
             queue.Rate.Total,
             queue.Rate.InLastMinute(now),
-            WorkersOf(queue, now));
+            WorkersOf(queue, now))
+        {
+            WaitReason = oldest is null ? "" : obstacles.OfWaiting(oldest) ?? "",
+        };
     }
 
     private long OldestAtOf(JobQueue queue)

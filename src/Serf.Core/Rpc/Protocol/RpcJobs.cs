@@ -119,6 +119,9 @@ internal record struct RpcQueue(QueueSummary Summary) : IRecord
             OverflowCount = fields.Number(9, "Overflow"u8, queue.OverflowCount),
             RunningCount = fields.Number(3, "Running"u8, queue.RunningCount),
             SucceededCount = fields.Number(6, "Succeeded"u8, queue.SucceededCount),
+            WaitReason = fields.Includes(queue.WaitReason.Length > 0)
+                ? fields.Text(10, "WaitReason"u8, queue.WaitReason)
+                : "",
             WaitingCount = fields.Number(2, "Waiting"u8, queue.WaitingCount),
             Workers = fields.Records(8, "Workers"u8, workers)
                 .Select(static worker => worker.Summary).ToList(),

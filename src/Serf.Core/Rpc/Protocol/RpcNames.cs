@@ -59,6 +59,9 @@ internal static class RpcNames
     /// <summary>The section of the statistics with the names that members want signed.</summary>
     public const string MemberSigners = "member_signers";
 
+    /// <summary>The key for <c>event_store_age</c> in the section <c>event_store</c> of the statistics.</summary>
+    public const string StoreAge = "age_limit";
+
     /// <summary>The reason why a node that has joined is no longer ready.</summary>
     public const string Leaving = "leaving";
 

@@ -10,6 +10,7 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Host;
 using Serf.Linux.Interop;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 using Section = System.Collections.Generic.KeyValuePair<string, Serf.Wire.Messages.Tags>;
@@ -45,7 +46,7 @@ internal sealed class AgentStats(
         .. UnlessEmpty(RpcNames.ClockErrors, node.Health.WrongClocks(MonotonicClock.Now)),
         .. UnlessEmpty(RpcNames.DiskErrors, node.Health.DiskErrors()),
         new("event_handlers", HandlerStats()),
-        .. hasStore ? [new("event_store", AgentOptions.ToTags(node.StoreStats()))] : (Section[])[],
+        .. hasStore ? [new("event_store", StoreStats())] : (Section[])[],
         .. LossStats(),
         .. node.SignedNamesOfMembers(MonotonicClock.Now) is { Count: > 0 } signed
             ? [new(RpcNames.MemberSigners, AgentOptions.ToTags([new("names", string.Join(' ', signed))]))]
@@ -85,6 +86,9 @@ internal sealed class AgentStats(
         Libc.TryStat("/proc/self/task", out FileStat stat)
             ? (int)stat.LinkCount - 2
             : ThreadPool.ThreadCount;
+
+    private Tags StoreStats() => AgentOptions.ToTags(
+        [new(RpcNames.StoreAge, GoDuration.ToText(options.Get(Settings.EventStoreAge))), .. node.StoreStats()]);
 
     private Tags HandlerStats()
     {

@@ -55,7 +55,13 @@ internal static class QueueJson
                 .EndObject();
         }
 
-        return json.EndArray().EndObject();
+        json.EndArray();
+        if (queue.WaitReason.Length > 0)
+        {
+            json.Text("wait_reason"u8, queue.WaitReason);
+        }
+
+        return json.EndObject();
     }
 
     /// <summary>Adds the object of a waiting, running or failed job.</summary>

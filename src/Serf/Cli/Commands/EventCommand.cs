@@ -72,7 +72,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     ignores nodes that were already down. Default: 100%.
           -expires=TIME             Do not run handlers after this time, such as 10m; a
                                     node that comes back later skips the event.
-                                    Default: no limit, or 24h if it is signed.
+                                    Default: no limit; 24h with -sign; or
+                                    event_store_age if serf signs by itself.
         {{FileUpload.Help}}
           -follow                   Print the output of the handlers as it appears.
                                     Implies -wait. Default: false.

@@ -47,7 +47,8 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
           -limit=NUMBER             List at most this many jobs, up to 10000.
                                     Default: 100.
           -id=ID                    Show this job, even if it has ended. Default: none.
-          -retry=ID                 Retry this failed job. Default: none.
+          -retry=ID                 Retry this failed job, or renew its expired
+                                    signature. Default: none.
           -retry-failed             Retry all failed jobs of NAME. Default: false.
         {{SignFlag.AutomaticHelp}}
           -cancel=ID                Cancel this job on all nodes. A running script

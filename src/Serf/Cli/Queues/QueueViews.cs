@@ -65,6 +65,12 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
             Hint.Write(context, "there are no queues; a one: handler or 'serf queue -create NAME' makes one");
         }
 
+        foreach (QueueSummary queue in queues.FindAll(static queue => queue.WaitReason.Length > 0))
+        {
+            string reason = VisibleText.Of($"the oldest job of '{queue.Name}' waits because {queue.WaitReason}");
+            Hint.Write(context, reason + "; -list shows each job");
+        }
+
         if (list.Unhandled is { Count: > 0 } unhandled)
         {
             Hint.Write(

@@ -154,10 +154,9 @@ internal sealed class SignFlag(FlagSet flags)
     /// </summary>
     public EventRequest Sign(EventRequest request)
     {
-        TimeSpan limit = request.Lifetime > 0 ? TimeSpan.FromSeconds(request.Lifetime) : Signature.EventLimit;
         SignedKind kind = request.Target?.Keep is { Step: not KeepStep.Batch } ? SignedKind.Record : SignedKind.Event;
         SignedContent content = new(kind, request.Name, request.Target?.Bytes ?? default, request.Payload);
-        return Sign(content, limit) is { } signature
+        return Sign(content, LimitOf(request)) is { } signature
             ? request with { Name = signature.AddTo(request.Name), Lifetime = _isUnasked ? request.Lifetime : 0 }
             : request;
     }
@@ -197,6 +196,18 @@ internal sealed class SignFlag(FlagSet flags)
     private static string DefaultSource(CliContext context) => SourceAtHand(context) ?? throw new CommandException(
         "Error: a command must be signed. Use -sign=KEY, set SERF_SIGN, or start ssh-agent. "
         + "sudo passes these on only with --preserve-env");
+
+    private TimeSpan LimitOf(EventRequest request)
+    {
+        if (request.Lifetime == 0)
+        {
+            return _isUnasked ? SignatureLimit.Covering(_need!.StoreAge) : Signature.EventLimit;
+        }
+
+        // A command never becomes a job.
+        TimeSpan lifetime = TimeSpan.FromSeconds(request.Lifetime);
+        return request.Target?.Command is null ? SignatureLimit.OfDeadline(lifetime) : lifetime;
+    }
 
     private SignatureNeed NeedOf(RpcClient client) => _need ??= new SignatureNeed(client);
 

@@ -1,8 +1,10 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
@@ -30,9 +32,17 @@ internal sealed class SignatureNeed
         Tags? members = stats.Find(static section => section.Key == RpcNames.MemberSigners).Value;
         _namesOfMembers = members?["names"u8].ToString();
         OwnName = stats.Find(static section => section.Key == "agent").Value?["name"u8] ?? default;
+        Tags store = stats.Find(static section => section.Key == "event_store").Value ?? Tags.Empty;
+        if (GoDuration.TryParse(store[ByteString.FromText(RpcNames.StoreAge).Span].ToString(), out TimeSpan age, out _))
+        {
+            StoreAge = age;
+        }
     }
 
     public ByteString OwnName { get; }
+
+    /// <summary>How long the agent keeps events; the default if it has no store, or a release before 1.22.</summary>
+    public TimeSpan StoreAge { get; } = TimeSpan.FromDays(7);
 
     /// <summary>Whether some node is known to run no handler for the name without a signature.</summary>
     /// <param name="name">Null for any name.</param>

@@ -203,10 +203,12 @@ public sealed class SignatureGateTests : ISignatureFile
     }
 
     [Fact]
-    public void A_signature_is_forgotten_only_when_the_monotonic_clock_agrees_that_it_has_expired()
+    public void Only_a_short_signature_is_forgotten_and_only_when_the_monotonic_clock_agrees_that_it_has_expired()
     {
         const long Month = 30 * 24 * 60 * Minute;
-        UserEvent used = Event("deploy");
+        UserEvent used = Event("deploy", limit: Signature.RequestLimit);
+        UserEvent renewable = Event("deploy");
+        Assert.Null(_gate.Admit(renewable, Start)!.Rejection);
         Assert.Null(_gate.Admit(used, Start)!.Rejection);
         _microseconds = Month * 1000;
 
@@ -219,6 +221,49 @@ public sealed class SignatureGateTests : ISignatureFile
         _runTime = Month;
         Assert.Null(_gate.Admit(Event("deploy"), Start + Month)!.Rejection);
         Assert.Null(_gate.Used.Find(used.Signature!));
+        Assert.NotNull(_gate.Used.Find(renewable.Signature!));
+    }
+
+    [Fact]
+    public void The_signatures_of_jobs_stay_within_the_bound()
+    {
+        _gate = Open(countMax: 16);
+        UserEvent[] jobs = [.. Enumerable.Range(0, 50).Select(index => Event("deploy", position: (ulong)index))];
+        _gate.KeepSignaturesOf(() => jobs);
+        Assert.All(jobs, job => Assert.Null(_gate.Admit(job, Start)!.Rejection));
+        Assert.InRange(_file.Length, 1, 17 * UsedSignatures.RecordSize);
+
+        _gate = Open(countMax: 16);
+        Assert.Null(_gate.Admit(jobs[0], Start)!.Rejection);
+        Array.ForEach(jobs, static job => job.Position += 100);
+        Assert.All(jobs, job => Assert.NotNull(_gate.Admit(job, Start)!.Rejection));
+    }
+
+    [Fact]
+    public void A_job_with_a_changed_time_does_not_bring_back_a_forgotten_signature()
+    {
+        _gate = Open(countMax: 8);
+        UserEvent old = Event("deploy", position: 5);
+        Flood();
+        Signature changed = Signature.Read([.. Event("deploy").Signature!.Bytes[..^64], .. old.Signature!.Proof])!;
+        _gate.KeepSignaturesOf(() => [new UserEvent(1, changed.AddTo(old.Name), null, false) { Position = 5 }]);
+        Flood();
+
+        Assert.Equal(SignatureGate.Replayed, _gate.Admit(old, Start)!.Rejection);
+
+        void Flood() => Assert.All(new int[20], _ => Assert.Null(_gate.Admit(Event("deploy"), Start)!.Rejection));
+    }
+
+    [Theory]
+    [InlineData(24, false, true)]
+    [InlineData(2, false, false)]
+    [InlineData(2, true, true)]
+    public void A_job_is_renewable_with_a_default_limit_or_from_the_library(int hours, bool isMarked, bool isRenewable)
+    {
+        ByteString name = Event("deploy", limit: TimeSpan.FromHours(hours)).WireName;
+        UserEvent job = new(1, isMarked ? new SenderMark(1).AddTo(name.Span) : name, null, false);
+
+        Assert.Equal(isRenewable, SignatureLimit.IsRenewable(job));
     }
 
     [Fact]
@@ -384,11 +429,12 @@ public sealed class SignatureGateTests : ISignatureFile
         };
     }
 
-    private UserEvent Event(string name, EventTarget? target = null, ulong position = EventStore.NoPosition)
+    private UserEvent Event(
+        string name, EventTarget? target = null, ulong position = EventStore.NoPosition, TimeSpan? limit = null)
     {
         SignedContent content = new(SignedKind.Event, Text(name), target?.Bytes ?? default, [1, 2]);
         ByteString signed = Signature.Make(
-            content, (Start * 1000) + (_microseconds += 1000), TimeSpan.FromDays(7), _anna,
+            content, (Start * 1000) + (_microseconds += 1000), limit ?? TimeSpan.FromDays(7), _anna,
             message => HMACSHA512.HashData(_anna, message)).AddTo(content.Name);
         return new UserEvent(1, target?.AddTo(signed) ?? signed, content.Payload, false) { Position = position };
     }

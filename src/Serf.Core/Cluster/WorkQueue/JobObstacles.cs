@@ -1,0 +1,140 @@
+using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Tells an operator why no worker runs a job, now or after a retry. It allows no run: each worker checks the job
+/// when it takes it.
+/// </summary>
+internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegistry registry)
+{
+    private const string SendAgain = "send it again, or cancel it";
+
+    private Signers OwnSigners => node.Effects.Gate?.Signers ?? Signers.None;
+
+    /// <summary>The job needs a signature, and its time is over by this node's clock.</summary>
+    public bool HasExpiredSignature(Job job) => ValidityOf(job).Until < node.WallTime && NeedsSignature(job);
+
+    /// <returns>Null if the job waits only for a free worker, or for its next attempt.</returns>
+    public string? OfWaiting(Job job)
+    {
+        if (job.Event.Target is { } target && !IsWorker(job) && OtherWorkers(job).Count == 0)
+        {
+            return $"no worker matches {target}";
+        }
+
+        if (HasExpiredSignature(job) && SignatureLimit.IsRenewable(job.Event))
+        {
+            return "its signature has expired, and a signed retry renews it";
+        }
+
+        if (HasExpiredSignature(job) || job.ExpiresAt < node.WallTime)
+        {
+            return "it has expired, unless a clock is wrong";
+        }
+
+        return ValidityOf(job).IsEarlyAt(node.WallTime) && NeedsSignature(job) ? SignatureGate.Early : null;
+    }
+
+    /// <returns>Null unless this node knows that the job would not run.</returns>
+    public string? OfRetry(Job job, RetryRequest retry)
+    {
+        if (job.ExpiresAt < node.WallTime || (HasExpiredSignature(job) && !SignatureLimit.IsRenewable(job.Event)))
+        {
+            return $"job {job.Id} has expired: {SendAgain}";
+        }
+
+        if (retry.Signature?.SignedAt <= job.State.Retry.Signature?.SignedAt)
+        {
+            return FailureText.Refusal(SignatureGate.Replayed);
+        }
+
+        if (node.Effects.Gate?.RejectionOfRetry(job.Event, retry, node.WallTime) is { } rejection)
+        {
+            return FailureText.Refusal(rejection);
+        }
+
+        // A worker that has joined since the first use would not see the replay. Without an event store, a node also
+        // takes the jobs from before its restart for replays.
+        string? own = node.Effects.Gate?.AdmitJob(job.Event, retry, node.WallTime).Admission?.Rejection;
+        if (own == SignatureGate.Replayed && table.Journal is not null)
+        {
+            return CannotRun(job, own);
+        }
+
+        List<string?> refusals = OtherWorkers(job).ConvertAll(worker => RefusalBy(worker, job, retry.Signature));
+        if (IsWorker(job))
+        {
+            own ??= OwnSigners.RejectionOfKey(job.Event.Name, job.Event.Signature);
+            refusals.Add(own is null ? null : CannotRun(job, own));
+        }
+
+        return refusals.Count == 0 || refusals.Contains(null) ? null : refusals[0];
+    }
+
+    private static string CannotRun(Job job, string reason) =>
+        FailureText.Refusal($"job {job.Id} cannot run, because {reason}: {SendAgain}");
+
+    private static Validity ValidityOf(Job job) => Validity.OfJob(job.Event, job.State.Retry.Signature);
+
+    private string? RefusalBy(ClusterMember worker, Job job, Signature? retry)
+    {
+        if (!NeedsSignature(worker, job))
+        {
+            return null;
+        }
+
+        if (retry is null)
+        {
+            return FailureText.Refusal(FailureText.UnsignedRetry);
+        }
+
+        Signers? signers = SignersOf(worker);
+        if ((signers?.RejectionOfKey(job.Event.Name, retry) ?? WrongClock.Of(retry, [node.WallTime])) is { } ofRetry)
+        {
+            return FailureText.Refusal(ofRetry);
+        }
+
+        if (job.Event.Signature is not { } signature)
+        {
+            return CannotRun(job, FailureText.Unsigned);
+        }
+
+        if (signers?.RejectionOfKey(job.Event.Name, signature) is { } ofJob)
+        {
+            return CannotRun(job, ofJob);
+        }
+
+        return signature.ExpiresAt < node.WallTime && worker.Release is { Major: 1, Minor: < 22 }
+            ? $"job {job.Id} has expired, and {worker.Name} needs release 1.22 to renew it: upgrade it, {SendAgain}"
+            : null;
+    }
+
+    // While no worker is up, this node's signers stand for theirs.
+    private bool NeedsSignature(Job job)
+    {
+        List<ClusterMember> others = OtherWorkers(job);
+        if ((IsWorker(job) || others.Count == 0) && OwnSigners.Of(job.Event.Name) is null)
+        {
+            return false;
+        }
+
+        return others.TrueForAll(worker => NeedsSignature(worker, job));
+    }
+
+    private bool NeedsSignature(ClusterMember worker, Job job) =>
+        SignersOf(worker) is { } signers ? signers.Of(job.Event.Name) is not null : worker.Info.Signers.CoversAll;
+
+    private Signers? SignersOf(ClusterMember worker) =>
+        worker.Info.Signers.Digest == OwnSigners.Summary.Digest ? OwnSigners : KeyHints.Read(worker.Info.Signers.Hints);
+
+    private bool IsWorker(Job job) =>
+        job.Queue.HasOwnHandler && job.Event.Target?.Selects(node.Name, node.Tags) != false;
+
+    private List<ClusterMember> OtherWorkers(Job job) => registry.WorkersOf(job.Queue.Name)
+        .ConvertAll(static peer => peer.Member)
+        .FindAll(member => job.Event.Target?.Selects(member.Name, member.Tags) != false);
+}

@@ -1,0 +1,171 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Signing;
+using Serf.Cluster.WorkQueue;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Jobs;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+/// <summary>Signed jobs that wait for a long time; <c>serf-sim -signed</c> runs more worlds.</summary>
+public sealed class SignedJobTests
+{
+    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 3));
+    private readonly SignedJobs _jobs;
+    private readonly Machine _sender;
+    private readonly Machine _worker;
+
+    public SignedJobTests()
+    {
+        _jobs = new(_cluster);
+        _cluster.Observers.Add(_jobs);
+        (_sender, _worker) = (_jobs.AddMachine(), _jobs.AddMachine(SignedJobs.Handler));
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public void The_first_worlds_run_each_job_once()
+    {
+        SortedDictionary<string, int> sights = [];
+
+        Assert.All(Enumerable.Range(1, 10), seed => Assert.Null(new SignedJobWorld((ulong)seed, sights).Run()));
+
+        Assert.Equal(["flood", "past its deadline", "ran after its wait", "renewed", "replay", "restart", "retried"], sights.Keys);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_renewed_job_may_wait_for_hours_and_through_other_signatures(bool hasStore)
+    {
+        _worker.Store = hasStore ? _worker.Store : null;
+        UserEvent job = FailedJob();
+        _jobs.PassDays(3);
+        Drain(true);
+        Assert.Null(_jobs.Retry(_sender, job));
+        _jobs.PassDays(0.5);
+        _jobs.Flood(_sender);
+
+        Drain(false);
+
+        Assert.Equal(1, _jobs.SuccessCountOf(job));
+    }
+
+    [Fact]
+    public void A_renewal_ends_too_and_the_job_says_so_with_its_earlier_failure()
+    {
+        UserEvent job = FailedJob();
+        for (int round = 0; round < 2; round++)
+        {
+            Drain(true);
+            Assert.Null(_jobs.Retry(_sender, job));
+            _jobs.PassDays(1.5);
+            Drain(false);
+            string reason = _sender.Agent!.Host.Serf.Jobs.Summarize(SignedJobs.Queue, _sender.Agent.Now)!.WaitReason;
+            Assert.Equal("its signature has expired, and a signed retry renews it", reason);
+            Assert.Equal(reason + "; before: exit status 1", ReasonOf(job));
+
+            _cluster.Run(3610);
+            Assert.Equal("refused: the signature has expired; before: exit status 1", ReasonOf(job));
+        }
+
+        Assert.Null(_jobs.Retry(_sender, job));
+        Assert.Equal(1, _jobs.SuccessCountOf(job));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_old_retry_renews_nothing(bool senderHasSigners)
+    {
+        _sender.SignedNames.RemoveAll(_ => !senderHasSigners);
+        UserEvent job = FailedJob();
+        _jobs.PassDays(3);
+
+        Assert.StartsWith("refused: ", _jobs.Retry(_sender, job, signedAgo: TimeSpan.FromHours(1)), StringComparison.Ordinal);
+        Assert.Equal("exit status 1", ReasonOf(job));
+    }
+
+    [Fact]
+    public void A_renewal_fails_if_no_worker_knows_it()
+    {
+        _worker.AnnouncedRelease = new(1, 21, 0);
+        UserEvent job = FailedJob();
+        _jobs.PassDays(3);
+
+        Assert.Contains("needs release 1.22", _jobs.Retry(_sender, job), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_retry_of_an_unsigned_job_fails()
+    {
+        FailedJob();
+        _jobs.Send(_sender, new UserEvent(0, SignedJobs.Queue, [], coalesce: false));
+        _cluster.Run(5);
+        UserEvent job = _sender.Agent!.Host.Serf.Jobs.List(SignedJobs.Queue, JobPhase.Failed, 2)[1].Event;
+
+        Assert.All(
+            [_sender, _worker],
+            machine => Assert.Contains("because it is not signed", _jobs.Retry(machine, job), StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_worker_refuses_a_renewed_replay(bool hasForgotten)
+    {
+        _sender.SignedNames.Clear();
+        UserEvent job = FailedJob();
+        Assert.Null(_jobs.Retry(_sender, job));
+        _jobs.PassDays(3);
+        if (hasForgotten)
+        {
+            _jobs.Flood(_sender);
+        }
+
+        UserEvent replay = _jobs.Send(_sender, job);
+        _cluster.Run(5);
+        Assert.Null(_jobs.Retry(_sender, replay));
+
+        Assert.Equal("refused: " + (hasForgotten ? SignatureGate.BelowFloor : SignatureGate.Replayed), ReasonOf(replay));
+        Assert.Equal(1, _jobs.SuccessCountOf(job));
+    }
+
+    [Fact]
+    public void A_job_from_the_table_of_a_member_outlasts_other_signatures()
+    {
+        UserEvent job = FailedJob();
+        Drain(true);
+        Machine late = _jobs.AddMachine(SignedJobs.Handler);
+        _cluster.Start(late);
+        _cluster.Run(20);
+        Assert.False(SignedJobs.Find(late, job)!.Event.IsStored);
+        _jobs.Flood(_sender);
+
+        Assert.Null(_jobs.Retry(_sender, job));
+
+        Assert.Equal(1, _jobs.SuccessCountOf(job));
+    }
+
+    private UserEvent FailedJob()
+    {
+        _cluster.Form(2);
+        _cluster.Run(5);
+        _jobs.IsBroken = true;
+        UserEvent job = _jobs.Send(_sender, Signature.EventLimit);
+        _cluster.Run(5);
+        _jobs.IsBroken = false;
+        return job;
+    }
+
+    private void Drain(bool isDraining)
+    {
+        _worker.Agent!.Enter(node => node.Jobs.SetDraining(isDraining, _worker.Agent.Now));
+        _cluster.Run(5);
+    }
+
+    private string ReasonOf(UserEvent job) => SignedJobs.Find(_sender, job)!.State.Reason.ToString();
+}

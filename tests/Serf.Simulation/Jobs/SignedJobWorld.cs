@@ -1,0 +1,130 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Signing;
+using Serf.Cluster.WorkQueue;
+using Serf.Simulation.Agents;
+using static Serf.Simulation.Agents.Scenarios;
+
+namespace Serf.Simulation.Jobs;
+
+/// <summary>
+/// Signed jobs wait for days, through restarts, replays and floods of other signatures. Each succeeds once: by itself
+/// within its time limit, and otherwise after a signed retry, unless its sender has set a deadline.
+/// </summary>
+internal sealed class SignedJobWorld
+{
+    private static readonly TimeSpan _deadline = SignatureLimit.OfDeadline(TimeSpan.FromDays(2));
+    private static readonly TimeSpan[] _limits = [_deadline, Signature.EventLimit, TimeSpan.FromDays(7)];
+
+    private readonly ulong _seed;
+    private readonly SimCluster _cluster;
+    private readonly SignedJobs _jobs;
+    private readonly List<UserEvent> _sent = [];
+    private readonly List<UserEvent> _replays = [];
+
+    public SignedJobWorld(ulong seed, SortedDictionary<string, int> sights, bool logs = false)
+    {
+        _seed = seed;
+        _cluster = new(SimCluster.NewWorld(seed, machineCountMax: 3, logs: logs)) { Sights = sights };
+        _jobs = new(_cluster);
+        _cluster.Observers.Add(_jobs);
+    }
+
+    private SimRandom Random => _cluster.Random;
+
+    private Machine AnyMachine => _cluster.AnyAgent()!.Machine;
+
+    /// <returns>Null, or what went wrong.</returns>
+    public string? Run() => Scenarios.Run("-signed", _seed, Play);
+
+    private void Play()
+    {
+        Machine sender = _jobs.AddMachine();
+        List<Machine> workers = [_jobs.AddMachine(SignedJobs.Handler), _jobs.AddMachine(SignedJobs.Handler)];
+        _cluster.Form(3);
+        _cluster.Run(5);
+
+        _jobs.IsBroken = true;
+        SendJobs();
+        _cluster.RunUntil(() => _sent.TrueForAll(HasFailed) ? null : "the first jobs do not fail", seconds: 300);
+        _cluster.Run(5);
+        _jobs.IsBroken = false;
+
+        workers.ForEach(static worker => worker.Agent!.Terminate(leaves: true, static () => { }));
+        _cluster.Run(20);
+        SendJobs();
+        Disturb();
+
+        // Half days keep clear of the limits.
+        _jobs.PassDays(0.5 + Random.Below(12));
+        Disturb();
+        workers.ForEach(_cluster.Start);
+        _cluster.RunUntil(_cluster.Unsettled);
+        _cluster.Run(90);
+        Disturb();
+
+        _replays.ForEach(replay => Require(_jobs.Retry(sender, replay) is null ? $"the replay {replay.Id} is retried" : null));
+        for (int index = 0; index < _sent.Count; index++)
+        {
+            Finish(_sent[index], wasBroken: index < _limits.Length);
+        }
+    }
+
+    private bool HasFailed(UserEvent job) => SignedJobs.Find(AnyMachine, job)?.Phase == JobPhase.Failed;
+
+    private void SendJobs() => Array.ForEach(_limits, limit => _sent.Add(_jobs.Send(AnyMachine, limit)));
+
+    private void Disturb()
+    {
+        if (Random.Happens(0.5))
+        {
+            _cluster.See("flood");
+            _jobs.Flood(AnyMachine);
+        }
+
+        if (Random.Happens(0.5))
+        {
+            _cluster.See("restart");
+            _cluster.Run(10);
+            _cluster.Restart(AnyMachine.Agent!, isOrderly: Random.Happens(0.5), downSeconds: 1);
+            _cluster.Run(20);
+        }
+
+        if (Random.Happens(0.5))
+        {
+            _cluster.See("replay");
+            _replays.Add(_jobs.Send(AnyMachine, _sent[Random.Below(_sent.Count)]));
+            _cluster.Run(5);
+        }
+    }
+
+    private void Finish(UserEvent job, bool wasBroken)
+    {
+        bool hasExpired = job.Signature!.ExpiresAt < AnyMachine.Agent!.WallTime;
+        if (!hasExpired && !wasBroken)
+        {
+            _cluster.See("ran after its wait");
+            RequireSuccesses(job, 1);
+            return;
+        }
+
+        RequireSuccesses(job, 0);
+        string? refusal = _jobs.Retry(AnyMachine, job);
+        if (hasExpired && job.Signature.Limit == _deadline)
+        {
+            _cluster.See("past its deadline");
+            Require(refusal is null ? $"{job.Id} is retried after its deadline" : null);
+            RequireSuccesses(job, 0);
+            return;
+        }
+
+        _cluster.See(hasExpired ? "renewed" : "retried");
+        Require(refusal);
+        RequireSuccesses(job, 1);
+    }
+
+    private void RequireSuccesses(UserEvent job, int count) => _cluster.RunUntil(() => _jobs.SuccessCountOf(job) == count
+        ? null
+        : $"{job.Id} has succeeded {_jobs.SuccessCountOf(job)} times: {SignedJobs.Find(AnyMachine, job)?.State.Reason}");
+}

@@ -1,0 +1,93 @@
+using System;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Signing;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+
+namespace Serf.Simulation.Jobs;
+
+/// <summary>A person who signs jobs and their retries, on a cluster that needs a signature for every name.</summary>
+internal sealed class SignedJobs(SimCluster cluster) : AgentObserver
+{
+    public const string Handler = "one:mail=mail";
+
+    private const int SignatureCountMax = 64;
+
+    private int _count;
+
+    public static ByteString Queue { get; } = ByteString.FromText("mail");
+
+    /// <summary>Every run fails.</summary>
+    public bool IsBroken { get; set; }
+
+    public Machine AddMachine(params string[] handlers)
+    {
+        Machine machine = cluster.Add();
+        machine.Handlers.AddRange(handlers);
+        machine.SignedNames.Add("*");
+        machine.SignatureCountMax = SignatureCountMax;
+        machine.Retries = machine.Retries with { Count = 0 };
+        return machine;
+    }
+
+    public override void OnAgentStarted(SimAgent agent) => agent.Host.Serf.AnnounceSigners(agent.Now);
+
+    public override void OnReloaded(SimAgent agent) => OnAgentStarted(agent);
+
+    public override void OnRunStarted(SimRun run) => run.Failure = IsBroken ? SimRun.ExitFailure : null;
+
+    public UserEvent Send(Machine sender, TimeSpan limit) => Send(sender, Sign(sender, Queue, limit));
+
+    /// <returns>The event with its new ID. Sending it again is a replay.</returns>
+    public UserEvent Send(Machine sender, UserEvent signed)
+    {
+        UserEvent? sent = null;
+        sender.Agent!.Send(signed.WireName, signed.Payload!, coalesce: false, (id, error) =>
+        {
+            Scenarios.Require(error);
+            sent = signed.At(id.Time);
+        });
+        cluster.RunUntil(() => sent is null ? $"{sender} does not send" : null);
+        return sent!;
+    }
+
+    /// <summary>Sends more events of another name than a node remembers signatures.</summary>
+    public void Flood(Machine sender)
+    {
+        for (int index = 0; index < 2 * SignatureCountMax; index++)
+        {
+            Send(sender, Sign(sender, ByteString.FromText("tick"), Signature.EventLimit));
+        }
+    }
+
+    /// <returns>Null, or the refusal.</returns>
+    public string? Retry(Machine machine, UserEvent job, TimeSpan signedAgo = default)
+    {
+        SimAgent agent = machine.Agent!;
+        long signedAt = agent.WallTime - (long)signedAgo.TotalMilliseconds;
+        Signature signature = SimSigner.Sign(SignatureGate.RetryOf(job.Id), signedAt, Signature.RequestLimit, SimSigner.Key);
+        string? refusal = "the agent does not answer";
+        agent.Enter(node => refusal = node.Jobs.Retry(job.Id, new((ulong)++_count, signature), agent.Now));
+        cluster.Run(5);
+        return refusal;
+    }
+
+    /// <summary>All wall clocks advance.</summary>
+    public void PassDays(double days) =>
+        cluster.Machines.ForEach(machine => machine.Skew += (long)TimeSpan.FromDays(days).TotalMilliseconds);
+
+    /// <summary>Those of its replays count too.</summary>
+    public int SuccessCountOf(UserEvent job) => cluster.Machines.SelectMany(static machine => machine.Runs)
+        .Count(run => run.HasSucceeded && run.Event.WireName == job.WireName);
+
+    public static JobInfo? Find(Machine machine, UserEvent job) => machine.Agent!.Host.Serf.Jobs.Find(job.Id);
+
+    private UserEvent Sign(Machine sender, ByteString name, TimeSpan limit)
+    {
+        SignedContent content = new(SignedKind.Event, name, Payload: BitConverter.GetBytes(++_count));
+        Signature signature = SimSigner.Sign(content, sender.Agent!.WallTime, limit, SimSigner.Key);
+        return new UserEvent(0, signature.AddTo(name), content.Payload, coalesce: false);
+    }
+}
