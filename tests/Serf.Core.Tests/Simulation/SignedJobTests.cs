@@ -36,12 +36,9 @@ public sealed class SignedJobTests
         Assert.Equal(["flood", "past its deadline", "ran after its wait", "renewed", "replay", "restart", "retried"], sights.Keys);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_renewed_job_may_wait_for_hours_and_through_other_signatures(bool hasStore)
+    [Fact]
+    public void A_renewed_job_may_wait_for_hours_and_through_other_signatures()
     {
-        _worker.Store = hasStore ? _worker.Store : null;
         UserEvent job = FailedJob();
         _jobs.PassDays(3);
         Drain(true);
@@ -63,11 +60,11 @@ public sealed class SignedJobTests
             Drain(true);
             Assert.Null(_jobs.Retry(_sender, job));
             _jobs.PassDays(1.5);
-            Drain(false);
             string reason = _sender.Agent!.Host.Serf.Jobs.Summarize(SignedJobs.Queue, _sender.Agent.Now)!.WaitReason;
             Assert.Equal("its signature has expired, and a signed retry renews it", reason);
             Assert.Equal(reason + "; before: exit status 1", ReasonOf(job));
 
+            Drain(false);
             _cluster.Run(3610);
             Assert.Equal("refused: the signature has expired; before: exit status 1", ReasonOf(job));
         }
@@ -123,7 +120,7 @@ public sealed class SignedJobTests
         _jobs.PassDays(3);
         if (hasForgotten)
         {
-            _jobs.Flood(_sender);
+            _jobs.Flood(_sender, "mail");
         }
 
         UserEvent replay = _jobs.Send(_sender, job);

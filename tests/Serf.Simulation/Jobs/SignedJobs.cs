@@ -13,7 +13,7 @@ internal sealed class SignedJobs(SimCluster cluster) : AgentObserver
 {
     public const string Handler = "one:mail=mail";
 
-    private const int SignatureCountMax = 64;
+    private const int SignatureCountMax = 96;
 
     private int _count;
 
@@ -53,12 +53,12 @@ internal sealed class SignedJobs(SimCluster cluster) : AgentObserver
         return sent!;
     }
 
-    /// <summary>Sends more events of another name than a node remembers signatures.</summary>
-    public void Flood(Machine sender)
+    /// <summary>Sends more events than a node remembers signatures.</summary>
+    public void Flood(Machine sender, string name = "tick")
     {
         for (int index = 0; index < 2 * SignatureCountMax; index++)
         {
-            Send(sender, Sign(sender, ByteString.FromText("tick"), Signature.EventLimit));
+            Send(sender, Sign(sender, ByteString.FromText(name), Signature.EventLimit));
         }
     }
 

@@ -85,6 +85,21 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             : null;
     }
 
+    /// <summary>
+    /// Checks an event that has just arrived. One that this node has missed may become a job only through a member's
+    /// table, which does not know its position here.
+    /// </summary>
+    /// <inheritdoc cref="Admit(UserEvent, long)"/>
+    public Admission? AdmitArrival(UserEvent userEvent, long wallTime)
+    {
+        bool mayComeAsJob = userEvent is { IsFetched: true, IsStored: true, Role: EventRole.Plain }
+            && userEvent.Origin is { Class: EventClass.Job or EventClass.Waiting, FirstTime: 0 };
+        bool isNew = userEvent.Signature is { } signature && used.Find(signature) is null;
+        return mayComeAsJob && isNew && _signers.Of(userEvent.Name) is { } signers
+            ? Admit(signers, userEvent.Signature, userEvent.Content, JobPlaceOf(userEvent), wallTime)
+            : Admit(userEvent, wallTime);
+    }
+
     /// <summary>Checks who has signed a command. It records nothing, and allows no run.</summary>
     public Admission IdentifyCommand(UserEvent command) => VerifyCommand(command.Signature, command.Content);
 
@@ -164,7 +179,18 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     /// <summary>Checks the retry of a job when a client asks for it. Its signature must be fresh then.</summary>
     public string? RejectionOfRetry(UserEvent job, RetryRequest retry, long wallTime) =>
-        IdentifyRetry(job, retry) is { } found ? found.Rejection ?? TimeError(retry.Signature!, wallTime) : null;
+        IdentifyRetry(job, retry) is { } found
+            ? found.Rejection ?? TimeError(retry.Signature!, RetryOf(job.Id).Name, wallTime)
+            : null;
+
+    /// <summary>Records a job from a member's table at once if the next agent would find it too old.</summary>
+    public void OnJobFetched(UserEvent job, long wallTime)
+    {
+        if (job.Signature?.SignedAt < used.FloorAt(wallTime))
+        {
+            _ = AdmitJob(job, retry: default, wallTime);
+        }
+    }
 
     /// <summary>Keeps the signatures of jobs when others are forgotten for lack of room.</summary>
     /// <param name="jobs">Returns the jobs that have not ended, the most important first.</param>
@@ -207,7 +233,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         Admission found = Verify(signers, userEvent.Signature, userEvent.Content);
         return found.Rejection is not null || found.Validity == Validity.Always ? found
             : used.Find(userEvent.Signature!) is not { } first
-                ? found with { Rejection = TimeError(userEvent.Signature!, wallTime) }
+                ? found with { Rejection = TimeError(userEvent.Signature!, userEvent.Name, wallTime) }
             : first == PlaceOf(userEvent) && used.HasTimeOf(userEvent.Signature!) ? found
             : found with { Rejection = Replayed };
     }
@@ -265,12 +291,12 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         bool isRecorded = found.Rejection is null || found.IsInDoubt;
         if (!isRecorded)
         {
-            if (FloorError(job.Signature!, wallTime) is { } error)
+            if (FloorError(job.Signature!, job.Name, wallTime) is { } error)
             {
                 return found with { Rejection = error };
             }
 
-            used.Add(job.Signature!, PlaceOfJob(job), wallTime, isInDoubt: true);
+            used.Add(job.Signature!, job.Name, PlaceOfJob(job), wallTime, isInDoubt: true);
         }
 
         return new(found.Signer, Rejection: null, Validity.OfJob(job, retry), used.AddedCount);
@@ -326,7 +352,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
         if (used.Find(signature!) is not { } first)
         {
-            return AdmitNew(found, signature!, position, wallTime);
+            return AdmitNew(found, signature!, content.Name, position, wallTime);
         }
 
         // Only the store delivers the same event twice: each handler reads it from the store after a restart.
@@ -339,19 +365,19 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         return found with { Rejection = doubt, IsInDoubt = doubt is not null, Number = used.AddedCount };
     }
 
-    private Admission AdmitNew(Admission found, Signature signature, ulong position, long wallTime)
+    private Admission AdmitNew(Admission found, Signature signature, ByteString name, ulong position, long wallTime)
     {
-        string? rejection = TimeError(signature, wallTime);
+        string? rejection = TimeError(signature, name, wallTime);
 
         // Only a stored event or a job can wait, and only if the node knows that it has never run.
         bool isInDoubt = position != EventStore.NoPosition && found.Validity.IsInDoubtAt(wallTime)
-            && used.WouldRemember(signature);
+            && used.WouldRemember(signature, name);
         if (rejection is not null && !isInDoubt)
         {
             return found with { Rejection = rejection };
         }
 
-        used.Add(signature, position, wallTime, isInDoubt);
+        used.Add(signature, name, position, wallTime, isInDoubt);
         return found with { Rejection = rejection, IsInDoubt = isInDoubt, Number = used.AddedCount };
     }
 
@@ -360,12 +386,12 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             ? Verify(signers, signature, content, "the key is not in run_signers")
             : new(null, NoCommands);
 
-    private string? TimeError(Signature signature, long wallTime) =>
-        ClockError(Validity.Of(signature), wallTime) ?? FloorError(signature, wallTime);
+    private string? TimeError(Signature signature, ByteString name, long wallTime) =>
+        ClockError(Validity.Of(signature), wallTime) ?? FloorError(signature, name, wallTime);
 
-    private string? FloorError(Signature signature, long wallTime)
+    private string? FloorError(Signature signature, ByteString name, long wallTime)
     {
-        if (signature.SignedAt >= used.FloorAt(wallTime))
+        if (signature.SignedAt >= used.FloorAt(wallTime, name))
         {
             return null;
         }

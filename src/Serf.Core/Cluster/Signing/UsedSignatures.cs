@@ -45,10 +45,10 @@ internal sealed class UsedSignatures
     private readonly Func<long>? _runTime;
     private readonly ISignatureFile? _file;
     private readonly int _countMax;
+    private readonly NameFloors _floors;
 
     // The first new signature rewrites the file, so that the host knows the whole body.
     private int _tidyCount;
-    private long _floor;
 
     // The floor with which this agent has ended its recovery; 0 for none.
     private long _recoveredFloor;
@@ -64,7 +64,7 @@ internal sealed class UsedSignatures
     {
         (_file, _countMax, _openedAt, _runTime) = (file, countMax, wallTime, runTime);
         VarintReader parts = new(content.Body);
-        _floor = (long)parts.Fixed(sizeof(ulong));
+        long floor = (long)parts.Fixed(sizeof(ulong));
         while (parts.Rest.Length >= RecordSize)
         {
             ulong fingerprint = parts.Fixed(sizeof(ulong));
@@ -74,15 +74,11 @@ internal sealed class UsedSignatures
         }
 
         bool isMarked = _uses.Remove(LossMark);
-        bool isFromOtherClock = _floor > wallTime + SignatureGate.LeadMillisecondsMax;
-        if (file is null)
+        bool isFromOtherClock = floor > wallTime + SignatureGate.LeadMillisecondsMax;
+        IsRecovering = file is not null && (content.IsDamaged || isMarked || isFromOtherClock);
+        _floors = new(file is null || IsRecovering ? 0 : floor);
+        if (IsRecovering)
         {
-            _floor = 0;
-        }
-        else if (content.IsDamaged || isMarked || isFromOtherClock)
-        {
-            IsRecovering = true;
-            _floor = 0;
             Rewrite(wallTime);
         }
     }
@@ -100,12 +96,12 @@ internal sealed class UsedSignatures
     public Func<IEnumerable<(Signature Signature, ulong Position)>> Jobs { get; set; } = static () => [];
 
     // The floor that the file holds, unless the node is recovering.
-    private long FixedFloor => Math.Max(_floor, _recoveredFloor);
+    private long FixedFloor => Math.Max(_floors.Highest, _recoveredFloor);
 
     private int KeptCountMax => _countMax * 3 / 4;
 
     // This leaves a sixth of the room to recent signatures, so that the floor stays behind the present.
-    private int JobCountMax => KeptCountMax * 5 / 6;
+    private int SparedCountMax => KeptCountMax * 5 / 6;
 
     /// <summary>The milliseconds for which the agent has run. May be called from any thread.</summary>
     public long RunTimeAt(long wallTime) => _runTime?.Invoke() ?? (wallTime - _openedAt);
@@ -114,27 +110,29 @@ internal sealed class UsedSignatures
     public long StartAt(long wallTime) => wallTime - RunTimeAt(wallTime);
 
     /// <summary>No use of the signature can have been lost, whatever this node's clock should say.</summary>
-    public bool WouldRemember(Signature signature) =>
-        _file is not null && !IsRecovering && signature.SignedAt >= FixedFloor;
+    public bool WouldRemember(Signature signature, ByteString name) =>
+        _file is not null && !IsRecovering && signature.SignedAt >= Math.Max(_floors.Of(name), _recoveredFloor);
 
     /// <summary>Signatures from before this time may have been used and forgotten.</summary>
-    public long FloorAt(long wallTime)
+    /// <param name="name">The name that a verified signature covers; empty for any.</param>
+    public long FloorAt(long wallTime, ByteString name = default)
     {
+        long floor = _floors.Of(name);
         if (_file is null)
         {
-            return Math.Max(_floor, StartAt(wallTime));
+            return Math.Max(floor, StartAt(wallTime));
         }
 
         if (!IsRecovering && _recoveredFloor == 0)
         {
-            return _floor;
+            return floor;
         }
 
         // A lost signature may be from a signer whose clock is ahead.
         long lostUntil = StartAt(wallTime) + SignatureGate.LeadMillisecondsMax;
 
         // The clocks that have ended the recovery may both have been ahead.
-        return Math.Max(_floor, IsRecovering ? lostUntil : Math.Min(lostUntil, _recoveredFloor));
+        return Math.Max(floor, IsRecovering ? lostUntil : Math.Min(lostUntil, _recoveredFloor));
     }
 
     /// <returns>
@@ -151,12 +149,14 @@ internal sealed class UsedSignatures
         _uses.TryGetValue(signature.Fingerprint, out Use? use) && use.WasInDoubt;
 
     /// <param name="position">The position of the event, or <see cref="Store.EventStore.NoPosition"/>.</param>
-    public void Add(Signature signature, ulong position, long wallTime, bool isInDoubt = false)
+    /// <param name="name">The name that the signature covers.</param>
+    public void Add(Signature signature, ByteString name, ulong position, long wallTime, bool isInDoubt = false)
     {
         ulong place = isInDoubt ? position | DoubtBit : position;
         Use use = new(signature.Fingerprint, place, signature.SignedAt, signature.ExpiresAt)
         {
             KnownSince = RunTimeAt(wallTime),
+            Group = NameFloors.GroupOf(name),
         };
         _uses.Add(use.Fingerprint, use);
         long floor = FloorAt(wallTime);
@@ -212,14 +212,22 @@ internal sealed class UsedSignatures
     /// <param name="kept">The oldest first.</param>
     private void ForgetOldest(List<Use> kept, long wallTime)
     {
-        List<Use> ofJobs = [.. UsesOfJobs(wallTime).DistinctBy(static use => use.Fingerprint).Take(JobCountMax)];
-        HashSet<Use> spared = [.. ofJobs];
-        kept.RemoveAll(spared.Contains);
-        int excess = kept.Count + ofJobs.Count - KeptCountMax;
-        _floor = Math.Max(_floor, kept[excess - 1].SignedAt + 1);
+        List<Use> spared = [.. UsesOfJobs(wallTime).Concat(UsesOfRareNames(kept))
+            .DistinctBy(static use => use.Fingerprint).Take(SparedCountMax)];
+        kept.RemoveAll(spared.ToHashSet().Contains);
+        int excess = kept.Count + spared.Count - KeptCountMax;
+        kept[..excess].ForEach(use => _floors.Raise(use.Group, use.SignedAt + 1));
         kept.RemoveRange(0, excess);
-        kept.AddRange(ofJobs.FindAll(use => use.SignedAt < _floor || _uses.ContainsKey(use.Fingerprint)));
+        kept.AddRange(spared.FindAll(use => use.SignedAt < _floors.Highest || _uses.ContainsKey(use.Fingerprint)));
     }
+
+    // A node that catches up learns only afterwards which of the events are jobs.
+    private IEnumerable<Use> UsesOfRareNames(List<Use> kept) => kept
+        .GroupBy(static use => use.Group)
+        .Where(group => group.Key != NameFloors.AnyName && group.Count() <= KeptCountMax / 6)
+        .OrderBy(static group => group.Count())
+        .SelectMany(static group => group)
+        .Take(KeptCountMax / 6);
 
     // A job from a member's table has no record until this node takes it, and the floor may have passed it by then.
     // Verifying a whole table here would stall the node, and each job is verified before its run.
@@ -251,6 +259,9 @@ internal sealed class UsedSignatures
         public long SignedAt => signedAt;
 
         public long ExpiresAt => expiresAt;
+
+        /// <summary>See <see cref="NameFloors"/>. The file does not have it.</summary>
+        public int Group { get; init; }
 
         /// <summary>The agent's run time when it got the signature; 0 if an earlier agent did.</summary>
         public long KnownSince { get; init; }

@@ -240,6 +240,22 @@ public sealed class SignatureGateTests : ISignatureFile
     }
 
     [Fact]
+    public void A_job_that_comes_after_a_flood_of_another_name_may_run_also_after_a_restart()
+    {
+        _gate = Open(countMax: 8);
+        _gate.Signers = Of(("*", _anna));
+        UserEvent job = Event("deploy");
+        UserEvent[] flood = [.. Enumerable.Range(0, 50).Select(_ => Event("tick"))];
+        Assert.All(flood, tick => Assert.Null(_gate.Admit(tick, Start)!.Rejection));
+        Assert.Equal(SignatureGate.BelowFloor, _gate.Admit(flood[0], Start)!.Rejection);
+        _gate.KeepSignaturesOf(() => [job]);
+        _gate.OnJobFetched(job, Start);
+
+        job.Admission = null;
+        Assert.Null(Open(countMax: 8).AdmitJob(job, retry: default, Start).Admission!.Rejection);
+    }
+
+    [Fact]
     public void A_job_with_a_changed_time_does_not_bring_back_a_forgotten_signature()
     {
         _gate = Open(countMax: 8);
@@ -336,7 +352,7 @@ public sealed class SignatureGateTests : ISignatureFile
         _gate = Open(FileContent.Lost, wrongTime);
 
         // A node records a command also if it refuses it.
-        _gate.Used.Add(Event("deploy").Signature!, EventStore.NoPosition, wrongTime);
+        _gate.Used.Add(Event("deploy").Signature!, lost.Name, EventStore.NoPosition, wrongTime);
         if (restarts)
         {
             _gate = Open();
