@@ -11,7 +11,8 @@ namespace Serf.Simulation.Jobs;
 
 /// <summary>
 /// Clients send events that nothing handles, while their senders come and go. The first worker appears only in calm.
-/// Each confirmed event that a live store has must then run once, and there is no excuse.
+/// Each confirmed event that a live store has must be in all stores by then, however new they are, and run once.
+/// There is no excuse.
 /// </summary>
 internal sealed class WaitingWorkload(SimCluster cluster) : Workload(cluster)
 {
@@ -61,6 +62,7 @@ internal sealed class WaitingWorkload(SimCluster cluster) : Workload(cluster)
     /// <summary>Adds the first worker to a calm cluster. One node may return only after the jobs have ended.</summary>
     public void AddWorker()
     {
+        Cluster.RunUntil(Uncopied, seconds: 60, step: 0.5);
         SimAgent? late = Cluster.Agents.Count() > 2 && Random.Below(2) == 0 ? Cluster.AnyAgent() : null;
         late?.Stop();
         Cluster.Run(1);
@@ -87,6 +89,20 @@ internal sealed class WaitingWorkload(SimCluster cluster) : Workload(cluster)
             Cluster.See("waiting event outlives its sender", item.Sender.IsRetired);
             run.Agent.Host.Require(item.RunCount > 1 ? $"{item} of {item.Sender} runs again" : null);
         }
+    }
+
+    private string? Uncopied()
+    {
+        int storedCount = Cluster.Agents
+            .SelectMany(static agent => SimStore.ReadAll(agent.Store!.Events))
+            .Where(static stored => stored.Name == _name)
+            .Select(ItemOf).Distinct().Count(static item => item.IsConfirmed);
+        return Cluster.Agents
+            .Where(agent => CountOn(agent) < storedCount)
+            .Select(agent => $"{agent} has {CountOn(agent)} of the {storedCount} waiting events in live stores")
+            .FirstOrDefault();
+
+        static int CountOn(SimAgent agent) => agent.Host.Serf.Jobs.CountOpen(_name);
     }
 
     private void AwaitRuns()

@@ -86,6 +86,12 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It reads the history of several nodes in one request.</summary>
     public bool MergesHistories => IsAtLeast(21);
 
+    /// <summary>As a worker, it also backs off when the retries of a backlog fail.</summary>
+    public bool PausesBetweenRetries => IsAtLeast(22);
+
+    /// <summary>It can read a hello with a summary of the waiting events.</summary>
+    public bool KnowsWaitingSummaries => IsAtLeast(22);
+
     /// <param name="version">Such as <c>1.18.0.220617870</c>. Only the first three numbers count.</param>
     public static ProgramRelease Parse(string version)
     {

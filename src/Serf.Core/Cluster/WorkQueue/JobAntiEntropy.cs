@@ -29,6 +29,9 @@ internal sealed class JobAntiEntropy(
     /// <summary>Members whose tables wait to be fetched. Any further table is much like theirs.</summary>
     private const int CandidateCountMax = 3;
 
+    // No further hello may come, so a fetch of waiting events that fails is repeated.
+    private const int CopyAttemptCountMax = 5;
+
     // Tables always differ while jobs come and go.
     private static readonly TimeSpan _delay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _shortDelay = TimeSpan.FromMilliseconds(20);
@@ -45,6 +48,12 @@ internal sealed class JobAntiEntropy(
 
     public void HandleHello(JobHello hello, QueuePeer peer, Instant now)
     {
+        peer.CopyAttemptsLeft = handover is not null && hello.Has(HelloTraits.HasWaiting) ? CopyAttemptCountMax : 0;
+        if (peer.CopyAttemptsLeft > 0 && _transfer is null && DueAt == Instant.Never)
+        {
+            DueAt = now;
+        }
+
         bool handsOver = hello.Has(HelloTraits.HandsOver);
         bool differs = hello.Sum != table.Sum && hello.Sum != 0;
         if (!handsOver && !differs && !NeedsAnyTable)
@@ -81,6 +90,7 @@ internal sealed class JobAntiEntropy(
     public void Forget(ByteString member, Instant now)
     {
         _candidates.RemoveAll(peer => peer.Member.Name == member);
+        handover?.Forget(member);
         if (_transfer is { Peer.Member: { Status: MemberStatus.Failed } source } && source.Name == member)
         {
             transfers.Cancel(_transfer.Fetch!);
@@ -107,7 +117,9 @@ internal sealed class JobAntiEntropy(
         if (request.Section == TableSection.Waiting && handover is not null)
         {
             int sizeMax = (call?.Header ?? CallHeader.Plain).PieceSize;
-            handover.Read(request, sizeMax, (piece, next, at) => Respond(new(request.Token, next, [], piece), at), now);
+            handover.Read(
+                peer.Member.Name, request, sizeMax,
+                (piece, next, at) => Respond(new(request.Token, next, [], piece), at), now);
             return;
         }
 
@@ -145,7 +157,7 @@ internal sealed class JobAntiEntropy(
 
         transfers.Complete(transfer.Fetch!);
         piece.Queues.ForEach(entry => classifier.Merge(entry, now));
-        Add(piece.Records, now);
+        Add(piece.Records, transfer.IsHandover, now);
         if (piece.Next is { } next && EventId.Compare(next, transfer.From) > 0)
         {
             Ask(transfer with { From = next }, now);
@@ -154,8 +166,8 @@ internal sealed class JobAntiEntropy(
         {
             Ask(transfer with { Section = TableSection.Jobs, From = default }, now);
         }
-        else if (transfer is { Section: TableSection.Jobs, IsHandover: true } && handover is not null
-            && peer.Member.Release.SharesWaitingEvents)
+        else if (transfer.Section == TableSection.Jobs && (transfer.IsHandover || transfer.CopiedHello is not null)
+            && handover is not null && peer.Member.Release.SharesWaitingEvents)
         {
             Ask(transfer with { Section = TableSection.Waiting, From = default }, now);
         }
@@ -167,6 +179,7 @@ internal sealed class JobAntiEntropy(
 
     public override void Advance(Instant now)
     {
+        bool hasCopyFailed = _transfer is { CopiedHello: not null };
         _transfer = null;
         DueAt = Instant.Never;
 
@@ -178,13 +191,23 @@ internal sealed class JobAntiEntropy(
             return;
         }
 
+        // Busy tables always differ, so the copies come first. But a member that stops cannot wait, and one that does
+        // not answer must not hold up the others.
+        if (hasCopyFailed || _candidates.Exists(static peer => peer.HandsOver))
+        {
+            DueAt = now + _delay;
+        }
+        else
+        {
+            FetchCopies(now);
+        }
+
         while (_transfer is null && _candidates is [{ Hello: { } hello } peer, ..])
         {
             _candidates.RemoveAt(0);
             if (peer.HandsOver || hello.Sum != table.Sum || NeedsAnyTable)
             {
-                EventId from = new(table.Completions.Floor * BlockChecksums.BlockSize, 0);
-                Ask(new Transfer(peer, TableSection.Tombstones, from, peer.HandsOver), now);
+                Ask(TransferFrom(peer), now);
                 peer.HandsOver = false;
             }
         }
@@ -197,6 +220,34 @@ internal sealed class JobAntiEntropy(
         {
             Invariant.Holds(_transfer is not null || DueAt != Instant.Never, "a table that differs will be fetched");
         }
+    }
+
+    private Transfer TransferFrom(QueuePeer peer) => new(
+        peer, TableSection.Tombstones, new(table.Completions.Floor * BlockChecksums.BlockSize, 0), peer.HandsOver);
+
+    // The table comes first, because it says which events no longer wait.
+    private void FetchCopies(Instant now)
+    {
+        List<QueuePeer> holders = peers.Others.FindAll(static peer => peer is { CopyAttemptsLeft: > 0, Hello: { } });
+        if (handover is null || holders.Count == 0)
+        {
+            return;
+        }
+
+        if (!MayFetchFrom(holders[0]))
+        {
+            DueAt = now + _shortDelay;
+            return;
+        }
+
+        if (handover.ChooseSource(holders) is not { } source)
+        {
+            holders.ForEach(static peer => peer.CopyAttemptsLeft = 0);
+            return;
+        }
+
+        source.CopyAttemptsLeft--;
+        Ask(TransferFrom(source) with { CopiedHello = source.Hello }, now);
     }
 
     private bool MayFetchFrom(QueuePeer peer)
@@ -248,6 +299,17 @@ internal sealed class JobAntiEntropy(
     {
         _transfer = null;
         DueAt = now + (_candidates.Exists(static peer => peer.HandsOver) ? default : _delay);
+        if (transfer.CopiedHello is { } copied)
+        {
+            handover!.RecordFetched();
+
+            // A hello that has come meanwhile may tell of more.
+            if (transfer.Peer.Hello?.Waiting == copied.Waiting)
+            {
+                transfer.Peer.CopyAttemptsLeft = 0;
+            }
+        }
+
         onFetched(now);
         if (transfer.IsHandover)
         {
@@ -316,7 +378,7 @@ internal sealed class JobAntiEntropy(
         .JobsOf(block, static queue => queue.IsDeclared)
         .FindAll(job => EventId.Compare(job.Id, from) >= 0);
 
-    private void Add(ReadOnlySpan<byte> records, Instant now)
+    private void Add(ReadOnlySpan<byte> records, bool isHandover, Instant now)
     {
         UserEvent? before = null;
         List<JobRecord> copies = [];
@@ -349,11 +411,14 @@ internal sealed class JobAntiEntropy(
             }
         }
 
-        handover?.Add(copies, now);
+        handover?.Add(copies, isHandover, now);
     }
 
     private sealed record Transfer(QueuePeer Peer, TableSection Section, EventId From, bool IsHandover)
     {
+        /// <summary>The hello whose waiting events are the reason for this transfer; null if it has another.</summary>
+        public JobHello? CopiedHello { get; init; }
+
         public ulong Token { get; init; }
 
         public PieceFetch? Fetch { get; init; }

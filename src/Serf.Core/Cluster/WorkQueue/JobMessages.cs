@@ -100,6 +100,9 @@ internal enum HelloTraits
 
     /// <summary>The node waits for the workers from before its restart, unless it is <see cref="Current"/>.</summary>
     MissesWorkers = 1024,
+
+    /// <summary>The hello has <see cref="JobHello.Waiting"/>.</summary>
+    HasWaiting = 2048,
 }
 
 /// <summary>A queue for which a node has a <c>one:</c> handler.</summary>
@@ -142,6 +145,9 @@ internal sealed record JobHello(
     /// </summary>
     public ulong HandledFrom { get; init; }
 
+    /// <summary>The node's events that wait for a first worker. Only to release 1.22 and later.</summary>
+    public WaitingSummary Waiting { get; init; }
+
     public ulong Stamp => Session + Version;
 
     internal override SerfMessageType Type => SerfMessageType.JobHello;
@@ -166,6 +172,11 @@ internal sealed record JobHello(
         if (hello.Has(HelloTraits.HasHandledFrom))
         {
             hello = hello with { HandledFrom = hello.UnhandledSum, UnhandledSum = 0 };
+        }
+
+        if (hello.Has(HelloTraits.HasWaiting))
+        {
+            hello = hello with { Waiting = new WaitingSummary(parts.Number(), parts.Number()) };
         }
 
         for (ulong count = parts.Number(JobNameCountMax); count > 0; count--)
@@ -205,6 +216,12 @@ internal sealed record JobHello(
         Varint.WriteFixed(Sum, sizeof(ulong), output);
         Varint.WriteFixed(Has(HelloTraits.HasHandledFrom) ? HandledFrom : UnhandledSum, sizeof(ulong), output);
         Varint.Write((ulong)Room, output);
+        if (Has(HelloTraits.HasWaiting))
+        {
+            Varint.Write(Waiting.Count, output);
+            Varint.Write(Waiting.FirstTime, output);
+        }
+
         Varint.Write((ulong)Handled.Count, output);
         Handled.ForEach(name => Varint.WriteFixed(name, sizeof(uint), output));
         foreach (WorkerEntry worker in Queues)
@@ -236,7 +253,7 @@ internal enum TableSection : byte
     /// <summary>Only in a request: the node has written all sections to its disk.</summary>
     Stored = 3,
 
-    /// <summary>Only from a node that stops, from release 1.21: its waiting events. It comes before the last.</summary>
+    /// <summary>From release 1.21: the events that wait for a first worker. It comes before the last.</summary>
     Waiting = 4,
 }
 

@@ -84,6 +84,9 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>The member is stopping, and waits for this node to fetch its table.</summary>
     public bool HandsOver { get; set; }
 
+    /// <summary>How often this node may still try to fetch the waiting events that its last hello tells of.</summary>
+    public int CopyAttemptsLeft { get; set; }
+
     /// <summary>The connections to the member that are open in place of packets.</summary>
     public int StreamCount { get; set; }
 

@@ -79,18 +79,22 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, StoreWri
     }
 
     /// <summary>Keeps an event that the store lacks.</summary>
-    public void AddCopy(JobQueue queue, WaitingEvent copy, Instant now)
+    /// <returns>False if the event no longer waits, or if this node has it already.</returns>
+    public bool AddCopy(JobQueue queue, WaitingEvent copy, Instant now)
     {
         if (IsOver(queue, copy.Event) || HasExpired(copy) || table.Find(copy.Event.Id) is not null)
         {
-            return;
+            return false;
         }
 
-        if ((queue.Waiting ??= new()).AddCopy(copy))
+        if (!(queue.Waiting ??= new()).AddCopy(copy))
         {
-            table.Journal!.Write(copy);
-            DueAt = Instant.Min(DueAt, now + _refreshInterval);
+            return false;
         }
+
+        table.Journal!.Write(copy);
+        DueAt = Instant.Min(DueAt, now + _refreshInterval);
+        return true;
     }
 
     /// <summary>A new queue may have waiting events whose ranges had to make room for other names.</summary>

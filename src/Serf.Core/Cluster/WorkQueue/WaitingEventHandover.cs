@@ -9,47 +9,90 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
-/// Passes waiting events from a node that stops to a member whose store is too new to have them
-/// (<c>docs/protocol/queue.md#stopping</c>). In these records, an event has its age in place of a time, because the
+/// Passes waiting events to a member whose store is too new to have them, when it joins and when this node stops
+/// (<c>docs/protocol/queue.md#copies</c>). In these records, an event has its age in place of a time, because the
 /// two clocks may differ.
 /// </summary>
 internal sealed class WaitingEventHandover(
-    NodeContext node, JobTable table, StoreWriter writer, JobClassifier classifier, UnhandledEvents unhandled,
-    JobScanner scanner)
+    NodeContext node, UserEventState eventState, JobTable table, StoreWriter writer, WorkerRegistry registry,
+    JobClassifier classifier, UnhandledEvents unhandled, JobScanner scanner)
 {
-    // What the member that was asked last needs; null before the first request.
+    // Summaries also differ while events arrive or expire, and for ever if the copies have no room.
+    private const int FruitlessCountMax = 3;
+
+    // The latest request of each member that waits for the next read of the store. One read serves them all.
+    private readonly List<Reader> _pending = [];
+
+    // The result of the last read, and the members that have not had its last piece. Null if there are none.
+    private readonly HashSet<ByteString> _unfinished = new(ByteString.Comparer);
     private Offer? _offer;
+    private bool _isCollecting;
+
+    // The fetches that have brought no event, and whether the present one has.
+    private int _fruitlessCount;
+    private bool _hasGained;
 
     /// <summary>This node's store has no earlier event, or does not know whether it waits.</summary>
-    public ulong StoredFrom => Math.Max(writer.Since, table.Journal!.Progress.ClassesFrom ?? 0);
+    public ulong StoredFrom => Math.Max(JoinedAt, table.Journal!.Progress.ClassesFrom ?? 0);
+
+    // A node that joins through a member without a store gets its lineage only at a later state exchange.
+    private ulong JoinedAt => writer.Lineages.Count == 0 ? eventState.TimeMin : writer.Since;
 
     private long Room => Math.Min(table.Room / 2, 16 * 1024 * 1024);
 
-    /// <summary>Finds the next piece for a member.</summary>
-    /// <param name="respond">Receives the records, and the first ID that has not fitted, or null.</param>
-    public void Read(JobTableRequest request, int sizeMax, Action<byte[], EventId?, Instant> respond, Instant now)
+    /// <returns>One of the members that seem to have waiting events which this node lacks; null for none.</returns>
+    public QueuePeer? ChooseSource(List<QueuePeer> members)
     {
-        if (_offer is null || _offer.Until != request.Until || (_offer.IsComplete && request.From == default))
+        if (_fruitlessCount >= FruitlessCountMax)
         {
-            _offer = new Offer(request.Until);
-            Collect(_offer, now);
+            return null;
         }
 
-        Offer offer = _offer;
-        offer.Respond = at =>
+        WaitingSummary own = WaitingSummary.Of(table, node.WallTime);
+        List<QueuePeer> sources = members.FindAll(peer => HasMore(peer.Hello!.Waiting));
+        return sources.Count == 0 ? null : sources[node.Random.Next(sources.Count)];
+
+        bool HasMore(WaitingSummary other) =>
+            other.FirstTime < StoredFrom && (other.FirstTime < own.FirstTime || other.Count > own.Count);
+    }
+
+    /// <summary>The last piece has come from a member that <see cref="ChooseSource"/> has named.</summary>
+    public void RecordFetched()
+    {
+        _fruitlessCount += _hasGained ? 0 : 1;
+        _hasGained = false;
+    }
+
+    /// <summary>Finds the next piece for a member.</summary>
+    /// <param name="respond">Receives the records, and the first ID that has not fitted, or null.</param>
+    public void Read(
+        ByteString member, JobTableRequest request, int sizeMax, Action<byte[], EventId?, Instant> respond, Instant now)
+    {
+        Reader reader = new(member, request, sizeMax, respond);
+        if (request.From != default && _offer is { } offer && request.Until <= offer.Until)
         {
-            using ByteBuffer records = new();
-            EventId? next = Write(offer, request.From, sizeMax, records);
-            respond(records.Written.ToArray(), next, at);
-        };
-        if (offer.IsComplete)
+            Serve(reader, offer, now);
+            return;
+        }
+
+        _pending.RemoveAll(one => one.Member == member);
+        _pending.Add(reader);
+        CollectForPending(now);
+    }
+
+    /// <summary>A member needs no further piece.</summary>
+    public void Forget(ByteString member)
+    {
+        _unfinished.Remove(member);
+        if (_unfinished.Count == 0)
         {
-            offer.Respond(now);
+            _offer = null;
         }
     }
 
     /// <summary>Keeps the events of a piece.</summary>
-    public void Add(List<JobRecord> records, Instant now)
+    /// <param name="isHandover">The member stops, so events without room may be lost.</param>
+    public void Add(List<JobRecord> records, bool isHandover, Instant now)
     {
         long size = table.CopySize;
         int lostCount = 0;
@@ -57,6 +100,11 @@ internal sealed class WaitingEventHandover(
         {
             record.Event.Position = EventStore.NoPosition;
             if (!JobClassifier.CanBeJob(record.Event) || table.QueueOf(record.Event.Name) is not { } queue)
+            {
+                continue;
+            }
+
+            if (queue.Waiting?.HasCopy(record.Event.Id) == true)
             {
                 continue;
             }
@@ -69,18 +117,63 @@ internal sealed class WaitingEventHandover(
 
             long acceptedAt = Math.Max(node.WallTime - record.AcceptedAt, 1);
             WaitingEvent copy = new(record.Event.At(record.Event.LamportTime, acceptedAt), acceptedAt);
-            unhandled.AddCopy(queue, copy, now);
-            classifier.AwaitTable(queue, now);
-            size += copy.Size;
+            if (unhandled.AddCopy(queue, copy, now))
+            {
+                _hasGained = true;
+                registry.OnWaitingEvent(copy.Event.LamportTime, now);
+                classifier.AwaitTable(queue, now);
+                size += copy.Size;
+            }
         }
 
-        Report(lostCount, "this node has no room to take them over from a member that stops");
+        if (isHandover)
+        {
+            Report(lostCount, "this node has no room to take them over from a member that stops");
+        }
     }
 
     // A name with many events leaves some room to those with few.
     private bool HasRoom(long size, long sizeOfName) => size < (sizeOfName < Room / 16 ? Room * 3 / 2 : Room);
 
-    private void Collect(Offer offer, Instant now)
+    private void CollectForPending(Instant now)
+    {
+        if (_isCollecting || _pending.Count == 0)
+        {
+            return;
+        }
+
+        List<Reader> readers = [.. _pending];
+        Offer offer = new(readers.Max(static one => one.Request.Until), []);
+        _pending.Clear();
+        _isCollecting = true;
+        Collect(offer, OnCollected, now);
+
+        void OnCollected(Instant at)
+        {
+            _isCollecting = false;
+            readers.ForEach(reader => Serve(reader, offer, at));
+            CollectForPending(at);
+        }
+    }
+
+    private void Serve(Reader reader, Offer offer, Instant now)
+    {
+        using ByteBuffer records = new();
+        EventId? next = Write(offer, reader.Request, reader.SizeMax, records);
+        if (next is null)
+        {
+            Forget(reader.Member);
+        }
+        else
+        {
+            _offer = offer;
+            _unfinished.Add(reader.Member);
+        }
+
+        reader.Respond(records.Written.ToArray(), next, now);
+    }
+
+    private void Collect(Offer offer, Action<Instant> onCollected, Instant now)
     {
         unhandled.Refresh(now);
         Dictionary<JobQueue, long> sizes = [];
@@ -95,9 +188,12 @@ internal sealed class WaitingEventHandover(
         scanner.ReadWaiting(queues, range => range.FirstTime < offer.Until, Take, (_, at) =>
         {
             offer.Events.Sort(static (left, right) => EventId.Compare(left.Event.Id, right.Event.Id));
-            offer.IsComplete = true;
-            Report(lostCount, "they are too many to hand over. If they are jobs, keep this event store");
-            offer.Respond?.Invoke(at);
+            if ((registry.Traits & HelloTraits.Stopping) != 0)
+            {
+                Report(lostCount, "they are too many to hand over. If they are jobs, keep this event store");
+            }
+
+            onCollected(at);
         });
 
         void Take(JobQueue queue, WaitingEvent waiting, Instant _)
@@ -119,9 +215,11 @@ internal sealed class WaitingEventHandover(
         }
     }
 
-    private EventId? Write(Offer offer, EventId from, int sizeMax, ByteBuffer records)
+    private EventId? Write(Offer offer, JobTableRequest request, int sizeMax, ByteBuffer records)
     {
-        foreach (WaitingEvent waiting in offer.Events.SkipWhile(one => EventId.Compare(one.Event.Id, from) < 0))
+        foreach (WaitingEvent waiting in offer.Events
+            .SkipWhile(one => EventId.Compare(one.Event.Id, request.From) < 0)
+            .TakeWhile(one => one.Event.LamportTime < request.Until))
         {
             if (records.Length >= sizeMax)
             {
@@ -145,16 +243,9 @@ internal sealed class WaitingEventHandover(
         }
     }
 
-    private sealed class Offer(ulong until)
-    {
-        public ulong Until => until;
+    /// <summary>The waiting events before a Lamport time, in the order of their IDs.</summary>
+    private sealed record Offer(ulong Until, List<WaitingEvent> Events);
 
-        public List<WaitingEvent> Events { get; } = [];
-
-        /// <summary>The store has been read, and the events are in the order of their IDs.</summary>
-        public bool IsComplete { get; set; }
-
-        /// <summary>Answers the latest request.</summary>
-        public Action<Instant>? Respond { get; set; }
-    }
+    private sealed record Reader(
+        ByteString Member, JobTableRequest Request, int SizeMax, Action<byte[], EventId?, Instant> Respond);
 }

@@ -42,7 +42,7 @@ internal sealed class WaitingRanges
     /// <summary>Oldest first.</summary>
     public IEnumerable<WaitingEvent> Listed => _listed;
 
-    /// <summary>Events that the store lacks, from a member that has stopped. Oldest first.</summary>
+    /// <summary>Events that the store lacks, from a member with an older store. Oldest first.</summary>
     public IReadOnlyCollection<WaitingEvent> Copies => _copies.Values;
 
     /// <summary>The sum of the sizes of the <see cref="Copies"/>.</summary>
@@ -64,6 +64,12 @@ internal sealed class WaitingRanges
     /// <summary>The ranges with an event that has not expired.</summary>
     public IEnumerable<EventRange> CurrentAt(long wallTime) =>
         Ranges.Where(range => range.Count > 0 && range.EndsAt > wallTime);
+
+    /// <summary>No event that still waits has an earlier Lamport time.</summary>
+    public ulong FirstTimeAt(long wallTime) => CurrentAt(wallTime).Select(static range => range.FirstTime)
+        .Concat(_copies.Keys.Take(1).Select(static id => id.Time)).DefaultIfEmpty(ulong.MaxValue).Min();
+
+    public bool HasCopy(EventId id) => _copies.ContainsKey(id);
 
     public int CountAt(long wallTime)
     {

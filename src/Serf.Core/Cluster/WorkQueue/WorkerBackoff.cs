@@ -5,7 +5,7 @@ namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
 /// Slows down this node's work on a queue while its jobs fail one after another. The fault may be the node's,
-/// and a node that fails at once would otherwise take most jobs.
+/// and a node that fails at once would otherwise take most jobs. <see cref="BackoffPolicy"/> has the exceptions.
 /// </summary>
 internal sealed class WorkerBackoff
 {
@@ -18,15 +18,41 @@ internal sealed class WorkerBackoff
     // lasts as long.
     private static readonly TimeSpan _memory = TimeSpan.FromMinutes(1);
 
+    // For this long, failures are taken for an outage that will pass.
+    private static readonly TimeSpan _outageTime = TimeSpan.FromMinutes(2);
+
     // The failure in a row with which the backoff begins.
     private int _tolerance = ToleranceMin;
     private Instant _tolerantUntil = Instant.LongAgo;
+    private Instant _activeSince = Instant.LongAgo;
+    private Instant _pausedAt = Instant.LongAgo;
 
-    /// <summary>Jobs that have failed their first run on this node since its last success.</summary>
+    // Since the last success or failed first run.
+    private int _failedRetryCount;
+
+    /// <summary>The failed runs that count against this node, since its last success.</summary>
     public int FailureCount { get; private set; }
 
-    /// <summary>No job is taken before this time.</summary>
+    /// <summary>The end of the pause.</summary>
     public Instant Until { get; private set; } = Instant.LongAgo;
+
+    /// <summary>When the queue is next searched for jobs that are exempt from the pause.</summary>
+    public Instant SearchAt { get; set; } = Instant.LongAgo;
+
+    /// <summary>The highest Lamport time of a job that has failed here since the last success.</summary>
+    public ulong NewestFailedTime { get; private set; }
+
+    /// <summary>When that job first failed here.</summary>
+    public Instant NewestFailedAt { get; private set; } = Instant.LongAgo;
+
+    /// <summary>Since the last success, a handler has given up a job at its first failure.</summary>
+    public bool LacksRetries { get; private set; }
+
+    /// <summary>
+    /// When the failures had last gone on for longer than a short outage. A success leaves this as it is, or each good
+    /// job among bad ones would begin the wait anew.
+    /// </summary>
+    public Instant OverdueAt { get; private set; } = Instant.LongAgo;
 
     /// <summary>
     /// Where in the queue to take the next job, see <see cref="JobQueue.OpenBackwardsFrom"/>; null for the
@@ -49,19 +75,43 @@ internal sealed class WorkerBackoff
 
     public bool IsActive(Instant now) => FailureCount >= _tolerance && now < Until + _memory;
 
+    /// <summary>Any run has failed.</summary>
+    /// <param name="isOver">The job gets no further attempt.</param>
+    public void RecordFailedJob(Job job, bool isOver, Instant now)
+    {
+        if (job.Id.Time > NewestFailedTime)
+        {
+            NewestFailedTime = job.Id.Time;
+            NewestFailedAt = now;
+        }
+
+        LacksRetries |= isOver && job.State.FailureCount == 0;
+        if (!IsActive(now))
+        {
+            _activeSince = now;
+        }
+        else if (_activeSince + _outageTime <= now)
+        {
+            OverdueAt = now;
+        }
+    }
+
+    /// <summary>A job's first run has failed.</summary>
     /// <param name="duration">How long the run took. A slow failure needs no further pause.</param>
     public void RecordFailure(TimeSpan duration, Instant now)
     {
-        if (FailureCount == 0 && _tolerantUntil <= now)
-        {
-            _tolerance = ToleranceMin;
-        }
+        _failedRetryCount = 0;
+        Count(duration, now);
+    }
 
-        FailureCount++;
-        if (FailureCount >= _tolerance)
+    /// <summary>Retries count only up to the size of the backlog, so that a few bad jobs are soon given up.</summary>
+    /// <param name="share">The open jobs for each worker.</param>
+    public void RecordFailedRetry(TimeSpan duration, int share, Instant now)
+    {
+        if (ToleranceMin + _failedRetryCount < share)
         {
-            double seconds = _backoff.DelayAfter(FailureCount - _tolerance).TotalSeconds;
-            Until = now + TimeSpan.FromSeconds(Math.Max(seconds - duration.TotalSeconds, 0));
+            _failedRetryCount++;
+            Count(duration, now);
         }
     }
 
@@ -81,5 +131,37 @@ internal sealed class WorkerBackoff
     {
         FailureCount = 0;
         Until = Instant.LongAgo;
+        NewestFailedTime = 0;
+        LacksRetries = false;
+        _failedRetryCount = 0;
+    }
+
+    private void Count(TimeSpan duration, Instant now)
+    {
+        // Exempt runs would make the pause as long as it can be within a moment.
+        Instant begunAt = now + -duration;
+        if (_pausedAt < begunAt && begunAt < Until)
+        {
+            return;
+        }
+
+        if (FailureCount == 0 && _tolerantUntil <= now)
+        {
+            _tolerance = ToleranceMin;
+        }
+
+        FailureCount++;
+        if (FailureCount < _tolerance)
+        {
+            return;
+        }
+
+        if (Until <= now)
+        {
+            _pausedAt = now;
+        }
+
+        double seconds = _backoff.DelayAfter(FailureCount - _tolerance).TotalSeconds;
+        Until = now + TimeSpan.FromSeconds(Math.Max(seconds - duration.TotalSeconds, 0));
     }
 }

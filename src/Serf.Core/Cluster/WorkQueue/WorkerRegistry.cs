@@ -25,6 +25,9 @@ internal sealed class WorkerRegistry(
     // How often one random member is asked to compare its table, while there are queues.
     private static readonly TimeSpan _comparisonInterval = TimeSpan.FromSeconds(5);
 
+    // Late events come in batches, and one hello tells of them all.
+    private static readonly TimeSpan _retellDelay = TimeSpan.FromSeconds(1);
+
     // Earlier changes of queues spread only when nodes compare their tables.
     private const int ChangedCountMax = 8;
 
@@ -42,6 +45,10 @@ internal sealed class WorkerRegistry(
     private ulong _version;
     private string _told = "";
     private Instant _compareAt = Instant.Never;
+
+    // The event clock when this node last met a store, which may receive no earlier event by itself.
+    private ulong _metStoreAt;
+    private Instant _retellAt = Instant.Never;
 
     // Each pass visits all members, so in a large cluster one pass serves many changes of members.
     private Instant _passAt = Instant.LongAgo;
@@ -71,7 +78,8 @@ internal sealed class WorkerRegistry(
     /// <summary>Another live member has an event store.</summary>
     public bool HasLiveStore => (_storeRoom ??= FindStoreRoom()) > 0;
 
-    public override Instant Deadline => OwesTime ? _toldNoTimeAt : Instant.Min(DueAt, _compareAt);
+    public override Instant Deadline =>
+        OwesTime ? _toldNoTimeAt : Instant.Min(DueAt, Instant.Min(_compareAt, _retellAt));
 
     private bool OwesTime => _toldNoTimeAt != Instant.Never && eventState.IsContacted;
 
@@ -144,6 +152,15 @@ internal sealed class WorkerRegistry(
         _changed.Add(queue);
         _changed.RemoveRange(0, Math.Max(_changed.Count - ChangedCountMax, 0));
         OnChanged(now, isForced: true);
+    }
+
+    /// <summary>This node has gained a waiting event. Members learn of it if it may predate their stores.</summary>
+    public void OnWaitingEvent(ulong time, Instant now)
+    {
+        if (time < _metStoreAt)
+        {
+            _retellAt = Instant.Min(_retellAt, now + _retellDelay);
+        }
     }
 
     /// <summary>The live members that have not confirmed this node's latest hello.</summary>
@@ -292,6 +309,11 @@ internal sealed class WorkerRegistry(
             peer.EndedSession = last.Session;
         }
 
+        if (last?.Session != hello.Session && hello.Has(HelloTraits.HasStore))
+        {
+            _metStoreAt = eventState.Clock.Time;
+        }
+
         if (last?.Stamp != hello.Stamp)
         {
             peer.HandledFrom = HandledFrom(hello, isFirst: last is null);
@@ -335,6 +357,12 @@ internal sealed class WorkerRegistry(
             _toldNoTimeAt = now;
         }
 
+        WaitingSummary waiting = WaitingSummary.Of(table, Node.WallTime);
+        if (waiting.Count > 0 && peer.Member.Release.KnowsWaitingSummaries)
+        {
+            further |= HelloTraits.HasWaiting;
+        }
+
         return new JobHello(
             _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, UnhandledSum: 0,
             _handled, OwnQueues(peer == peers.Self || peer.Member.Release.KnowsSilentClients, now))
@@ -345,6 +373,7 @@ internal sealed class WorkerRegistry(
                 .FindAll(queue => queue.Withdrawn is not null && peer.Member.Release.SharesWaitingEvents)
                 .ConvertAll(static queue => (queue.Name, queue.Withdrawn!)),
             HandledFrom = handledFrom,
+            Waiting = waiting,
         };
     }
 
@@ -353,6 +382,12 @@ internal sealed class WorkerRegistry(
         if (OwesTime)
         {
             _toldNoTimeAt = Instant.Never;
+            OnChanged(now, isForced: true);
+        }
+
+        if (_retellAt <= now)
+        {
+            _retellAt = Instant.Never;
             OnChanged(now, isForced: true);
         }
 

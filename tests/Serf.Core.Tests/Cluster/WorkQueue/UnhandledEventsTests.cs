@@ -375,7 +375,9 @@ public sealed class UnhandledEventsTests
     public void A_node_that_stops_hands_them_to_a_newer_store_which_keeps_them_through_a_restart()
     {
         Send(3000);
-        (SerfHost heir, MemoryDirectory folder) = AddMember();
+
+        // This release is told of no waiting events when it joins.
+        (SerfHost heir, MemoryDirectory folder) = AddMember(ClusterWorld.Plain with { AnnouncedRelease = new(1, 21, 0) });
         Assert.InRange(WaitingCount(heir), 0, 512);
         Stop(_host);
         Assert.DoesNotContain(_host.Lines, static line => line.Contains("keep this event store", StringComparison.Ordinal));
@@ -387,6 +389,102 @@ public sealed class UnhandledEventsTests
         Create(heir);
 
         Assert.Equal(3000, JobCount(heir));
+    }
+
+    [Theory]
+    [InlineData(5, true)]
+    [InlineData(5, false)]
+    [InlineData(3000, true)]
+    [InlineData(3000, false)]
+    public void They_pass_from_store_to_newer_store_although_each_is_killed(int count, bool ignoreOld)
+    {
+        Send(count);
+        for (int number = 1; number <= 3; number++)
+        {
+            SerfHost next = _world.Add($"n{number}", store: Folder());
+            next.Join([_host], ignoreOld: ignoreOld);
+            _world.Run(6);
+            _world.Kill(_host);
+            _host = next;
+            Assert.Equal(count, WaitingCount(_host));
+        }
+
+        Create(_host);
+
+        Assert.Equal(count, JobCount(_host));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3000)]
+    public void Stores_that_join_together_while_events_are_being_written_get_all(int earlierCount)
+    {
+        Send(earlierCount);
+        _world.Run(2);
+        _host.DiskTime = TimeSpan.FromMilliseconds(50);
+        for (int number = 1; number <= 8; number++)
+        {
+            _host.BeginEvent("item", "meanwhile");
+            _world.Add($"n{number}", store: Folder()).Join([_host], ignoreOld: true);
+            _world.Run(0.005);
+        }
+
+        _world.Run(15);
+
+        Assert.All(_world.Hosts, host => Assert.Equal(earlierCount + 8, WaitingCount(host)));
+    }
+
+    [Fact]
+    public void A_store_that_joins_through_a_member_without_one_gets_them()
+    {
+        SerfHost plain = _world.Add("plain");
+        plain.Join([_host]);
+        _world.Run(3);
+        Send(5);
+        _world.Run(3);
+        SerfHost late = _world.Add("n1", store: Folder());
+
+        late.Join([plain], ignoreOld: true);
+        _world.Run(10);
+
+        Assert.Equal(5, WaitingCount(late));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_store_that_was_up_before_it_joins_gets_them(int ownCount)
+    {
+        Send(5);
+        SerfHost late = _world.Add("n1", store: Folder());
+        if (ownCount > 0)
+        {
+            late.BeginEvent("item", "own");
+        }
+
+        _world.Run(10);
+        late.Join([_host], ignoreOld: true);
+        _world.Run(10);
+
+        Assert.Equal((5 + ownCount, 5 + ownCount), (WaitingCount(_host), WaitingCount(late)));
+    }
+
+    [Fact]
+    public void A_cancellation_and_a_deletion_reach_the_copies()
+    {
+        Send(5);
+        SerfHost late = _world.Add("n1", store: Folder());
+        late.Join([_host], ignoreOld: true);
+        _world.Run(6);
+
+        Assert.Null(_host.Serf.Jobs.Cancel(Listed()[0].Id, _world.Now));
+        _world.Run(2);
+        Assert.Equal(4, WaitingCount(late));
+
+        Assert.Null(_host.Serf.Jobs.Delete(_name, _world.Now));
+        _world.Run(2);
+        Create(late);
+        Assert.Equal(0, JobCount(late));
     }
 
     [Fact]
@@ -592,10 +690,10 @@ public sealed class UnhandledEventsTests
 
     private List<JobInfo> Listed() => _host.Serf.Jobs.List(_name, phase: null, int.MaxValue);
 
-    private (SerfHost, MemoryDirectory) AddMember()
+    private (SerfHost, MemoryDirectory) AddMember(SerfOptions? options = null)
     {
         MemoryDirectory folder = Folder();
-        SerfHost other = _world.Add("n1", store: folder);
+        SerfHost other = _world.Add("n1", options, store: folder);
         other.Join([_host]);
         _world.Run(6);
         return (other, folder);

@@ -1,0 +1,178 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Jobs;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+/// <summary>Bad jobs, outages and broken workers. The machine in slot 0 sends the jobs, and the others work.</summary>
+public sealed class JobBackoffTests
+{
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(1, 1)]
+    [InlineData(2, 0)]
+    [InlineData(2, 2)]
+    public void Good_jobs_that_arrive_behind_bad_ones_run_within_seconds(int workerCount, int retries)
+    {
+        JobScript script = Found(workerCount, retries);
+        Send(script, 200, fails: true);
+        script.Run(35);
+        for (int count = 0; count < 4; count++)
+        {
+            SimJob good = script.Send(0);
+            script.Run(6);
+            Assert.True(HasSucceeded(good));
+        }
+    }
+
+    [Theory]
+    [InlineData(1, 1, 10)]
+    [InlineData(2, 2, 10)]
+    [InlineData(1, 0, 150)]
+    [InlineData(2, 0, 150)]
+    public void Good_jobs_run_wherever_they_stand_among_bad_ones(int workerCount, int retries, int seconds)
+    {
+        JobScript script = Found(workerCount, retries);
+        List<SimJob> jobs = Send(script, 200, fails: true);
+        List<SimJob> good = [jobs[17], jobs[83], jobs[137], jobs[190]];
+        good.ForEach(static job => job.Fails = false);
+
+        script.Run(seconds);
+
+        Assert.All(good, static job => Assert.True(HasSucceeded(job)));
+    }
+
+    [Theory]
+    [InlineData(1, 0, 90)]
+    [InlineData(1, 1, 90)]
+    [InlineData(2, 0, 80)]
+    [InlineData(2, 2, 95)]
+    public void An_outage_of_a_minute_spares_the_backlog(int workerCount, int retries, int sparedCountMin)
+    {
+        JobScript script = Found(workerCount, retries);
+        List<SimJob> jobs = Send(script, 100, fails: true);
+        script.Run(60);
+
+        Assert.InRange(CountAfterOutage(script, jobs), sparedCountMin, 100);
+    }
+
+    [Fact]
+    public void An_outage_spares_most_jobs_that_arrive_during_it_and_have_no_retries()
+    {
+        JobScript script = Found(workerCount: 1, retries: 0);
+        List<SimJob> jobs = [];
+        while (jobs.Count < 100)
+        {
+            jobs.AddRange(Send(script, 1, fails: true));
+            script.Run(0.3);
+        }
+
+        Assert.InRange(CountAfterOutage(script, jobs), 85, 100);
+    }
+
+    [Fact]
+    public void A_worker_that_restarts_during_an_outage_spares_the_retries()
+    {
+        JobScript script = Found(workerCount: 1, retries: 1);
+        List<SimJob> jobs = Send(script, 100, fails: true);
+        script.Run(10);
+        script.Agent(1).Terminate(leaves: false, () => script.Start(1));
+        script.Run(30);
+
+        Assert.InRange(CountAfterOutage(script, jobs), 85, 100);
+    }
+
+    [Fact]
+    public void A_second_outage_spares_the_retries()
+    {
+        JobScript script = Found(workerCount: 1, retries: 1);
+        List<SimJob> jobs = Send(script, 100, fails: true);
+        script.Run(5);
+        jobs.ForEach(static job => job.Fails = false);
+        script.RunUntil(() => jobs.Count(HasSucceeded) >= 5);
+        jobs.ForEach(static job => job.Fails = true);
+        script.Run(20);
+
+        Assert.InRange(CountAfterOutage(script, jobs), 70, 100);
+    }
+
+    [Fact]
+    public void A_few_bad_jobs_are_soon_given_up()
+    {
+        JobScript script = Found(workerCount: 1, retries: 2);
+        List<SimJob> jobs = Send(script, 5, fails: true);
+
+        script.Run(15);
+
+        Assert.All(jobs, static job => Assert.Equal(3, job.FailureCount));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_broken_worker_leaves_the_jobs_to_a_slow_healthy_one(int retries)
+    {
+        JobScript script = Found(workerCount: 2, retries);
+        script.Observers.Add(new BrokenWorker(slot: 2));
+        List<SimJob> jobs = Send(script, 100, fails: false);
+        jobs.ForEach(static job => job.RunTime = TimeSpan.FromSeconds(2));
+
+        Assert.Null(script.Finish());
+        Assert.InRange(jobs.Sum(static job => job.FailureCount), 3, 15);
+    }
+
+    [Fact]
+    public void Beside_a_worker_of_an_earlier_release_the_backlog_keeps_its_first_attempts()
+    {
+        JobScript script = Found(workerCount: 2, retries: 1, lastRelease: new ProgramRelease(1, 21, 0));
+        List<SimJob> jobs = Send(script, 100, fails: true);
+        script.Run(20);
+
+        Assert.InRange(jobs.Count(static job => job.Turns is [{ Agent.Slot: 1 }, ..]), 3, 10);
+    }
+
+    private static JobScript Found(int workerCount, int retries, ProgramRelease? lastRelease = null)
+    {
+        JobScript script = new([JobRole.Store, .. Enumerable.Repeat(JobRole.Worker, workerCount)]);
+        for (int slot = 1; slot <= workerCount; slot++)
+        {
+            script.Machine(slot).Retries = new HandlerRetryPolicy(retries, KeepsOrder: false, TimeSpan.Zero);
+        }
+
+        script.Machine(workerCount).AnnouncedRelease = lastRelease ?? ProgramRelease.Current;
+        return script.Found(workerCount + 1);
+    }
+
+    private static List<SimJob> Send(JobScript script, int count, bool fails)
+    {
+        List<SimJob> jobs = [.. Enumerable.Range(0, count).Select(_ => script.Send(0))];
+        jobs.ForEach(job => job.Fails = fails);
+        return jobs;
+    }
+
+    private static bool HasSucceeded(SimJob job) => job.Turns is [.., { IsDone: true, HasFailed: false }];
+
+    private static int CountAfterOutage(JobScript script, List<SimJob> jobs)
+    {
+        jobs.ForEach(static job => job.Fails = false);
+        script.Run(35);
+        return jobs.Count(HasSucceeded);
+    }
+
+    private sealed class BrokenWorker(int slot) : AgentObserver
+    {
+        public override void OnRunStarted(SimRun run)
+        {
+            if (run.Machine.Slot == slot)
+            {
+                run.Duration = TimeSpan.FromMilliseconds(1);
+                run.Failure = SimRun.ExitFailure;
+            }
+        }
+    }
+}
