@@ -83,6 +83,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It finds the queue of a client's job whose name has a signature.</summary>
     public bool TakesSignedJobs => IsAtLeast(21);
 
+    /// <summary>A signed retry renews the signature of a job there.</summary>
+    public bool RenewsJobs => IsAtLeast(22);
+
     /// <summary>It reads the history of several nodes in one request.</summary>
     public bool MergesHistories => IsAtLeast(21);
 

@@ -23,28 +23,34 @@ internal sealed class BackoffPolicy(NodeContext node, WorkerRegistry registry, J
     /// <param name="isOver">The job gets no further attempt.</param>
     public void RecordOutcome(Job job, RunOutcome outcome, bool isOver, Instant now)
     {
-        if (outcome is not { IsSuccess: false, IsAttempt: true, IsFinal: false, IsDisconnected: false })
-        {
-            return;
-        }
-
         WorkerBackoff backoff = job.Queue.Backoff;
         bool wasActive = backoff.IsActive(now);
-        backoff.RecordFailedJob(job, isOver, now);
-
-        // JobAttempts counts the first runs.
-        if (job.State.FailedOn.Length > 0)
+        if (outcome.IsSuccess)
         {
-            backoff.RecordFailedRetry(outcome.Duration, ShareOf(job.Queue), now);
+            backoff.RecordSuccess(now);
+        }
+        else if (outcome is { IsAttempt: true, IsFinal: false, IsDisconnected: false })
+        {
+            backoff.RecordFailedJob(job, isOver, now);
+            if (job.State.FailedOn.Length == 0)
+            {
+                backoff.RecordFailure(outcome.Duration, now);
+            }
+            else
+            {
+                backoff.RecordFailedRetry(outcome.Duration, ShareOf(job.Queue), now);
+            }
         }
 
         if (backoff.IsActive(now) != wasActive)
         {
             registry.OnChanged(now);
             node.Log.Write(
-                LogLevel.Warn,
-                $"serf: Work queue: {backoff.FailureCount} jobs of '{job.Queue.Name}' in a row have "
-                + "failed on this node, backing off");
+                wasActive ? LogLevel.Info : LogLevel.Warn,
+                wasActive
+                    ? $"serf: Work queue: a job of '{job.Queue.Name}' has succeeded, no longer backing off"
+                    : $"serf: Work queue: {backoff.FailureCount} jobs of '{job.Queue.Name}' in a row have "
+                        + "failed on this node, backing off");
         }
     }
 

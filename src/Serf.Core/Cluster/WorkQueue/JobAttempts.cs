@@ -29,8 +29,7 @@ internal sealed class JobConsumer(IJobHandler handler)
 /// end as a failed job (<c>docs/protocol/queue.md#attempts</c>).
 /// </summary>
 internal sealed class JobAttempts(
-    NodeContext node, QueuePeers peers, JobTable table, JobUpdater updater, WorkerRegistry registry,
-    JobClassifier classifier)
+    NodeContext node, QueuePeers peers, JobTable table, JobUpdater updater, JobClassifier classifier)
     : NodePart(node)
 {
     /// <summary>A job is given up when this many nodes have died while they held it.</summary>
@@ -137,7 +136,6 @@ internal sealed class JobAttempts(
     {
         bool isOwn = TryEndLease(job);
         JobState last = job.State;
-        RecordOutcome(job, outcome, now);
         bool endsAsExpired = outcome.IsExpired && !table.Completions.Contains(job.Id);
         if (outcome.IsSuccess || endsAsExpired)
         {
@@ -333,33 +331,6 @@ internal sealed class JobAttempts(
         }
 
         return table.Find(job.Id) == job && job.State.Phase == JobPhase.Running && job.State.Node == Self;
-    }
-
-    // A job that has failed before says little about this node.
-    private void RecordOutcome(Job job, RunOutcome outcome, Instant now)
-    {
-        WorkerBackoff backoff = job.Queue.Backoff;
-        bool wasActive = backoff.IsActive(now);
-        if (outcome.IsSuccess)
-        {
-            backoff.RecordSuccess(now);
-        }
-        else if (outcome is { IsAttempt: true, IsFinal: false, IsDisconnected: false }
-            && job.State.FailedOn.Length == 0)
-        {
-            backoff.RecordFailure(outcome.Duration, now);
-        }
-
-        if (backoff.IsActive(now) != wasActive)
-        {
-            registry.OnChanged(now);
-            Node.Log.Write(
-                wasActive ? LogLevel.Info : LogLevel.Warn,
-                wasActive
-                    ? $"serf: Work queue: a job of '{job.Queue.Name}' has succeeded, no longer backing off"
-                    : $"serf: Work queue: {backoff.FailureCount} jobs of '{job.Queue.Name}' in a row have "
-                        + "failed on this node, backing off");
-        }
     }
 
     private void ReportIfFailed(Job job, Instant now)

@@ -108,7 +108,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
             return CannotRun(job, ofJob);
         }
 
-        return signature.ExpiresAt < node.WallTime && worker.Release is { Major: 1, Minor: < 22 }
+        return signature.ExpiresAt < node.WallTime && !worker.Release.RenewsJobs
             ? $"job {job.Id} has expired, and {worker.Name} needs release 1.22 to renew it: upgrade it, {SendAgain}"
             : null;
     }
