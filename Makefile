@@ -39,7 +39,7 @@ SOURCES := $(shell find src dist/serf.service rd.xml build/static-link.targets b
 .PHONY: all help run demo build test test-long lint aot order blackbox image deb model check clean install uninstall \
   client-smoke dist dist-client dist-test packages install-test tool-package texts \
   prerequisites-client prerequisites-wine prerequisites-aot prerequisites-test prerequisites-partition \
-  prerequisites-deb prerequisites-dist FORCE
+  prerequisites-deb prerequisites-dist prerequisites-lint lint-scripts FORCE
 
 ##@ Every day
 
@@ -54,7 +54,10 @@ run: out/serf ## build if needed and start an agent; ARGS= takes its flags
 test: prerequisites-test ## run the unit tests, in up to five minutes on two slow cores
 	@sh build/test-units.sh 'Category!=Long'
 
-lint: prerequisites-test ## compile everything with the analyzers on
+lint-scripts: prerequisites-lint ## check the scripts with ShellCheck, pyflakes and mypy
+	@sh build/lint-scripts.sh
+
+lint: prerequisites-test lint-scripts ## check the scripts, and compile everything with the analyzers on
 	dotnet build Serf.Native.sln $(QUIET) --no-incremental -p:RunAnalyzers=true
 
 clean: ## remove all build output
@@ -159,7 +162,7 @@ artifacts/settings: FORCE | prerequisites-aot
 	@cmp -s $@.new $@ || cp $@.new $@
 
 prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist prerequisites-client \
-  prerequisites-wine: prerequisites-%:
+  prerequisites-wine prerequisites-lint: prerequisites-%:
 	@sh build/prerequisites.sh $*
 
 FORCE:

@@ -1,8 +1,9 @@
 #!/bin/sh
-# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|brokers|ansible|model|client|wine|deb|dist
+# Makes sure that what a step needs is there: prerequisites.sh aot|test|lint|peer|browser|partition|firewall|shells|recipes|tools|brokers|ansible|model|client|wine|deb|dist
 #
 #   aot        the C compiler that links the program (LINKER), and the static C library, OpenSSL and libsodium
 #   test       what the tests need besides the SDK
+#   lint       ShellCheck, pyflakes and mypy
 #   peer       HashiCorp Serf, for the tests in mixed clusters
 #   browser    Chromium, for the tests of the dashboard
 #   partition  what makes network namespaces, for the tests that partition a network
@@ -284,6 +285,10 @@ check() {
         check_tls
         check_sodium
         ;;
+    lint)
+        need_commands shellcheck:shellcheck mypy:mypy
+        command -v pyflakes >/dev/null 2>&1 || need_commands pyflakes3:pyflakes3
+        ;;
     peer)
         if [ ! -x "$peer" ]; then
             need serf
@@ -345,7 +350,7 @@ check() {
         check_linker
         ;;
     *)
-        echo "usage: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|tools|brokers|ansible|model|client|wine|deb|dist" >&2
+        echo "usage: prerequisites.sh aot|test|lint|peer|browser|partition|firewall|shells|recipes|tools|brokers|ansible|model|client|wine|deb|dist" >&2
         exit 2
         ;;
     esac
