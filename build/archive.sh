@@ -14,7 +14,7 @@ mkdir -p "$tree/$name/dist" "$to"
 cp -r "$from/serf" "$from/texts" LICENSE README.md SECURITY.md docs build/install.sh "$tree/$name"
 # Keep the source layout, so that links between the pages work.
 cp -r dist/serf.service dist/serf.json dist/serf-alerts.yml dist/prometheus.yml dist/Dockerfile dist/compose.yaml \
-    dist/kubernetes "$tree/$name/dist"
+    dist/compose.sidecar.yaml dist/kubernetes "$tree/$name/dist"
 sh build/licenses.sh "$from/texts/components" >"$tree/$name/LICENSES"
 chmod -R u=rwX,go=rX "$tree"
 file=$to/$name.tar.gz

@@ -36,7 +36,7 @@ put 644 dist/serf.service lib/systemd/system/serf.service
 put 644 dist/serf.service usr/share/$name/serf.service
 put 644 dist/serf-alerts.yml usr/share/serf/serf-alerts.yml
 put 644 dist/default etc/default/serf
-for example in serf.json serf-alerts.yml prometheus.yml Dockerfile compose.yaml \
+for example in serf.json serf-alerts.yml prometheus.yml Dockerfile compose.yaml compose.sidecar.yaml \
     kubernetes/cluster.yaml kubernetes/sidecar.yaml; do
     put 644 dist/$example usr/share/doc/$name/examples/$example
 done

@@ -1,12 +1,14 @@
-"""dist/compose.yaml, through docker-compose and podman's socket."""
+"""The Compose files of dist, through docker-compose and podman's socket."""
 import contextlib
 import os
 
-from engine import (KEY, ROOT, ROTATION, WORK, attempt, check, check_rotated, check_undivided, configure, is_healthy,
-                    members, podman, run, server)
+from engine import (KEY, ROOT, ROTATION, WORK, attempt, check, check_rotated, check_undivided, configure, inspect,
+                    is_healthy, members, podman, run, server)
 from harness import wait_for
 
 COMPOSE = ["docker-compose", "-f", ROOT / "dist/compose.yaml"]
+SIDECAR = ["env", f"SERF_ENCRYPT_KEY={KEY}", "SERF_RPC_AUTH=sesame",
+           "docker-compose", "-f", ROOT / "dist/compose.sidecar.yaml"]
 
 
 @contextlib.contextmanager
@@ -104,4 +106,51 @@ def compose_rotation() -> None:
         check_rotated(names[0])
 
 
-TESTS = [compose, compose_kept, compose_rotation]
+def compose_sidecar() -> None:
+    """The application and its sidecar each restart alone, and events and jobs still pass in both directions."""
+    serf, sidecar, app = (f"serf-sidecar-{name}-1" for name in ("serf", "sidecar", "app"))
+    jobs: list[str] = []
+
+    def read(name: str) -> list[str]:
+        return attempt("podman", "exec", app, "cat", f"/data/www/{name}").stdout.split()
+
+    def send(version: str, *options: str) -> None:
+        podman("exec", serf, "serf", "event", *options, "-tag=role=^web$", "config", version)
+        podman("exec", serf, "serf", "event", *options, "work", version)
+        jobs.append(version)
+
+    def await_delivery(version: str) -> None:
+        wait_for(f"the application has {version}", lambda: read("index.html") == [version])
+        wait_for(f"it has done each of {jobs} once", lambda: read("jobs") == jobs)
+
+    def deliver(version: str) -> None:
+        wait_for("the sidecar is back", lambda: is_healthy(sidecar) and "sidecar" in members(serf, "alive"))
+        send(version, "-wait=60s")
+        podman("exec", app, "sh", "-c", 'wget -q -O - --header "Authorization: Bearer $SERF_RPC_AUTH" '
+               f"--post-data=own-{version} http://sidecar:7374/v1/event/work")
+        jobs.append(f"own-{version}")
+        await_delivery(version)
+
+    with service():
+        run(*SIDECAR, "up", "-d", "--no-build")
+        deliver("v2")
+        stranger = attempt("podman", "exec", app, "wget", "-q", "-O", "-", "http://sidecar:7374/v1/members")
+        check("401" in stranger.stderr, f"the sidecar does not ask for its token: {stranger.stderr}")
+
+        for major, name, container, other in (3, "app", app, sidecar), (4, "sidecar", sidecar, app):
+            started = inspect(other, ".State.StartedAt")
+            run(*SIDECAR, "restart", name)
+            deliver(f"v{major}.0")
+
+            # podman's restart may keep the container's network. A start after a crash never does.
+            podman("kill", container)
+            podman("wait", container)
+            send(f"v{major}.1")
+            podman("start", container)
+            await_delivery(f"v{major}.1")
+            deliver(f"v{major}.2")
+            check(inspect(other, ".State.StartedAt") == started, f"{other} has restarted with {name}")
+            print(f"  events and jobs arrive after a restart and a crash of {name}")
+
+
+TESTS = [compose, compose_kept, compose_rotation, compose_sidecar]
