@@ -256,7 +256,8 @@ internal static partial class ProcessTable
     [LibraryImport("libc", EntryPoint = "readlink")]
     private static unsafe partial nint ReadLink(byte* path, byte* target, nuint size);
 
-    private static List<string> ArgumentsOf(int process)
+    /// <summary>The command line of a process. Only an empty word if it has ended.</summary>
+    public static List<string> ArgumentsOf(int process)
     {
         Span<byte> text = stackalloc byte[ArgumentsSizeMax];
         int file = Libc.OpenFile($"/proc/{process}/cmdline", Libc.OpenReadOnly);
