@@ -93,7 +93,7 @@ internal sealed class SerfAgent
         Keyring? keyring = Validate(options, serfOptions, keys);
         ClusterFile.ThrowIfForeign(ClusterFile.PathOf(options.Config), options.Get(Settings.KeyringFile));
         _snapshot = AgentSnapshot.Open(options, log, metrics);
-        _store = AgentStore.Open(options, log);
+        _store = AgentStore.Open(options, log, log.Console.Output);
 
         // Without a store, handlers wait for no file but the signatures.
         Action<Action> runOnDisk = NewDiskQueue("signatures");
@@ -370,7 +370,7 @@ internal sealed class SerfAgent
     }
 
     /// <summary>
-    /// Closes RPC and stops the node. Events that it has received are written to the snapshot
+    /// Stops the node and frees its ports. Events that it has received are written to the snapshot
     /// and passed to the handlers, which keep running. A second call does nothing.
     /// </summary>
     public void StopNode()
@@ -387,14 +387,8 @@ internal sealed class SerfAgent
 
         // The peer that asked for a key change still gets its response.
         _router.KeyringWriter?.Finish();
-        foreach (ClientServer? server in (ClientServer?[])[_router.Http, _rpc, _reloadServer])
-        {
-            if (server is not null)
-            {
-                _loop.Post(_ => server.Stop());
-                server.WaitClosed(_rpcFlushTimeout);
-            }
-        }
+        ClientServer?[] servers = [_router.Http, _rpc, _reloadServer];
+        _loop.Post(_ => Array.ForEach(servers, static server => server?.StopServing()));
 
         using ManualResetEventSlim done = new(false);
         _loop.Post(_ =>
@@ -402,6 +396,7 @@ internal sealed class SerfAgent
             _tags.WarnOfUnsaved();
             _log.Write(LogLevel.Info, "agent: requesting serf shutdown");
             _node.Shutdown(MonotonicClock.Now);
+            _effects.ClosePorts();
             done.Set();
         });
         done.Wait();
@@ -412,6 +407,14 @@ internal sealed class SerfAgent
         {
             _log.Write(LogLevel.Err, "agent: The last user events have not been written to disk yet");
         }
+
+        // The answer to a leave cannot wait for the handlers, because one of them may be waiting for it.
+        _loop.Post(now =>
+        {
+            _leave.AnswerClients(now);
+            Array.ForEach(servers, static server => server?.Stop());
+        });
+        Array.ForEach(servers, static server => server?.WaitClosed(_rpcFlushTimeout));
     }
 
     /// <summary>Stops the node and everything else. Once.</summary>

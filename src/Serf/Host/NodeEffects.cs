@@ -29,6 +29,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     private IGossipNode? _node;
     private int _streamCount;
     private uint _droppedBefore;
+    private bool _isOpen;
 
     /// <param name="sockets">Belong to this object.</param>
     public NodeEffects(GossipSockets sockets, NodeMailbox mailbox, ILog log, IMetrics? metrics = null)
@@ -53,7 +54,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     public Func<byte, Action<byte[], Instant>, StreamReceiver?>? Intercept { get; set; }
 
     /// <summary>Datagrams that the kernel has dropped because the receive buffer was full.</summary>
-    public uint DroppedPacketCount => _droppedBefore + _packets.ReadDroppedCount();
+    public uint DroppedPacketCount => _droppedBefore + (_isOpen ? _packets.ReadDroppedCount() : 0);
 
     public Instant NextDeadline => Instant.Min(
         _trim.NextDeadline, Instant.Min(_acceptLoop.NextDeadline, _closing.NextDeadline));
@@ -72,13 +73,26 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     /// <param name="sockets">Belong to this object.</param>
     public void Rebind(GossipSockets sockets)
     {
-        _droppedBefore = DroppedPacketCount;
-        _acceptLoop.Stop();
-        _mailbox.Packets?.Stop();
-        _packets.Dispose();
-        _sockets.Dispose();
+        ClosePorts();
         Use(sockets);
         Start(_node!);
+    }
+
+    /// <summary>Frees the TCP and the UDP port. Open streams stay.</summary>
+    public void ClosePorts()
+    {
+        if (!_isOpen)
+        {
+            return;
+        }
+
+        _droppedBefore = DroppedPacketCount;
+        _isOpen = false;
+        _acceptLoop.Stop();
+        _mailbox.Packets?.Stop();
+        _mailbox.Packets = null;
+        _packets.Dispose();
+        _sockets.Dispose();
     }
 
     public void Advance(Instant now)
@@ -97,7 +111,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     }
 
     public bool SendPacket(in NodeAddress target, ReadOnlySpan<byte> packet) =>
-        _sender.Send(target, packet) == 0;
+        _isOpen && _sender.Send(target, packet) == 0;
 
     public void OpenStream(StreamId stream, in NodeAddress target)
     {
@@ -125,7 +139,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     /// <summary>Closes everything. On the node thread, or after its end.</summary>
     public void Dispose()
     {
-        _acceptLoop.Stop();
+        ClosePorts();
         _closing.Abort();
         foreach (StreamDriver stream in _streams.Values)
         {
@@ -133,15 +147,12 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
         }
 
         _streams.Clear();
-        _mailbox.Packets?.Stop();
-        _mailbox.Packets = null;
-        _packets.Dispose();
-        _sockets.Dispose();
     }
 
     [MemberNotNull(nameof(_sockets), nameof(_sender), nameof(_packets), nameof(_acceptLoop))]
     private void Use(GossipSockets sockets)
     {
+        _isOpen = true;
         _sockets = sockets;
         _sender = new UdpSender(sockets.Packets, sockets.Wakeups);
         _packets = new UdpBatch(sockets.Packets);

@@ -91,7 +91,7 @@ internal interface IClientAgent
     /// <param name="onCompleted">Called with the number of addresses that have answered.</param>
     void Join(CallCompleted onCompleted, IReadOnlyList<ByteString> addresses, bool replay);
 
-    /// <summary>Leaves the cluster. The agent shuts down after the answer.</summary>
+    /// <summary>Leaves the cluster. The agent frees its ports, answers, and exits.</summary>
     void Leave(CallCompleted onCompleted);
 
     /// <summary>Rereads the configuration. The files are read after this call has begun.</summary>

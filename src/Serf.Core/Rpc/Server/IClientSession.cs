@@ -21,6 +21,9 @@ internal interface IClientSession
     /// </summary>
     bool IsGreeted { get; }
 
+    /// <summary>The client has asked the agent to leave, and has no answer yet.</summary>
+    bool AwaitsLeave { get; }
+
     /// <summary>
     /// Handles the next bytes. With no bytes, it continues with the bytes that arrived earlier.
     /// </summary>

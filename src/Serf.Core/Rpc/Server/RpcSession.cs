@@ -85,6 +85,8 @@ internal sealed partial class RpcSession : IClientSession
     public bool WantsInput =>
         !_isClosed && !_isLeft && !_isRunning && NextDeadline == Instant.Never && _output.HasRoom;
 
+    public bool AwaitsLeave => _isLeft && _isRunning;
+
     /// <summary>The client may only reload the agent, and needs no token for that.</summary>
     public bool IsForReload { get; init; }
 

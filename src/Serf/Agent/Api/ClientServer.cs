@@ -95,8 +95,8 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     /// <summary>Starts to accept clients.</summary>
     public void Start() => _acceptLoop.Start();
 
-    /// <summary>Closes the listener, and every connection after its output is written.</summary>
-    public void Stop()
+    /// <summary>Like <see cref="Stop"/>, but clients that wait for the answer to a leave stay connected.</summary>
+    public void StopServing()
     {
         if (_stopped)
         {
@@ -106,8 +106,14 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
         _stopped = true;
         _listener.RemoveFile();
         _acceptLoop.Stop();
-        new List<ClientConnection>(_connections).ForEach(static connection => connection.Close());
-        ReleaseEnded();
+        CloseConnections(static connection => !connection.Session.AwaitsLeave);
+    }
+
+    /// <summary>Closes the listener, and every connection after its output is written.</summary>
+    public void Stop()
+    {
+        StopServing();
+        CloseConnections(static _ => true);
     }
 
     /// <summary>Main thread, after <see cref="Stop"/>: waits until all connections are closed.</summary>
@@ -194,6 +200,12 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
 
     /// <summary>A client has connected.</summary>
     protected abstract void Accepted(ClientConnection connection);
+
+    private void CloseConnections(Predicate<ClientConnection> isMeant)
+    {
+        new List<ClientConnection>(_connections).FindAll(isMeant).ForEach(static connection => connection.Close());
+        ReleaseEnded();
+    }
 
     private void Sweep(Instant now)
     {

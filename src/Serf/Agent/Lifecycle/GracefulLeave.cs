@@ -22,6 +22,9 @@ internal sealed class GracefulLeave(
     // Timeout for the runs of jobs to end after their signal. SIGKILL follows after two seconds.
     private static readonly TimeSpan _jobEndTimeout = TimeSpan.FromSeconds(3);
 
+    // The clients whose leave has succeeded.
+    private readonly List<CallCompleted> _unanswered = [];
+
     // How long the settings let a stopping agent wait for running jobs.
     private TimeSpan _jobEndTime;
     private int _leavingCount;
@@ -41,6 +44,7 @@ internal sealed class GracefulLeave(
     }
 
     /// <summary>Finishes the jobs and commands, leaves for good, and then ends the agent.</summary>
+    /// <param name="onCompleted">Gets a failure at once, and a success from <see cref="AnswerClients"/>.</param>
     public void LeaveAndEnd(CallCompleted onCompleted, Instant now)
     {
         // A signal may begin the leave first, while the jobs still run.
@@ -57,6 +61,13 @@ internal sealed class GracefulLeave(
         }
 
         FinishJobs(_storedEndTime, Instant.Never, finished => EndAfterLeave(onCompleted, finished), now);
+    }
+
+    /// <summary>Call this once another agent can start, because that may be a client's next step.</summary>
+    public void AnswerClients(Instant now)
+    {
+        _unanswered.ForEach(onCompleted => onCompleted(null, 0, now));
+        _unanswered.Clear();
     }
 
     /// <param name="limit">How long to wait for jobs, unless the settings allow more.</param>
@@ -102,7 +113,15 @@ internal sealed class GracefulLeave(
 
     private void EndAfterLeave(CallCompleted onCompleted, Instant start) => Leave(start, (error, count, now) =>
     {
-        onCompleted(error, count, now);
+        // A leave that a shutdown has cut short is no success. Its client only loses the connection.
+        if (error is not null)
+        {
+            onCompleted(error, count, now);
+        }
+        else if (node.State != LifecycleState.Shutdown)
+        {
+            _unanswered.Add(onCompleted);
+        }
 
         // A second leave fails immediately. Only the end of the first one ends the agent.
         if (_leavingCount == 0)

@@ -68,9 +68,10 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         }
     }
 
+    /// <param name="reportWait">Gets a line for the operator if the previous agent still has the store.</param>
     /// <returns>Null if none is configured.</returns>
     /// <exception cref="SerfException">The text for the line <c>Error creating Serf: </c>.</exception>
-    public static AgentStore? Open(AgentOptions options, ILog log)
+    public static AgentStore? Open(AgentOptions options, ILog log, Action<string> reportWait)
     {
         string path = options.Get(Settings.EventStore);
         if (path.Length == 0)
@@ -81,6 +82,7 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         StoreDirectory? directory = null;
         try
         {
+            StoreDirectory.AwaitStoppingAgent(path, reportWait);
             directory = new StoreDirectory(path);
             EventStore store = StoreLoader.Open(
                 directory,
@@ -191,11 +193,12 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     });
 
     /// <summary>
-    /// Waits until everything so far is written, for a limited time. Any thread but the node's.
+    /// The node has stopped. Waits until everything so far is written, for a limited time. From then on, a new agent
+    /// waits for <see cref="Close"/> instead of failing. Any thread but the node's.
     /// </summary>
     public bool Finish()
     {
-        Run(static () => { });
+        Run(_directory.AnnounceStop);
         return _thread.Flush(TimeSpan.FromMilliseconds(Limits.SnapshotCloseMillisecondsMax));
     }
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Threading;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster.Store;
@@ -16,6 +17,10 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
     private const uint FileMode = 0x180; // rw-------
     private const string LockFile = "lock";
     private const int OpenCountMax = 3;
+
+    // Longer than a stopping agent waits for its handlers and its disk, and shorter than systemd waits for a start.
+    private const int StopMillisecondsMax = 3 * Limits.StoredHandlerEndMillisecondsMax;
+    private const int LockPollMilliseconds = 10;
 
     private readonly string _path;
     private int _lock = -1;
@@ -53,6 +58,25 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
         int error = Libc.CheckAccess(needed + "/.");
         return error is 0 or Libc.ErrorAccess ? null : $"create {path}: {Errno.Text(error)}";
     }
+
+    /// <summary>Waits for a limited time while an agent has the directory after <see cref="AnnounceStop"/>.</summary>
+    public static void AwaitStoppingAgent(string path, Action<string> reportWait)
+    {
+        if (!HasStoppingAgent(path))
+        {
+            return;
+        }
+
+        reportWait($"Waiting for the previous agent to finish its handlers and release {path}...");
+        long end = Environment.TickCount64 + StopMillisecondsMax;
+        while (HasStoppingAgent(path) && Environment.TickCount64 < end)
+        {
+            Thread.Sleep(LockPollMilliseconds);
+        }
+    }
+
+    /// <summary>Makes the lock a shared one, which still keeps other agents out, but tells them to wait.</summary>
+    public void AnnounceStop() => _ = Libc.LockShared(_lock);
 
     public string PathOf(string file) => Path.Join(_path, file);
 
@@ -152,6 +176,16 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
         Close(ref _lock);
     }
 
+    private static bool HasStoppingAgent(string path)
+    {
+        int descriptor = Libc.OpenFile(Path.Join(path, LockFile), Libc.OpenReadWrite);
+        bool isShared = descriptor >= 0
+            && Libc.Lock(descriptor) == Libc.ErrorTryAgain
+            && Libc.LockShared(descriptor) == 0;
+        Close(ref descriptor);
+        return isShared;
+    }
+
     private static void Close(ref int descriptor)
     {
         if (descriptor >= 0)
@@ -249,7 +283,7 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
             return error;
         }
 
-        int descriptor = Libc.OpenFile(PathOf(LockFile), Libc.OpenWriteOnly | Libc.OpenCreate, FileMode);
+        int descriptor = Libc.OpenFile(PathOf(LockFile), Libc.OpenReadWrite | Libc.OpenCreate, FileMode);
         if (descriptor < 0)
         {
             return -descriptor;

@@ -23,7 +23,7 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
           Makes the agent leave the cluster gracefully and shut down. Returns when the
           agent has left: after a few seconds, or when its running jobs have ended.
           Other members mark the node as "left" rather than "failed" and do not try to
-          reconnect to it.
+          reconnect to it. A new agent can start on the same ports at once.
 
           This retires a node that "serf init" or "serf join" has set up: its service
           refuses to start until you delete the file that it names. To only stop such a

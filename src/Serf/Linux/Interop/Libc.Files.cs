@@ -36,6 +36,7 @@ internal static unsafe partial class Libc
     private const int AtNoFollow = 0x100;
     private const int PathSizeMax = 4096;
     private const int LockAloneAtOnce = 2 | 4;
+    private const int LockSharedAtOnce = 1 | 4;
 
     /// <summary>In the place of a user or group: leaves it as it is.</summary>
     public const uint KeepOwner = uint.MaxValue;
@@ -305,6 +306,10 @@ internal static unsafe partial class Libc
     /// <summary>Locks a file until it is closed.</summary>
     /// <returns>0, or the error number: <see cref="ErrorTryAgain"/> if it is locked already.</returns>
     public static int Lock(int descriptor) => Outcome(LockFile(descriptor, LockAloneAtOnce));
+
+    /// <summary>Takes a shared lock, which replaces an exclusive one of this descriptor.</summary>
+    /// <returns>0, or the error number: <see cref="ErrorTryAgain"/> if another has an exclusive lock.</returns>
+    public static int LockShared(int descriptor) => Outcome(LockFile(descriptor, LockSharedAtOnce));
 
     /// <summary>Adds the names in a directory, in no order.</summary>
     /// <returns>0, or the error number.</returns>

@@ -24,6 +24,9 @@ internal sealed class HttpRequest(HttpSession session, HttpParameters parameters
     /// <summary>The client has sent the read-only token.</summary>
     public bool IsReadOnly { get; init; }
 
+    /// <summary>It asks the agent to leave.</summary>
+    public bool IsLeave { get; set; }
+
     /// <summary>The client has not waited for the answer.</summary>
     public bool IsGone { get; private set; }
 

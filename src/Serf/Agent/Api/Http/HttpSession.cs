@@ -56,6 +56,8 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
 
     public bool IsGreeted => _feed is not null;
 
+    public bool AwaitsLeave => _feed is HttpRequest { IsLeave: true };
+
     /// <inheritdoc cref="IRpcOutput.ClientText"/>
     public string ClientText => output.ClientText;
 

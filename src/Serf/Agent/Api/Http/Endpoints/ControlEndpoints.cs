@@ -65,8 +65,11 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
             replay));
     }
 
-    public HttpError? Leave(HttpRequest request) =>
-        request.Parameters.Rest() ?? Call(request, done => AgentOperations.Leave(agent, "agent.http", done));
+    public HttpError? Leave(HttpRequest request)
+    {
+        request.IsLeave = true;
+        return request.Parameters.Rest() ?? Call(request, done => AgentOperations.Leave(agent, "agent.http", done));
+    }
 
     public HttpError? SetTags(HttpRequest request)
     {
