@@ -125,6 +125,8 @@ def compose_sidecar() -> None:
 
     def deliver(version: str) -> None:
         wait_for("the sidecar is back", lambda: is_healthy(sidecar) and "sidecar" in members(serf, "alive"))
+        wait_for("the application reaches it by name", lambda: attempt(
+            "podman", "exec", app, "wget", "-q", "-O", "-", "http://sidecar:7374/readyz").returncode == 0)
         send(version, "-wait=60s")
         podman("exec", app, "sh", "-c", 'wget -q -O - --header "Authorization: Bearer $SERF_RPC_AUTH" '
                f"--post-data=own-{version} http://sidecar:7374/v1/event/work")
@@ -139,7 +141,7 @@ def compose_sidecar() -> None:
 
         for major, name, container, other in (3, "app", app, sidecar), (4, "sidecar", sidecar, app):
             started = inspect(other, ".State.StartedAt")
-            run(*SIDECAR, "restart", name)
+            run(*SIDECAR, "restart", "--timeout=10", name)
             deliver(f"v{major}.0")
 
             # podman's restart may keep the container's network. A start after a crash never does.
