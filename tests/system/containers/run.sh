@@ -27,6 +27,9 @@ fi
 shift
 
 ip link set lo up
+# The bridge of podman 4 changes its MAC address as containers come and go. Unless it announces that, the others
+# cannot reach its name server for half a minute.
+echo 1 >/proc/sys/net/ipv4/conf/all/arp_notify
 for directory in /run /dev/shm /var/lib/containers; do
     mkdir -p $directory
     mount -t tmpfs -o mode=755 none $directory
