@@ -9,20 +9,22 @@ logs=$(mktemp -d)
 trap 'rm -rf "$logs"' EXIT
 
 echo 'Building the tests'
-dotnet build tests/unit.slnf --nologo -v quiet
+dotnet build tests/unit.slnf --nologo -v quiet >"$logs/build" 2>&1 || { cat "$logs/build"; exit 1; }
 
-# run PROJECT...
+# run PROJECT THREADS
 run() {
-    for project; do
-        [ "$project" != "${WITHOUT:-}" ] || continue
-        { sh build/test.sh "tests/$project" --no-build --filter "$filter" || : >"$logs/$project.failed"; } |
-            tee "$logs/$project.log"
-    done
+    [ "$1" != "${WITHOUT:-}" ] || return 0
+    { sh build/test.sh "artifacts/bin/$1/debug/$1" --filter "$filter" -maxThreads "$2" || : >"$logs/$1.failed"; } |
+        tee "$logs/$1.log"
 }
 
 # The library's tests mostly wait. Those of the program watch threads, so they do not run beside those of the core.
-run Serf.Library.Tests Serf.Fuzz.Tests &
-run Serf.Tests Serf.Core.Tests
+{
+    run Serf.Library.Tests 8
+    run Serf.Fuzz.Tests default
+} &
+run Serf.Tests default
+run Serf.Core.Tests default
 wait
 
 cat "$logs"/*.log | awk -v broken="$(find "$logs" -name '*.failed' | wc -l)" -f build/totals.awk

@@ -1,10 +1,10 @@
 # Reads the output of build/test.sh, repeats its failed and skipped tests, and prints "N passed, N failed, N skipped".
 # The variable `broken` counts steps that have failed; if no test has, they count as failed tests.
 /^(FAILED|SKIPPED) / && !seen[$0]++ { print }
-/^(Passed|Failed)! +- / {
+/^[^ ]+: [0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$/ {
+    passed += $2
     failed += $4
-    passed += $6
-    skipped += $8
+    skipped += $6
 }
 END {
     if (!failed) failed = broken
