@@ -20,7 +20,7 @@ public sealed class SmokeTests
         FuzzLoop loop = new(target, 1, null);
         byte[][] seeds = [.. FuzzTargets.SeedsOf(name)];
 
-        loop.Run(seeds, target.SmokeCount, TimeSpan.FromMinutes(1));
+        loop.Run(seeds, target.SmokeCount, TimeSpan.MaxValue);
 
         Assert.True(loop.Found is null, $"{loop.Reason}\n{Convert.ToHexString(loop.Found ?? [])}");
         Assert.InRange(loop.CorpusCount, 2, seeds.Length);

@@ -137,7 +137,8 @@ public sealed class MixedClusterTests : MixedTest
         }
     }
 
-    [Fact]
+    // Compares times, so only `make timed-test` runs it.
+    [Fact(Explicit = true)]
     public void A_death_is_noticed_as_fast_as_among_originals_and_a_return_is_welcome()
     {
         Require.Peer();

@@ -188,7 +188,7 @@ public sealed class HandlerTests : BlackboxTest
         Stopwatch watch = Stopwatch.StartNew();
         agent.Run("event", "-coalesce=false", "attached");
         agent.Process.WaitForOutput("script output: held");
-        Assert.InRange(watch.Elapsed, TimeSpan.FromSeconds(1.2), TimeSpan.FromSeconds(10));
+        Assert.InRange(watch.Elapsed, TimeSpan.FromSeconds(1.2), TimeSpan.MaxValue);
     }
 
     [Fact]

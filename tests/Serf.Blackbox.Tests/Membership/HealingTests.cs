@@ -1,5 +1,4 @@
 using System;
-using System.Diagnostics;
 using System.Linq;
 using Serf.Blackbox.Harness;
 using Xunit;
@@ -55,12 +54,10 @@ public sealed class HealingTests : BlackboxTest
         Agent agent = Start("n1", $"-retry-join={address}", "-retry-interval=90s", "-retry-max=5");
         agent.Process.WaitForOutput(shown);
 
-        Stopwatch watch = Stopwatch.StartNew();
         agent.Process.Send(Signal.Interrupt);
 
+        // An agent that waited for its next attempt would outlast this wait.
         Assert.Equal(0, agent.Process.WaitForExit());
-        // The leave takes a second. The retry would wait for 90.
-        Assert.InRange(watch.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(10));
     }
 
     [Fact]

@@ -28,7 +28,8 @@ public sealed class BinaryTests : BlackboxTest
         Assert.NotEqual(0, result.ExitCode);
     }
 
-    [Fact]
+    // Compares times, so only `make timed-test` runs it.
+    [Fact(Explicit = true)]
     public void The_program_starts_faster_than_the_original()
     {
         Require.Peer();

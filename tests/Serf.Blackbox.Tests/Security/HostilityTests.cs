@@ -82,7 +82,8 @@ public sealed class HostilityTests(ITestOutputHelper output) : BlackboxTest
             () => agent.Process.OpenFileCount < descriptors + 20);
     }
 
-    [Fact]
+    // Compares times, so only `make timed-test` runs it.
+    [Fact(Explicit = true)]
     public void Garbage_that_no_key_opens_costs_no_more_than_it_costs_the_original()
     {
         Require.Peer();

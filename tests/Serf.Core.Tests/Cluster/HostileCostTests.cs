@@ -32,7 +32,8 @@ public sealed class HostileCostTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 4_000_000);
     }
 
-    [Fact]
+    // Compares times, so only `make timed-test` runs it.
+    [Fact(Explicit = true)]
     public void Names_of_strangers_cost_no_more_when_many_peers_are_lost()
     {
         ClusterWorld world = new(2);
@@ -49,7 +50,8 @@ public sealed class HostileCostTests
         Assert.InRange(Ratio(() => Merge(host, state), () => Merge(without, state)), 0, 4);
     }
 
-    [Fact]
+    // Compares times, so only `make timed-test` runs it.
+    [Fact(Explicit = true)]
     public void Events_of_one_time_cost_no_more_than_those_of_many()
     {
         Assert.InRange(Ratio(() => Offer(perTime: Limits.EventsPerTimeMax), () => Offer(perTime: 8)), 0, 12);
@@ -119,7 +121,8 @@ public sealed class HostileCostTests
         Assert.Contains(host.Lines, line => line.Contains("Refusing a user event of 1000003 bytes"));
     }
 
-    [Fact]
+    // Compares times, so only `make timed-test` runs it.
+    [Fact(Explicit = true)]
     public void Members_that_come_and_go_cost_the_same_in_any_order()
     {
         ClusterMember[] members = [.. Enumerable.Range(0, 60_000).Select(

@@ -43,7 +43,8 @@ public sealed class NodeMailboxTests
         Assert.InRange(Stopwatch.GetElapsedTime(start).TotalMilliseconds, 15, 10_000);
     }
 
-    [Fact]
+    // Compares times, so only `make timed-test` runs it.
+    [Fact(Explicit = true)]
     public void A_wait_may_be_a_fraction_of_a_millisecond()
     {
         NodeMailbox mailbox = new(8);
