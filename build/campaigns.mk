@@ -26,6 +26,7 @@ COMMIT_1.20.0 := 7cc76cd2
 COMMIT_1.21.0 := 08194e60
 # The releases whose tests and samples must still pass, and those from which a cluster must upgrade.
 TESTED_RELEASES := 1.19.0 1.20.0 1.21.0
+LAST_RELEASE := $(lastword $(TESTED_RELEASES))
 ALL_RELEASES := 1.12.33 1.18.0 $(TESTED_RELEASES)
 
 # $(call selected,RELEASES): those that RELEASE= names, as 1.20 or 1.20.0, or all of them.
@@ -37,7 +38,7 @@ SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
 
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
   fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh ansible restart links \
-  compat-test samples-test client-test prerequisites-blackbox
+  compat-test released-test released-build compat-libraries timed-test samples-test client-test prerequisites-blackbox
 
 ##@ Simulator and fuzzer
 
@@ -71,7 +72,7 @@ campaign: SIM := dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll
 campaign: prerequisites-test ## run every kind of world with the seeds of one round: ROUND=1
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
 	@status=0; first=$$((10000 + $(ROUND) % 1900 * 500)); \
-	for world in all once files commands links order; do $(SIM) -$$world $$first..$$((first + 499)) || status=1; done; \
+	for world in all deploys once files commands signed links overload order; do $(SIM) -$$world $$first..$$((first + 499)) || status=1; done; \
 	for base in 0 1000000 3000000; do \
 	  $(SIM) -seeds $$((base + first))..$$((base + first + 499)) -jobs $(JOBS) || status=1; \
 	done; exit $$status
@@ -92,11 +93,21 @@ upgrade-test: prerequisites-partition $(addprefix artifacts/releases/,$(call sel
 comma := ,
 COMPAT_FILTER := $(subst *,,$(FILTER))
 COMPAT_PACKAGES := $(if $(filter samples,$(subst $(comma), ,$(or $(COMPAT_FILTER),samples))),packages)
-compat-test: $(patsubst %,artifacts/compat/%/.built,$(call selected,$(TESTED_RELEASES))) $(COMPAT_PACKAGES) $(if $(SERF_BINARY),,out/serf) | prerequisites-blackbox ## run the tests and samples of earlier releases with the new program and packages: RELEASE=1.20 FILTER=InputTests,samples
+COMPAT := python3 -B tests/system/compat/run.py --program '$(NATIVE)' --only '$(COMPAT_FILTER)' \
+  --known $(foreach release,$(TESTED_RELEASES),$(release)=$(COMMIT_$(release)))
+built_tests = $(foreach release,$(1),artifacts/compat/$(release)/.built artifacts/compat/$(release)/.library)
+compat-test: $(call built_tests,$(call selected,$(TESTED_RELEASES))) compat-libraries $(COMPAT_PACKAGES) $(if $(SERF_BINARY),,out/serf) | prerequisites-blackbox ## run the tests and samples of earlier releases with the new program and packages: RELEASE=1.20 FILTER=InputTests,samples
 	$(call check_release,$(TESTED_RELEASES))
-	@python3 -B tests/system/compat/run.py --program '$(or $(SERF_BINARY),out/serf)' --packages out/packages '$(VERSION)' \
-	  --known $(foreach release,$(TESTED_RELEASES),$(release)=$(COMMIT_$(release))) \
-	  --releases $(call selected,$(TESTED_RELEASES)) --only '$(COMPAT_FILTER)'
+	@$(COMPAT) --packages out/packages '$(VERSION)' --releases $(call selected,$(TESTED_RELEASES))
+
+released-test: released-build compat-libraries $(if $(SERF_BINARY),,out/serf) | prerequisites-blackbox ## run only those tests of the last release that have been changed or deleted since, as .ci/run does
+	@python3 -B tests/system/compat/test_changed.py
+	@$(COMPAT) --changed --releases $(LAST_RELEASE)
+
+released-build: $(call built_tests,$(LAST_RELEASE))
+
+compat-libraries: prerequisites-test
+	dotnet build tests/Serf.Library.Tests $(QUIET)
 
 samples-test: packages ## build and run only the library's samples of those releases: RELEASE=1.20
 	$(call check_release,$(TESTED_RELEASES))
@@ -109,6 +120,10 @@ prerequisites-blackbox: prerequisites-test
 
 artifacts/compat/%/.built: | prerequisites-blackbox
 	sh tests/system/compat/build.sh $(COMMIT_$*) $(@D)
+	@touch $@
+
+artifacts/compat/%/.library: artifacts/compat/%/.built
+	sh tests/system/compat/build-library.sh $(@D)
 	@touch $@
 
 artifacts/releases/%:
@@ -202,6 +217,13 @@ compare: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/ser
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
 	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -release='$(or $(RELEASE),artifacts/releases/1.20.0)' \
 	  -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
+	$(if $(filter *,$(FILTER)),@$(MAKE) --no-print-directory timed-test)
+
+timed-test: prerequisites-test $(if $(SERF_BINARY),,out/serf) ## run the tests that compare times, on an idle machine; `make compare` without a filter ends with them
+	@sh build/prerequisites.sh peer
+	@status=0; for project in Serf.Core.Tests Serf.Tests Serf.Blackbox.Tests; do \
+	  SERF_BINARY='$(abspath $(NATIVE))' sh build/test.sh tests/$$project -explicit only -parallelMode none || status=1; \
+	done; exit $$status
 
 crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cluster of real agents: NODES=1000, compared with PEERS=100 of PEER=/usr/bin/serf
 	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer

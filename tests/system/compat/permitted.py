@@ -4,7 +4,7 @@ from pathlib import Path
 
 from suite import Suite, Test
 
-REASONS = ("words", "checkout", "wrong", "opposite")
+REASONS = ("words", "checkout", "wrong", "opposite", "internal", "timed")
 
 
 class ListError(Exception):

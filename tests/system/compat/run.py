@@ -1,4 +1,4 @@
-"""Runs the end-to-end tests and the library's samples of earlier releases against today's program and packages.
+"""Runs the end-to-end tests and the library's tests and samples of earlier releases against today's program and libraries.
 
 See tests/README.md#released-tests.
 """
@@ -12,8 +12,10 @@ from collections import Counter
 from pathlib import Path
 from typing import TextIO
 
+from changed import find_changes
+from libraries import replace_libraries
 from permitted import ListError, Permit, permits_of, read_permits
-from suite import HERE, ROOT, Result, Suite, Test
+from suite import HERE, PROJECTS, ROOT, Result, Suite, Test
 
 WORK = ROOT / "artifacts/compat"
 
@@ -75,8 +77,10 @@ def run_alone(suite: Suite, test: Test, report: Report) -> Result:
 
 
 def check_tests(suite: Suite, tests: list[Test], permits: dict[Test, Permit], report: Report) -> None:
+    timed = {test for test in tests if test in permits and permits[test].reason == "timed"}
+    tests = [test for test in tests if test not in timed]
     results = run_together(suite, tests, report)
-    counts: Counter[str] = Counter()
+    counts = Counter("left out as timed" for _ in timed)
     for test in sorted(tests, key=lambda test: test.name):
         result, permit, title = results[test], permits.get(test), f"{suite.release} {test.name}"
         if result.errors and permit:
@@ -117,10 +121,20 @@ def check_samples(release: str, commit: str, packages: list[str], report: Report
         report.fail(f"BROKEN: {release} samples", lines[-ERROR_LINE_COUNT:])
 
 
+def changed_tests(suite: Suite) -> list[Test]:
+    changes = {project: find_changes(WORK / suite.release, ROOT, project) for project in PROJECTS}
+    tests = [test for test in suite.tests if changes[test.project].covers(test.method)]
+    print(f"{suite.release}: {len(tests)} of {len(suite.tests)} tests have been changed or deleted, or use something that has")
+    return tests
+
+
 def check(arguments: argparse.Namespace, program: Path) -> int:
     commits = dict(pair.split("=") for pair in arguments.known)
     permits = read_permits(HERE / "permitted.txt", list(commits))
     suites = [Suite(release, WORK / release, program) for release in arguments.releases]
+    # After the listing, so that a test which cannot be loaded with today's libraries is not overlooked.
+    for release in arguments.releases:
+        replace_libraries(WORK / release, ROOT)
     permitted = {suite: permits_of(suite, permits) for suite in suites}
 
     parts = [part.strip() for part in arguments.only.split(",") if part.strip()]
@@ -132,10 +146,11 @@ def check(arguments: argparse.Namespace, program: Path) -> int:
 
     report = Report()
     for suite in suites:
-        tests = [test for test in suite.tests if not parts or any(part in test.name for part in name_parts)]
+        tests = changed_tests(suite) if arguments.changed else suite.tests
+        tests = [test for test in tests if not parts or any(part in test.name for part in name_parts)]
         if tests:
             check_tests(suite, tests, permitted[suite], report)
-        if not parts or "samples" in parts:
+        if arguments.packages and (not parts or "samples" in parts):
             check_samples(suite.release, commits[suite.release], arguments.packages, report)
     report.finish()
     return 1 if report.failures else 0
@@ -144,7 +159,8 @@ def check(arguments: argparse.Namespace, program: Path) -> int:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--program", required=True)
-    parser.add_argument("--packages", required=True, nargs=2, metavar=("DIRECTORY", "VERSION"))
+    parser.add_argument("--packages", nargs=2, metavar=("DIRECTORY", "VERSION"), help="builds the samples against these")
+    parser.add_argument("--changed", action="store_true", help="only the tests that differ in today's tree")
     parser.add_argument("--known", required=True, nargs="+", metavar="RELEASE=COMMIT", help="all releases with tests")
     parser.add_argument("--releases", required=True, nargs="+", help="those to run, built by build.sh")
     parser.add_argument("--only", default="", help="parts of the names of tests, or `samples`, separated by commas")

@@ -1,7 +1,8 @@
-"""The end-to-end tests of one release: lists them, and runs them against a program."""
+"""The end-to-end tests and the library's tests of one release: lists them, and runs them against a program."""
 import json
 import os
 import queue
+import shutil
 import subprocess
 import threading
 from collections.abc import Iterator
@@ -11,7 +12,12 @@ from typing import TextIO
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-NAMESPACE = "Serf.Blackbox."
+
+# Each project with its namespace, and what stands for that in the name of a test.
+PROJECTS = {"Serf.Blackbox.Tests": ("Serf.Blackbox.", ""), "Serf.Library.Tests": ("Serf.Library.Tests.", "Library.")}
+
+# The tests mostly wait, and one that fails under this load is repeated alone.
+THREAD_COUNT = 16
 
 # A run that reports nothing for this long hangs. The longest test takes four minutes on a busy machine.
 SILENCE_SECONDS = 600
@@ -20,6 +26,7 @@ SILENCE_SECONDS = 600
 @dataclass(frozen=True)
 class Test:
     """A fact, or one row of a theory."""
+    project: str
     id: str
     name: str
     method: str
@@ -35,18 +42,22 @@ class Suite:
     def __init__(self, release: str, checkout: Path, program: Path):
         self.release = release
         self._checkout = checkout
-        self._runner = ["dotnet", checkout / "artifacts/bin/Serf.Blackbox.Tests/debug/Serf.Blackbox.Tests.dll",
-                        "-noColor", "-noAutoReporters", "-preEnumerateTheories"]
 
         # Git must not take the repository around the checkout for that of the release.
         self._environment = {**os.environ, "SERF_BINARY": str(program), "GIT_CEILING_DIRECTORIES": str(checkout.parent)}
-        self.tests = self._list()
+        self._environment.setdefault("DOTNET_ROOT", str(Path(shutil.which("dotnet") or "dotnet").resolve().parent))
+        self.tests = [test for project in PROJECTS for test in self._list(project)]
 
         # Errors that belong to no test, such as a failed cleanup of a class.
         self.errors: list[str] = []
 
     def run(self, tests: list[Test], log: TextIO) -> Iterator[tuple[Test, Result]]:
         """Yields each test when it ends. A test that a crash or a hang leaves without a result has failed."""
+        for project in PROJECTS:
+            if own := [test for test in tests if test.project == project]:
+                yield from self._run_project(own, log)
+
+    def _run_project(self, tests: list[Test], log: TextIO) -> Iterator[tuple[Test, Result]]:
         pending = {test.id: (test, Result()) for test in tests}
         for message in self._messages(tests, log):
             kind = message["$type"]
@@ -60,6 +71,8 @@ class Suite:
             elif kind == "test-skipped":
                 result.skip_reason = message["Reason"]
                 print(f"{kind}: {test.name}: {result.skip_reason}", file=log, flush=True)
+            elif kind == "test-not-run":
+                result.skip_reason = "Run by hand: make timed-test"
             elif kind == "test-finished":
                 print(f"{kind}: {test.name} [{message['ExecutionTime']:.1f} s]", file=log, flush=True)
                 log.write(message.get("Output", ""))
@@ -70,17 +83,24 @@ class Suite:
             result.errors.append("No result: the run has crashed, or was ended because a test hung.")
             yield test, result
 
-    def _list(self) -> list[Test]:
-        listing = subprocess.run([*self._runner, "-list", "full/json"], env=self._environment, check=True,
-                                 stdout=subprocess.PIPE)
-        return [Test(case["ID"], case["DisplayName"].removeprefix(NAMESPACE),
-                     f"{case['Class']}.{case['Method']}".removeprefix(NAMESPACE))
-                for case in json.loads(listing.stdout)]
+    def _runner(self, project: str) -> list[str]:
+        return [f"{self._checkout}/artifacts/bin/{project}/debug/{project}", "-noColor", "-noAutoReporters",
+                "-preEnumerateTheories", "-maxThreads", str(THREAD_COUNT)]
+
+    def _list(self, project: str) -> list[Test]:
+        # The list is kept from the first run, when the tests still had the libraries of their release.
+        listing = self._checkout / f"artifacts/{project}.json"
+        if not listing.exists():
+            listing.write_bytes(subprocess.check_output([*self._runner(project), "-list", "full/json"], env=self._environment))
+        return [Test(project, case["ID"], case["DisplayName"].replace(*PROJECTS[project], 1),
+                     f"{case['Class']}.{case['Method']}".replace(*PROJECTS[project], 1))
+                for case in json.loads(listing.read_bytes())]
 
     def _messages(self, tests: list[Test], log: TextIO) -> Iterator[dict]:
-        selection = [word for test in tests for word in ("-id", test.id)] if tests != self.tests else []
+        selection = [word for test in tests for word in ("-id", test.id)]
+        runner = self._runner(tests[0].project)
         isolation = ["sh", ROOT / "build/isolated.sh", "sh", HERE / "isolate.sh"]
-        process = subprocess.Popen([*isolation, *self._runner, "-reporter", "json", *selection], cwd=self._checkout,
+        process = subprocess.Popen([*isolation, *runner, "-reporter", "json", *selection], cwd=self._checkout,
                                    env=self._environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                    stderr=subprocess.STDOUT, encoding="utf-8", errors="replace")
         lines: queue.Queue[str] = queue.Queue()
