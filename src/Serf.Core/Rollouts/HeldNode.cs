@@ -18,6 +18,9 @@ internal sealed class HeldNode(string name, EventId batch, EventReport report, s
     /// <summary>The node's report on the run.</summary>
     public EventReport Report { get; set; } = report;
 
+    /// <summary>The start of its timeout.</summary>
+    public Instant BegunAt { get; set; } = Instant.Never;
+
     /// <summary>The node's release does not check, so the client must.</summary>
     public bool IsCheckedByClient { get; set; }
 

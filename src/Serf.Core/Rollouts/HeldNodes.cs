@@ -17,7 +17,8 @@ namespace Serf.Rollouts;
 /// this class adds a success to the outcome of such a rollout.
 /// </summary>
 internal sealed class HeldNodes(
-    RolloutOptions options, HealthWait health, FleetSurvey survey, EventOutcome outcome, IRolloutReporter reporter)
+    RolloutOptions options, HealthWait health, ServerTable servers, FleetSurvey survey, EventOutcome outcome,
+    IRolloutReporter reporter)
 {
     // A node's last try may outlast the timeout, and must be killed. Its verdict is better than the client's guess.
     private static readonly TimeSpan _verdictTime = HealthWait.TryTimeMin + TimeSpan.FromSeconds(3);
@@ -26,26 +27,22 @@ internal sealed class HeldNodes(
     // Each try on an earlier release is an event in the history.
     private static readonly Backoff _tryBackoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10));
 
-    private readonly List<HeldNode> _held = [];
-    private Instant _begunAt;
     private Instant _remindAt;
     private Instant _tryAt;
     private int _tryCount;
 
-    public int Count => _held.Count;
-
     /// <summary>Only the member list shows the return of such a node, and only for a moment.</summary>
     public bool WatchesEarlierRelease =>
-        health.AwaitsReturn && _held.Exists(static one => one is { IsCheckedByClient: true, ReturnedAt: null });
+        health.AwaitsReturn && Held.Exists(static one => one is { IsCheckedByClient: true, ReturnedAt: null });
 
-    public bool Holds(string node) => _held.Exists(one => one.Name == node);
+    private List<HeldNode> Held => [.. servers.All.Select(static one => one.Check).OfType<HeldNode>()];
 
     /// <summary>Holds the node if the report leaves its success open.</summary>
     /// <param name="mayBeAway">The node was alive when it got its batch, which may have taken it down.</param>
     /// <param name="release">The node's release at that time.</param>
     public bool TryHold(string node, EventId batch, EventReport report, bool mayBeAway, string release)
     {
-        _held.RemoveAll(one => one.Name == node);
+        servers.Of(node).Check = null;
         bool hasVerdict = report.Results is [.., { IsVerdict: true }];
         bool isAway = report.State is RunState.Down or RunState.Silent || LacksExitCode(report);
         bool mayBeRestarting = health.AwaitsReturn && mayBeAway && isAway;
@@ -56,10 +53,10 @@ internal sealed class HeldNodes(
 
         // An agent that has restarted does not know the release of a member that is down. Its return will tell.
         bool isEarlier = ProgramRelease.Parse(release) is { IsKnown: true, RecordsRollouts: false };
-        _held.Add(new HeldNode(node, batch, report, release)
+        servers.Of(node).Check = new HeldNode(node, batch, report, release)
         {
             IsCheckedByClient = isEarlier || (report.IsSuccess && !hasVerdict),
-        });
+        };
         outcome.Add(node, new(RunState.Waiting, []));
         return true;
     }
@@ -67,17 +64,22 @@ internal sealed class HeldNodes(
     /// <summary>The node that is held has succeeded before, with this report, and only repeats its check.</summary>
     public void MarkRepeat(string node, EventReport earlier, Instant now)
     {
-        HeldNode held = _held.Find(one => one.Name == node)!;
+        HeldNode held = servers.Of(node).Check!;
         held.Earlier = earlier;
         held.ReturnedAt = now;
     }
 
+    /// <summary>Starts the timeout of the nodes that were not held at the last call.</summary>
     public void BeginWait(Instant now)
     {
-        _held.Sort(static (one, other) => string.CompareOrdinal(one.Name, other.Name));
-        string names = NameList.Of(_held.ConvertAll(static one => one.Name));
-        reporter.Progress(_held[0].Earlier is null ? "Waiting " + health.Describe(names) : $"Checking {names} again");
-        _begunAt = now;
+        if (Held.FindAll(static one => one.BegunAt == Instant.Never) is not [{ } first, ..] added)
+        {
+            return;
+        }
+
+        string names = NameList.Of(added.ConvertAll(static one => one.Name));
+        reporter.Progress(first.Earlier is null ? "Waiting " + health.Describe(names) : $"Checking {names} again");
+        added.ForEach(one => one.BegunAt = now);
         _remindAt = now + _reminderInterval;
         _tryAt = now;
         _tryCount = 0;
@@ -86,20 +88,24 @@ internal sealed class HeldNodes(
     /// <summary>Judges the nodes by the last survey.</summary>
     public IEnumerable<RolloutStep> Review(Func<Instant> clock)
     {
-        foreach (EventId batch in _held.Where(LacksReport).Select(static one => one.Batch).Distinct().ToList())
+        foreach (EventId batch in Held.Where(LacksReport).Select(static one => one.Batch).Distinct().ToList())
         {
             yield return new ReadStep(batch, ReadPurpose.Internal, waits: false, (node, report) =>
             {
-                _held.Find(one => one.Name == node && one.Batch == batch && LacksReport(one))?.Report = report;
+                if (servers.Of(node).Check is { } held && held.Batch == batch && LacksReport(held))
+                {
+                    held.Report = report;
+                }
+
                 return false;
             });
         }
 
-        _held.ToList().ForEach(node => Review(node, clock()));
-        List<HeldNode> due = _held.FindAll(node => node.IsCheckedByClient && IsBack(node) && survey.IsAlive(node.Name));
-        if (due.Count > 0 && clock() >= Instant.Min(_tryAt, _begunAt + health.Timeout))
+        Held.ForEach(node => Review(node, clock()));
+        List<HeldNode> due = Held.FindAll(node => node.IsCheckedByClient && IsBack(node) && survey.IsAlive(node.Name));
+        if (due.Count > 0 && clock() >= Instant.Min(_tryAt, due[0].BegunAt + health.Timeout))
         {
-            TimeSpan time = HealthWait.TryTimeOf(_begunAt + health.Timeout - clock());
+            TimeSpan time = HealthWait.TryTimeOf(due[0].BegunAt + health.Timeout - clock());
             CheckStep check = new(due.ConvertAll(static one => one.Name), time);
             yield return check;
             due.ForEach(node => TakeTry(node, check.Reports.GetValueOrDefault(node.Name), clock()));
@@ -108,17 +114,6 @@ internal sealed class HeldNodes(
 
         GiveUp(clock());
         Remind(clock());
-    }
-
-    public void Verify()
-    {
-        foreach (HeldNode node in _held)
-        {
-            Invariant.Holds(_held.Find(one => one.Name == node.Name) == node, "a node has one check");
-            Invariant.Holds(
-                outcome.Reports.GetValueOrDefault(node.Name) is not { IsSuccess: true },
-                "a node has no success before its check");
-        }
     }
 
     private static bool LacksExitCode(EventReport report) => report is
@@ -271,9 +266,9 @@ internal sealed class HeldNodes(
 
     private void GiveUp(Instant now)
     {
-        foreach (HeldNode node in _held.ToList())
+        foreach (HeldNode node in Held)
         {
-            if (now >= _begunAt + health.Timeout + (node.IsJudging ? _verdictTime : default))
+            if (now >= node.BegunAt + health.Timeout + (node.IsJudging ? _verdictTime : default))
             {
                 Fail(node, health.AtTimeout(node.Status), now);
             }
@@ -288,7 +283,7 @@ internal sealed class HeldNodes(
         }
 
         _remindAt = now + _reminderInterval;
-        foreach (IGrouping<string, HeldNode> same in _held.GroupBy(static one => one.Status))
+        foreach (IGrouping<string, HeldNode> same in Held.GroupBy(static one => one.Status))
         {
             reporter.Progress($"{NameList.Of(same.Select(static one => one.Name).ToList())}: waiting: {same.Key}");
         }
@@ -300,14 +295,14 @@ internal sealed class HeldNodes(
         reporter.Returned(node.Name);
         string verb = health.Return == NodeReturn.Reboot ? "rebooted" : "restarted";
         string note = node.IsCutOff ? $"; the {options.RunName} was cut off, and its exit code is unknown" : "";
-        reporter.Progress($"{node.Name}: {verb} after {Text(now - _begunAt)}{note}");
+        reporter.Progress($"{node.Name}: {verb} after {Text(now - node.BegunAt)}{note}");
     }
 
     private void Succeed(HeldNode node, Instant now)
     {
         if (node.Earlier is { } earlier)
         {
-            _held.Remove(node);
+            servers.Of(node.Name).Check = null;
             outcome.Add(node.Name, earlier);
             return;
         }
@@ -319,7 +314,7 @@ internal sealed class HeldNodes(
 
         if (health.Check.Length > 0)
         {
-            reporter.Progress($"{node.Name}: check passed after {Text(now - (node.ReturnedAt ?? _begunAt))}");
+            reporter.Progress($"{node.Name}: check passed after {Text(now - (node.ReturnedAt ?? node.BegunAt))}");
         }
 
         End(node, [.. node.Report.Results.Where(static one => !one.IsVerdict && !one.IsCutOff)]);
@@ -331,7 +326,6 @@ internal sealed class HeldNodes(
         {
             node.Report = earlier;
             failure = "after the pause: " + failure;
-            reporter.Hint("after a pause, the check has new copies of the files, and none that the command has made");
         }
 
         string step = health.Return == NodeReturn.Reboot ? "-reboot" : "-restart";
@@ -340,14 +334,14 @@ internal sealed class HeldNodes(
             step = health.Check;
         }
 
-        HandlerResult verdict = new(step, 1, failure, now - _begunAt, 0, node.Output, IsOver: true);
+        HandlerResult verdict = new(step, 1, failure, now - node.BegunAt, 0, node.Output, IsOver: true);
         End(node, [.. node.Report.Results.Where(static one => !one.IsVerdict), verdict]);
     }
 
     private void End(HeldNode node, List<HandlerResult> results)
     {
-        Invariant.Holds(_held.Contains(node), "a wait has one verdict");
-        _held.Remove(node);
+        Invariant.Holds(servers.Of(node.Name).Check == node, "a wait has one verdict");
+        servers.Of(node.Name).Check = null;
         outcome.Add(node.Name, new(RunState.Ended, results) { Signer = node.Report.Signer });
         reporter.Checked(node.Name, node.IsCutOff);
     }

@@ -25,8 +25,9 @@ internal sealed partial class RolloutPlanner
 
         yield return Do(_turn.EndWait());
 
-        // In those cases no batch follows.
-        if (!_options.HasBefore || _rest.Count == 0 || HasTooManyFailures)
+        // A migration must not run for a deploy that will send no batch.
+        if (!_options.HasBefore
+            || _rule.Decide(_now).Action is NextAction.Finish or NextAction.StopForFailures or NextAction.StopForTaken)
         {
             yield break;
         }
@@ -40,7 +41,7 @@ internal sealed partial class RolloutPlanner
         Invariant.Holds(Batches.Count == 0 && !_options.IsRollback, "-before precedes the batches of a deploy");
 
         // The nodes that go first may be broken.
-        RpcMember member = _rest.OrderBy(GoesFirst).First();
+        RpcMember member = Rest.OrderBy(GoesFirst).First().Member;
         string node = MemberSelection.NameOf(member);
         EventTarget target =
             EventTarget.Of([member.Name], [BeforeMark.Of(_options.Name)]).With(_options.Target.Command!);
@@ -92,20 +93,20 @@ internal sealed partial class RolloutPlanner
             TakeRepeat(member, send.Id, reports.GetValueOrDefault(MemberSelection.NameOf(member)));
         }
 
-        yield return Do(AwaitHealth());
-        yield return Do(Review(updates: !HasTooManyFailures));
+        yield return Do(AwaitVerdicts());
+        yield return Do(Review(updates: !_rule.HasTooManyFailures));
     }
 
     // The node of a trial only runs its check, which shows whether the version has held since.
-    private bool IsOnTrial(RpcMember member)
+    private bool IsOnTrial(string node)
     {
         if (_options is not { Target.IsDeploy: true, Target.Details.IsForced: false, Health.Check.Length: > 0 })
         {
             return false;
         }
 
-        return _survey.LastOf(MemberSelection.NameOf(member))?.Mark.Content == _options.Content
-            && _survey.Records.Values.Any(other => other.Last is { } last && last.Mark.Content != _options.Content);
+        return _service.HasRunVersion(node)
+            && _survey.Records.Any(other => other.Value.Last is not null && !_service.HasRunVersion(other.Key));
     }
 
     private bool IsToCheckAgain(RpcMember member)
@@ -116,8 +117,7 @@ internal sealed partial class RolloutPlanner
             return false;
         }
 
-        string node = MemberSelection.NameOf(member);
-        return _sent.GetValueOrDefault(node).Id == Batches[^1] && Succeeded.Contains(node);
+        return _servers.Of(member) is { HasSucceeded: true, Batch: { } batch } && batch.Id == Batches[^1];
     }
 
     private void TakeRepeat(RpcMember member, EventId batch, EventReport? report)

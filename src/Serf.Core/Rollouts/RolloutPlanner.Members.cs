@@ -1,7 +1,11 @@
 using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using static Serf.Rollouts.MemberSelection;
+using static Serf.Rollouts.ServerTable;
 
 namespace Serf.Rollouts;
 
@@ -9,47 +13,86 @@ namespace Serf.Rollouts;
 internal sealed partial class RolloutPlanner
 {
     private const string JoinedText = "these members have joined or begun to match since the start, and are included";
+    private const string GoneText = "these members are gone for good, and are not counted";
 
     /// <summary>Stops counting nodes that retired before their batch, or vanished before they began.</summary>
-    private void DropGoneAndAddJoined()
+    private void DropGone()
     {
-        HashSet<string> gone = [.. _selection.GoneSince([.. _rest, .. _ephemeral], _survey.Members).ConvertAll(NameOf)];
-        gone.ExceptWith(_options.Also);
-        List<string> dropped = _rest.ConvertAll(NameOf).FindAll(gone.Contains);
-        _rest.RemoveAll(member => gone.Contains(NameOf(member)));
-        _nodes.ExceptWith(dropped);
-        foreach (string node in _ephemeral.ConvertAll(NameOf).FindAll(Outcome.Reports.ContainsKey))
+        List<ServerProgress> dropped = Rest.FindAll(IsGone);
+        foreach (ServerProgress server in _servers.Where(one => one is { MayVanish: true, Report: not null }))
         {
-            RunState state = Outcome.Reports[node].State;
+            RunState state = server.Report!.State;
             bool isUnheard = state == RunState.Silent
-                || (state == RunState.Down && Outcome.Of(node) == NodeOutcome.Excused);
-            if (gone.Contains(node) && isUnheard)
+                || (state == RunState.Down && Outcome.Of(server.Name) == NodeOutcome.Excused);
+            if (IsGone(server) && isUnheard && !server.HasPlace)
             {
-                dropped.Add(node);
+                dropped.Add(server);
             }
-            else if (state == RunState.Down)
+            else if (state == RunState.Down && !dropped.Contains(server))
             {
                 // It is back, or this node is alone and may itself be cut off.
-                Outcome.RecordAlive(node);
+                Outcome.RecordAlive(server.Name);
             }
         }
 
-        dropped.ForEach(Outcome.Remove);
-        Warn("these members are gone for good, and are not counted", dropped);
+        Drop(dropped);
+    }
 
+    // Such a server will never have a verdict. One that has crashed, or is meant to restart, may still come back.
+    private void DropRemovedDuringCheck()
+    {
+        if (_options is { Keeps: true, Health.AwaitsReturn: false } && _survey.Error is null)
+        {
+            Drop(_servers.Where(one =>
+                one.Check is { Earlier: null } && IsGone(one) && _survey.Find(one.Name)?.Status is null or "left"));
+        }
+    }
+
+    private void Drop(List<ServerProgress> gone)
+    {
+        foreach (ServerProgress server in gone)
+        {
+            server.Stage = server.HasPlace ? ServerStage.Outside : ServerStage.Gone;
+            server.IsRunning = false;
+            server.Check = null;
+            Outcome.Remove(server.Name);
+        }
+
+        Warn(GoneText, NamesOf(gone));
+    }
+
+    private bool IsGone(ServerProgress server)
+    {
+        if (IsNamed(server.Member))
+        {
+            return false;
+        }
+
+        if (_survey.Find(server.Name) is { } member)
+        {
+            return _selection.IsGoneForGood(member);
+        }
+
+        // If a pruned server comes back after all, it takes a kept version from the record.
+        bool isPruned = _options.Keeps && !_selection.Target.Names(server.Member.Name);
+        return isPruned || _selection.MayVanish(server.Member);
+    }
+
+    private void AddJoined()
+    {
         List<RpcMember> joined = _survey.Members.FindAll(HasJoined);
         if (joined.Count > 0)
         {
             Warn(JoinedText, joined.ConvertAll(NameOf));
+            joined.ForEach(GivePlace);
             _ = Register(joined);
-            _rest.AddRange(joined);
             Order();
         }
     }
 
     private bool HasJoined(RpcMember member)
     {
-        if (_nodes.Contains(NameOf(member)) || _done.Contains(NameOf(member)))
+        if (!_selection.Matches(member) || _servers.Of(member).Stage != ServerStage.Outside)
         {
             return false;
         }
@@ -60,24 +103,28 @@ internal sealed partial class RolloutPlanner
             return false;
         }
 
-        return _selection.Matches(member) && _selection.IsRequired(member) && !member.HasUnknownTags;
+        return _selection.IsRequired(member) && !member.HasUnknownTags;
     }
 
     // A member that has gone down keeps its old status and its place in a batch, unless it would never run that.
     private void UpdateRest()
     {
-        List<string> gone = _rest.FindAll(one => CanRun(one) && CurrentOf(one) is null).ConvertAll(NameOf);
-        Warn("these members no longer match, are skipped, and count as failed", gone);
-        gone.ForEach(node => Outcome.Add(node, new(RunState.NotRun, [])));
-        _skipped.UnionWith(gone);
+        List<ServerProgress> unmatched = Rest.FindAll(one => CurrentOf(one) is null);
+        List<string> failed = NamesOf(unmatched.FindAll(one => CanRun(one.Member)));
+        Warn("these members no longer match, are skipped, and count as failed", failed);
+        failed.ForEach(node => Outcome.Add(node, new(RunState.NotRun, [])));
+        unmatched.ForEach(one => one.Stage = CanRun(one.Member) ? ServerStage.Unmatched : ServerStage.Done);
 
-        List<string> down = _options.IsCommand || _options.Keeps ? _rest.FindAll(HasGoneDown).ConvertAll(NameOf) : [];
+        List<ServerProgress> down = _options.IsCommand || _options.Keeps ? Rest.FindAll(HasGoneDown) : [];
         string what = _options.Keeps ? "batch" : "command";
-        Warn($"these members have failed or left, get no {what}, and count as failed", down);
-        down.ForEach(node => Outcome.Add(node, new(RunState.NotRun, [])));
+        Warn($"these members have failed or left, get no {what}, and count as failed", NamesOf(down));
+        foreach (ServerProgress server in down)
+        {
+            server.Stage = ServerStage.Done;
+            Outcome.Add(server.Name, new(RunState.NotRun, []));
+        }
 
-        _rest = _rest.FindAll(member => CurrentOf(member) is not null && !down.Contains(NameOf(member)))
-            .ConvertAll(member => HasGoneDown(member) ? member : CurrentOf(member)!.Value);
+        Rest.FindAll(one => !HasGoneDown(one)).ForEach(one => one.Member = CurrentOf(one)!.Value);
         Order();
         if (_options.ReachesDown)
         {
@@ -88,55 +135,67 @@ internal sealed partial class RolloutPlanner
     // A rollback sends no batch that is of no use.
     private void SpareRest()
     {
-        foreach (RpcMember member in _rollback.Unchanged.FindAll(_rollback.HasLostVersion))
+        foreach (ServerProgress server in _servers.At(ServerStage.Unchanged))
         {
-            _rollback.Unchanged.Remove(member);
-            Outcome.Remove(NameOf(member));
-            _rest.Add(member);
+            // The deploy that is being undone has reached it after all.
+            if (_survey.Records.ContainsKey(server.Name) && !_service.HasInstalled(server.Name))
+            {
+                server.Stage = ServerStage.Waiting;
+                Outcome.Remove(server.Name);
+            }
         }
 
-        foreach (RpcMember member in _rest.FindAll(_rollback.HasVersion))
+        foreach (ServerProgress server in Rest.FindAll(one => _options.IsRollback && IsAlive(one.Member)))
         {
-            _rest.Remove(member);
-            _rollback.Unchanged.Add(member);
-            Outcome.Add(NameOf(member), _rollback.UnchangedReport);
-            _reporter.Unchanged(NameOf(member));
-        }
-
-        foreach (RpcMember member in _rest.FindAll(one => _options.IsRollback && IsTooOld(one)))
-        {
-            LeaveOutSick(NameOf(member), $"it runs Serf.Native {member.Release}, and this needs 1.20 or later");
+            if (server.Service == Service.HasVersion && _service.HasInstalled(server.Name)
+                && _service.ShowsTag(server.Name))
+            {
+                LeaveUnchanged(server);
+            }
+            else if (_options.IsCommand && !FleetSurvey.KeepsRecords(server.Member))
+            {
+                FailWithoutBatch(server, $"it runs Serf.Native {server.Member.Release}, and this needs 1.20 or later");
+            }
         }
 
         Order();
-
-        bool IsTooOld(RpcMember member) => _options.IsCommand && IsAlive(member) && !FleetSurvey.KeepsRecords(member);
     }
 
-    private void LeaveOutSick(string node, string failure)
+    // The report is what the node would have answered.
+    private void LeaveUnchanged(ServerProgress server)
     {
-        _rest.RemoveAll(member => NameOf(member) == node);
-        _rollback.MarkSick(node);
-        Outcome.Add(node, EventReport.FailureOfCommand(failure));
-        _reporter.Checked(node, isCutOff: false);
+        string command = _options.IsCommand ? ByteText.FromBytes(_options.Payload) : "";
+        HandlerResult result = new(command, 1, "", default, 0, RunOutcome.Unchanged.Output!, IsOver: true);
+        server.Stage = ServerStage.Unchanged;
+        Outcome.Add(server.Name, new(RunState.Ended, [result]));
+        _reporter.Unchanged(server.Name);
+    }
+
+    private void FailWithoutBatch(ServerProgress server, string failure)
+    {
+        server.Stage = ServerStage.Done;
+        Outcome.Add(server.Name, EventReport.FailureOfCommand(failure));
+        _reporter.Checked(server.Name, isCutOff: false);
     }
 
     /// <returns>The member as it is listed now; null if it is gone, or no longer matches.</returns>
-    private RpcMember? CurrentOf(RpcMember member) =>
-        _survey.Find(NameOf(member)) is { } current && _selection.Matches(current) ? current : null;
+    private RpcMember? CurrentOf(ServerProgress server) =>
+        _survey.Find(server.Name) is { } current && _selection.Matches(current) ? current : null;
 
-    private bool HasGoneDown(RpcMember member) => IsAlive(member) && CurrentOf(member) is { } now && !IsAlive(now);
+    private bool HasGoneDown(ServerProgress server) =>
+        IsAlive(server.Member) && CurrentOf(server) is { } now && !IsAlive(now);
 
     // A member that is down when its turn has come fails, and gets the event only after all others.
     private void PostponeDown()
     {
+        List<ServerProgress> rest = Rest;
         List<string> down = [];
-        for (int index = 0; index < _rest.Count && index - down.Count < _size; index++)
+        for (int index = 0; index < rest.Count && index - down.Count < _rule.Size; index++)
         {
-            if (HasGoneDown(_rest[index]))
+            if (HasGoneDown(rest[index]))
             {
-                _rest[index] = CurrentOf(_rest[index])!.Value;
-                down.Add(NameOf(_rest[index]));
+                rest[index].Member = CurrentOf(rest[index])!.Value;
+                down.Add(rest[index].Name);
                 Outcome.Add(down[^1], new(RunState.Down, []));
             }
         }

@@ -7,6 +7,7 @@ using Serf.Cluster.Results;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using static Serf.Rollouts.MemberSelection;
+using static Serf.Rollouts.ServerTable;
 
 namespace Serf.Rollouts;
 
@@ -19,29 +20,28 @@ internal sealed partial class RolloutPlanner
     // A command also lists each member that is down in its options.
     private const int ExclusionSize = RemoteCommand.KeySize + 2;
 
-    // All nodes of the rollout, and those that were down at its start.
-    private readonly HashSet<string> _nodes = [];
-    private readonly HashSet<string> _downAtStart = [];
-
-    // The nodes that may vanish, as they were listed at the start.
-    private readonly List<RpcMember> _ephemeral = [];
-
-    // The nodes whose last run had not succeeded when they last told.
-    private readonly HashSet<string> _unhealthy = [];
-
-    // The members that have not begun, in their order.
-    private List<RpcMember> _rest = [];
-    private int _size;
-    private int _failureCountMax;
+    private List<RpcMember> RestMembers => MembersOf(Rest);
 
     /// <summary>The batches of the nodes that have not begun.</summary>
-    public List<List<RpcMember>> Preview() =>
-        _rest.Count == 0 ? [] : Divide(_size).ConvertAll(static batch => batch.Members);
+    public List<List<RpcMember>> Preview() => Divide(Rest, _rule.Size).ConvertAll(static batch => batch.Members);
+
+    // Such a node may be out of service already, and the others may be all that still serve.
+    private static bool GoesFirst(ServerProgress server) => server.Rank < ServerRank.OnTrial;
 
     private bool CanRun(RpcMember one) => IsAlive(one) && _selection.MayHaveHandler(one);
 
-    // The client loses its connection there, and cannot go on meanwhile.
-    private bool IsEntry(RpcMember one) => _options.Health is not null && NameOf(one) == _options.EntryNode;
+    // The client's own node goes alone. A run may restart its agent, and the client could not follow others meanwhile.
+    private bool GoesAlone(RpcMember one)
+    {
+        if (_options.Health is not { } health || NameOf(one) != _options.EntryNode)
+        {
+            return false;
+        }
+
+        // A rollback of all servers at once must leave none on the bad version, which could fail the others' checks.
+        bool takesAll = _options.IsRollback && _rule.Size >= _servers.All.Count(static server => server.TakesPart);
+        return health.AwaitsReturn || !takesAll;
+    }
 
     private bool IsNamed(RpcMember one) => _options.Also.Contains(NameOf(one));
 
@@ -51,30 +51,43 @@ internal sealed partial class RolloutPlanner
     {
         List<RpcMember> selected = _survey.Members.FindAll(_selection.Matches);
         List<RpcMember> members = _options.Keeps ? Prepared(selected.FindAll(IsAlive)) : selected;
-        _size = Math.Max(_options.BatchSize.Of(members.Count(CanRun)), 1);
+        _rule.Size = Math.Max(_options.BatchSize.Of(members.Count(CanRun)), 1);
         CheckPlace(members);
         members = members.FindAll(member => !_selection.IsGoneForGood(member) || IsNamed(member));
-        _done.UnionWith(members.FindAll(IsLeftOut).ConvertAll(NameOf));
-        _done.UnionWith(_options.Skip);
-        _unhealthy.UnionWith(members.FindAll(CanRun).ConvertAll(NameOf).FindAll(_selection.FailedLast.Contains));
+        LeaveOut(members.FindAll(IsLeftOut).ConvertAll(NameOf));
+        LeaveOut([.. _options.Skip]);
+        members.FindAll(CanRun)
+            .ForEach(one => _servers.Of(one).IsUnhealthy = _selection.FailedLast.Contains(NameOf(one)));
         yield return Do(_survey.ReadRecords());
         yield return Do(CheckEarlierPart(members));
-        _rest = members.FindAll(member => !_done.Contains(NameOf(member)));
-        if (!_rest.Exists(IsAlive))
+        members.FindAll(member => !_servers.Of(member).IsLeftOut).ForEach(GivePlace);
+        if (!RestMembers.Exists(IsAlive))
         {
-            _reporter.Missing(_rest.FindAll(_selection.IsRequired).ConvertAll(NameOf), hasRemedy: false);
+            _reporter.Missing(RestMembers.FindAll(_selection.IsRequired).ConvertAll(NameOf), hasRemedy: false);
             throw new RolloutRefusedException("no live member matches the filters");
         }
 
         CheckHandlers(members);
         CheckReleases();
+        yield return Do(_service.Update(_servers));
+        NoteClaims();
         Order();
-        List<RpcMember> down = _rest.FindAll(static member => !IsAlive(member));
+        List<RpcMember> down = RestMembers.FindAll(static member => !IsAlive(member));
         Enroll(down, selected);
         SpareRest();
         yield return Do(TakeLateResults());
         down.RemoveAll(member => Outcome.Reports.ContainsKey(NameOf(member)));
         Announce(down);
+    }
+
+    private void LeaveOut(List<string> nodes) => nodes.ForEach(node => _servers.Of(node).Stage = ServerStage.LeftOut);
+
+    private void GivePlace(RpcMember member)
+    {
+        ServerProgress server = _servers.Of(member);
+        server.Member = member;
+        server.Stage = ServerStage.Waiting;
+        server.IsAlive = IsAlive(member);
     }
 
     private List<RpcMember> Prepared(List<RpcMember> alive)
@@ -93,12 +106,14 @@ internal sealed partial class RolloutPlanner
 
     private void Enroll(List<RpcMember> down, List<RpcMember> selected)
     {
-        List<RpcMember> left = Register(_rest);
-        int aliveCount = _rest.Count(CanRun);
+        List<RpcMember> left = Register(RestMembers);
+        int aliveCount = RestMembers.Count(CanRun);
         List<string> missing = down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf);
         int spare = CheckDown(missing, aliveCount, _options.Expectation);
-        _failureCountMax = _options.FailureCountMax?.Of(aliveCount) ?? Math.Max(spare, 0);
-        if (_options.KeptExpectation is { } expectation)
+        _rule.FailureCountMax = _options.FailureCountMax?.Of(aliveCount) ?? Math.Max(spare, 0);
+
+        // A server that is down must not keep the others on a bad version.
+        if (_options is { KeptExpectation: { } expectation, IsRollback: false })
         {
             missing = selected.FindAll(one => !IsAlive(one) && _selection.IsRequired(one)).ConvertAll(NameOf);
             _ = CheckDown(missing, aliveCount, expectation);
@@ -112,8 +127,7 @@ internal sealed partial class RolloutPlanner
             return;
         }
 
-        _rest.RemoveAll(left.Contains);
-        _nodes.ExceptWith(left.ConvertAll(NameOf));
+        left.ForEach(member => _servers.Of(member).Stage = ServerStage.Outside);
     }
 
     private void Announce(List<RpcMember> down)
@@ -124,15 +138,15 @@ internal sealed partial class RolloutPlanner
             Warn($"unless they are back for their batch, these members will not {what}", down.ConvertAll(NameOf));
         }
 
-        if (_rest.FindAll(one => GoesFirst(one) && !IsInstalling(NameOf(one))) is { } first
-            && first.Count < _rest.Count)
+        if (Rest.FindAll(static one => one.Rank is ServerRank.Unhealthy or ServerRank.UnhealthyEntry) is { } first
+            && first.Count < Rest.Count)
         {
-            Warn("these members go first, because their last run has not succeeded", first.ConvertAll(NameOf));
+            Warn("these members go first, because their last run has not succeeded", NamesOf(first));
         }
 
-        if (Divide(_size).Exists(static batch => batch.IsCut))
+        if (Divide(Rest, _rule.Size).Exists(static batch => batch.IsCut))
         {
-            _reporter.Hint($"some batches have fewer than {_size} nodes: their names must fit into one message");
+            _reporter.Hint($"some batches have fewer than {_rule.Size} nodes: their names must fit into one message");
         }
     }
 
@@ -148,10 +162,9 @@ internal sealed partial class RolloutPlanner
         }
 
         // Otherwise nodes without the handler would fill the batches.
-        if (_options.Keeps && _rest.Exists(CanRun))
+        if (_options.Keeps && RestMembers.Exists(CanRun))
         {
-            _done.UnionWith(_rest.FindAll(member => !CanRun(member)).ConvertAll(NameOf));
-            _rest = _rest.FindAll(CanRun);
+            LeaveOut(RestMembers.FindAll(member => !CanRun(member)).ConvertAll(NameOf));
         }
     }
 
@@ -163,7 +176,8 @@ internal sealed partial class RolloutPlanner
             return;
         }
 
-        List<string> earlier = _rest.FindAll(one => CanRun(one) && !FleetSurvey.KeepsRecords(one)).ConvertAll(NameOf);
+        List<string> earlier =
+            RestMembers.FindAll(one => CanRun(one) && !FleetSurvey.KeepsRecords(one)).ConvertAll(NameOf);
         if (_options.Health is { AwaitsReturn: true } health)
         {
             CheckReturn(health.Return, earlier);
@@ -174,7 +188,7 @@ internal sealed partial class RolloutPlanner
         {
             Warn(
                 "these members of 1.20 set no SERF_DEPLOY_NAME or SERF_DEPLOY_VERSION, and give a check no files",
-                _rest.FindAll(static one => !FleetSurvey.TakesTurns(one)).ConvertAll(NameOf));
+                RestMembers.FindAll(static one => !FleetSurvey.TakesTurns(one)).ConvertAll(NameOf));
         }
     }
 
@@ -194,7 +208,7 @@ internal sealed partial class RolloutPlanner
             Refuse([_options.EntryNode], $"{flag} needs release 1.20 on", "Upgrade it first, or use another agent");
         }
 
-        List<string> Where(Predicate<RecordAnswer> isMeant) => _rest.FindAll(CanRun).ConvertAll(NameOf)
+        List<string> Where(Predicate<RecordAnswer> isMeant) => RestMembers.FindAll(CanRun).ConvertAll(NameOf)
             .FindAll(node => _survey.Records.TryGetValue(node, out RecordAnswer? record) && isMeant(record));
 
         if (awaited == NodeReturn.Reboot && _options.ClientBoot.Length > 0)
@@ -235,7 +249,7 @@ internal sealed partial class RolloutPlanner
         {
             if (MayVanish(member))
             {
-                _ephemeral.Add(member);
+                _servers.Of(member).MayVanish = true;
                 Outcome.MarkEphemeral(NameOf(member));
             }
             else
@@ -244,8 +258,7 @@ internal sealed partial class RolloutPlanner
             }
         }
 
-        _downAtStart.UnionWith(down.ConvertAll(NameOf));
-        _nodes.UnionWith(members.ConvertAll(NameOf));
+        down.ForEach(member => _servers.Of(member).WasDown = true);
         return left;
     }
 
@@ -255,7 +268,7 @@ internal sealed partial class RolloutPlanner
     {
         int counted = aliveCount + (expectation.IsOfLiving ? 0 : down.Count);
         int spare = aliveCount - expectation.NeededOf(counted);
-        if (down.Count > _size && spare < 0)
+        if (down.Count > _rule.Size && spare < 0)
         {
             down.Sort(StringComparer.Ordinal);
             _reporter.Missing(down, hasRemedy: true);
@@ -267,60 +280,60 @@ internal sealed partial class RolloutPlanner
         return spare;
     }
 
-    // Such a node may be out of service already, and the others may be all that still serve.
-    private bool GoesFirst(RpcMember member) => RankOf(member) < Rank.OnTrial;
-
-    private Rank RankOf(RpcMember member)
+    private ServerRank RankOf(ServerProgress server)
     {
-        if (_options.ReachesDown && !IsAlive(member))
+        if (_options.ReachesDown && !IsAlive(server.Member))
         {
-            return Rank.Down;
+            return ServerRank.Down;
         }
 
-        if (_postponed.Contains(NameOf(member)))
+        if (server.IsPostponed)
         {
-            return Rank.Postponed;
+            return ServerRank.Postponed;
         }
 
-        if (IsInstalling(NameOf(member)))
+        // It has a place in the batch anyway. A rollback would have to wait for its command.
+        if (server.InstallsOther && !_options.IsRollback)
         {
-            return Rank.Installing;
+            return ServerRank.Installing;
         }
 
-        if (_unhealthy.Contains(NameOf(member)))
+        if (server.IsUnhealthy)
         {
-            return IsEntry(member) ? Rank.UnhealthyEntry : Rank.Unhealthy;
+            return GoesAlone(server.Member) ? ServerRank.UnhealthyEntry : ServerRank.Unhealthy;
         }
 
-        if (IsOnTrial(member))
+        if (IsOnTrial(server.Name))
         {
-            return Rank.OnTrial;
+            return ServerRank.OnTrial;
         }
 
-        return IsEntry(member) ? Rank.HealthyEntry : Rank.Healthy;
+        // What has failed another name there, such as a locked package database, may fail this one too, and stop it.
+        if (_options.IsRollback && _service.FailsOtherName(server.Member))
+        {
+            return ServerRank.FailsOtherName;
+        }
+
+        return GoesAlone(server.Member) ? ServerRank.HealthyEntry : ServerRank.Healthy;
     }
 
     private void Order()
     {
-        foreach (string node in _rest.FindAll(CanRun).ConvertAll(NameOf).FindAll(_survey.Records.ContainsKey))
+        foreach (ServerProgress server in Rest)
         {
-            if (_survey.LastOf(node) is { State: not RecordState.Ok })
+            if (CanRun(server.Member) && _survey.Records.ContainsKey(server.Name))
             {
-                _unhealthy.Add(node);
+                server.IsUnhealthy = _survey.LastOf(server.Name) is { State: not RecordState.Ok };
             }
-            else
-            {
-                _unhealthy.Remove(node);
-            }
-        }
 
-        _rest = [.. _rest.OrderBy(RankOf).ThenBy(static member => member.Name)];
+            server.Rank = RankOf(server);
+        }
     }
 
-    private List<PlannedBatch> Divide(int size)
+    private List<PlannedBatch> Divide(List<ServerProgress> servers, int size)
     {
-        List<PlannedBatch> batches = [new()];
-        foreach (RpcMember member in _rest)
+        List<PlannedBatch> batches = servers.Count == 0 ? [] : [new()];
+        foreach (RpcMember member in MembersOf(servers))
         {
             PlannedBatch last = batches[^1];
             int nameSize =
@@ -356,25 +369,11 @@ internal sealed partial class RolloutPlanner
             return !_options.ReachesDown;
         }
 
-        // The client could not follow the others while its agent restarts.
-        if (IsEntry(member) || batch.Members.Exists(IsEntry))
+        if (GoesAlone(member) || batch.Members.Exists(GoesAlone))
         {
             return false;
         }
 
         return batch.AliveCount < size;
-    }
-
-    // The order in which nodes get their batches.
-    private enum Rank
-    {
-        Installing,
-        Unhealthy,
-        UnhealthyEntry,
-        OnTrial,
-        Healthy,
-        HealthyEntry,
-        Postponed,
-        Down,
     }
 }

@@ -8,6 +8,7 @@ using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using static Serf.Rollouts.MemberSelection;
+using static Serf.Rollouts.ServerTable;
 
 namespace Serf.Rollouts;
 
@@ -22,12 +23,6 @@ internal sealed record ResumePlace(
 // Goes on from an earlier part, and tells where the next one begins (docs/protocol/rollouts.md#resuming).
 internal sealed partial class RolloutPlanner
 {
-    // The selected nodes that this part of the rollout leaves out.
-    private readonly HashSet<string> _done = [];
-
-    // Those of them that earlier parts have finished. They still belong to the rollout.
-    private readonly List<string> _finished = [];
-
     // The batches that a later part must ask about.
     private readonly List<EventId> _earlier = [];
 
@@ -51,14 +46,14 @@ internal sealed partial class RolloutPlanner
     public ResumePlace? Place()
     {
         List<string> failed = Unsuccessful();
-        if (failed.Count + _rest.Count == 0)
+        if (failed.Count + Rest.Count == 0)
         {
             return null;
         }
 
-        List<string> names = [.. _nodes.Union(_done).Order(StringComparer.Ordinal)];
+        List<string> names = NamesOf(_servers.Where(static one => one.Stage != ServerStage.Outside));
         ByteString after = AfterOf(names, failed);
-        HashSet<string> open = [.. failed, .. _rest.ConvertAll(NameOf)];
+        HashSet<string> open = [.. failed, .. NamesOf(Rest)];
         List<(string Node, bool IsIncluded)> exceptions = [];
         foreach (string node in names)
         {
@@ -72,7 +67,7 @@ internal sealed partial class RolloutPlanner
                     exceptions.Add((node, IsIncluded: true));
                 }
             }
-            else if (_done.Contains(node) || Outcome.Reports.ContainsKey(node))
+            else if (IsLeftOut(node) || Outcome.Reports.ContainsKey(node))
             {
                 // -after would take it again. A name that the user has left out stays in the command.
                 if (isAfter || _options.Skip.Contains(node))
@@ -94,6 +89,8 @@ internal sealed partial class RolloutPlanner
             throw new RolloutRefusedException($"{reason} {NameList.Of(nodes)}. Nothing was sent", isOutdated: true);
         }
     }
+
+    private bool IsLeftOut(string node) => _servers.Of(node).IsLeftOut;
 
     private bool IsLeftOut(RpcMember member) => member.Name <= _options.After && !IsNamed(member);
 
@@ -119,14 +116,14 @@ internal sealed partial class RolloutPlanner
     private IEnumerable<RolloutStep> CheckEarlierPart(List<RpcMember> members)
     {
         List<string> nodes = members.FindAll(_selection.MayHaveHandler).ConvertAll(NameOf);
-        _since = nodes.Exists(_done.Contains) ? 0 : null;
+        _since = nodes.Exists(IsLeftOut) ? 0 : null;
         if (_options.IsQuery || _options.Resume is not { } state)
         {
             yield break;
         }
 
         nodes.RemoveAll(Spared.Contains);
-        List<string> done = nodes.FindAll(_done.Contains);
+        List<string> done = nodes.FindAll(IsLeftOut);
         bool isChanged = state.Content != _options.Content;
         RefuseResume(
             "the files, the command or the payload have changed since the rollout began on", isChanged ? done : []);
@@ -140,7 +137,7 @@ internal sealed partial class RolloutPlanner
 
         List<RunMark> marks = [.. nodes.SelectMany(_rivals.MarksOf)];
         _rivals.Resume(marks.Select(static mark => mark.Event.Time).Append(last).Max());
-        _finished.AddRange(done);
+        done.ForEach(node => _servers.Of(node).Stage = ServerStage.FinishedEarlier);
         _rivals.RecordFinished(state.Since > 0 ? done : [], state.Since);
         _later.AddRange(nodes.Except(done).SelectMany(_rivals.MarksOf)
             .Select(static mark => mark.Event).Where(id => id.Time > last).Distinct());
@@ -154,13 +151,13 @@ internal sealed partial class RolloutPlanner
         _earlier.AddRange(state.Batches);
         List<string> joined = done.FindAll(node => !_options.Skip.Contains(node) && HasMissed(node, state));
         Warn(JoinedText, joined);
-        _done.ExceptWith(joined);
+        joined.ForEach(node => _servers.Of(node).Stage = ServerStage.Outside);
     }
 
     // Something else has reached a finished node while the earlier parts ran.
     private bool IsUndone(string node, ResumeState state)
     {
-        if (state.Since == 0 || !_done.Contains(node))
+        if (state.Since == 0 || !IsLeftOut(node))
         {
             return false;
         }
@@ -198,7 +195,7 @@ internal sealed partial class RolloutPlanner
             }
 
             yield return new ReadStep(id, ReadPurpose.Internal, waits: false, Note);
-            List<RpcMember> open = _rest.FindAll(member => reports.ContainsKey(NameOf(member))
+            List<RpcMember> open = RestMembers.FindAll(member => reports.ContainsKey(NameOf(member))
                 && !_rivals.MarksOf(NameOf(member)).Any(mark => mark.Event.Time > id.Time));
 
             // An agent that has never got the batch reports all members that are down, whomever the batch has named.
@@ -215,7 +212,7 @@ internal sealed partial class RolloutPlanner
             }
 
             List<RpcMember> taken = open.FindAll(member => TryAdopt(member, id, reports[NameOf(member)]));
-            _rest.RemoveAll(taken.Contains);
+            taken.ForEach(member => _servers.Of(member).Stage = ServerStage.Done);
             _rivals.RecordFinished(taken.ConvertAll(NameOf), id.Time);
             Warn("these members have had their batch, and its result counts", taken.ConvertAll(NameOf));
         }
@@ -227,7 +224,7 @@ internal sealed partial class RolloutPlanner
         string node = NameOf(member);
         if (report is { State: RunState.Waiting } or { State: RunState.Down, KeepsEvents: true })
         {
-            _sent[node] = (batch, member);
+            _servers.Of(node).Batch = new SentBatch(batch, _now, member, Service.Serving);
             Outcome.Add(node, report);
             return true;
         }
@@ -264,17 +261,14 @@ internal sealed partial class RolloutPlanner
         return report.IsSuccess;
     }
 
-    private void RecordBegun(RpcMember member)
+    private void RecordBegun(ServerProgress server)
     {
-        if (member.Name > _after && !GoesFirst(member))
+        if (server.Member.Name > _after && !GoesFirst(server))
         {
-            _after = member.Name;
+            _after = server.Member.Name;
         }
 
-        if (_sent.TryGetValue(NameOf(member), out (EventId Id, RpcMember) sent))
-        {
-            _since ??= sent.Id.Time;
-        }
+        _since ??= server.Batch?.Id.Time;
     }
 
     private bool MayRunTwice(string node)
@@ -297,26 +291,26 @@ internal sealed partial class RolloutPlanner
         }
 
         // A command has excluded the nodes that were down.
-        if (_options.IsCommand && _downAtStart.Contains(node))
+        if (_options.IsCommand && _servers.Of(node).WasDown)
         {
             return false;
         }
 
         // It has had no batch.
-        if (_rest.Exists(one => NameOf(one) == node))
+        if (_servers.Of(node).HasPlace)
         {
             return false;
         }
 
         // The next part only waits for such a node again.
-        return _held?.Holds(node) != true || _options.Health!.AwaitsReturn;
+        return _servers.Of(node).Check is null || _options.Health!.AwaitsReturn;
     }
 
     // With -also, a node would count even if it has left or vanished. So such a node must sort after -after.
     private ByteString AfterOf(List<string> names, List<string> failed)
     {
         ByteString after = _after;
-        foreach (RpcMember member in _rest)
+        foreach (RpcMember member in RestMembers)
         {
             bool isOptional = !_selection.IsRequired(member) || MayVanish(member);
             bool countsAnyway = failed.Contains(NameOf(member)) || IsNamed(member);
@@ -332,7 +326,7 @@ internal sealed partial class RolloutPlanner
     private ResumeState? StateOf(List<string> failed, List<string> finished)
     {
         List<EventId> batches = [.. _earlier];
-        batches.AddRange(failed.Where(node => _sent.ContainsKey(node) && IsOpen(node)).Select(node => _sent[node].Id));
+        batches.AddRange(failed.Where(IsOpen).Select(node => _servers.Of(node).Batch?.Id).OfType<EventId>());
         batches.AddRange(Batches.TakeLast(1));
         return batches.Count == 0
             ? null

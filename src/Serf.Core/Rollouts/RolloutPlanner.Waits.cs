@@ -3,32 +3,29 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Results;
 using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using static Serf.Rollouts.ServerTable;
 
 namespace Serf.Rollouts;
 
-// What a rollout waits for before a batch.
+// The waits that the rule asks for.
 internal sealed partial class RolloutPlanner
 {
-    // After this time, a rollback goes on with the other nodes first. The command may hang.
-    private static readonly TimeSpan _rollbackPatience = TimeSpan.FromSeconds(15);
+    // For so long at a time, the client follows a batch whose end the other servers may not have to await.
+    private static readonly TimeSpan _followTime = TimeSpan.FromSeconds(2);
 
-    private IEnumerable<RolloutStep> AwaitTurn(int number)
+    // By then, a batch that has not arrived has expired.
+    private static readonly TimeSpan _arrivalTimeMax = TimeSpan.FromMinutes(1);
+
+    private IEnumerable<RolloutStep> Pause()
     {
-        List<string> busy = Busy();
-        if (busy.Count >= _size)
-        {
-            StopFor(
-                StopReason.BatchFull,
-                $"the batch size allows no more nodes while these may still run: {NameList.Of(busy)}");
-        }
-        else if (_blocked.Count > 0)
-        {
-            yield return Do(AwaitOlderCommand());
-        }
-        else if (number > 1 && _options.Pause > TimeSpan.Zero)
+        // The pause is for the servers that have changed.
+        bool hasChanged = !_options.Keeps
+            || _servers.All.Exists(static one => one.Batch is not null && (one.HasSucceeded || !BatchRule.IsFree(one)));
+        if (_begunBatchCount > 0 && _options.Pause > TimeSpan.Zero && hasChanged)
         {
             _reporter.Progress($"Pausing for {GoDuration.ToText(_options.Pause)} before the next batch");
             yield return new SleepStep(_options.Pause);
@@ -37,24 +34,97 @@ internal sealed partial class RolloutPlanner
         }
     }
 
-    /// <returns>How many nodes the next batch may have.</returns>
-    private int Room()
+    private IEnumerable<RolloutStep> AwaitVerdicts()
     {
-        List<string> own = Busy();
+        _awaitsVerdicts = true;
+        for (int round = 0; MustAwaitVerdicts(); round++)
+        {
+            if (round > 0)
+            {
+                yield return new SleepStep(PollDelay(_held is { WatchesEarlierRelease: true } ? 1 : round - 1));
+                yield return Do(FollowRunning());
+            }
 
-        // Those that are out of service already go first, and need no second place.
-        List<string> first = _rest.ConvertAll(MemberSelection.NameOf).FindAll(IsInstalling);
-        int otherCount = _turn.Busy.Select(static claim => claim.Node).Except(own).Except(first).Count();
-        return Math.Min(_size - own.Count, Math.Max(_size - own.Count - otherCount, first.Count));
+            _held?.BeginWait(_now);
+            yield return Do(Survey());
+            DropRemovedDuringCheck();
+            if (_held is not null)
+            {
+                yield return Do(_held.Review(() => _now));
+            }
+        }
+
+        _awaitsVerdicts = false;
+
+        // Without its agent, the rollout cannot go on.
+        if (_survey.Error is not null)
+        {
+            StopFor(StopReason.AgentLost);
+        }
     }
 
-    private bool IsInstalling(string node) =>
-        _turn.Busy.Exists(claim => claim.Node == node && claim.Stage == TurnStage.Installing);
+    private bool MustAwaitVerdicts() => _survey.Error is null
+        ? _rule.Decide(_now).Action == NextAction.AwaitVerdicts
+        : _servers.All.Exists(static one => one.Check is not null);
+
+    private IEnumerable<RolloutStep> FollowRunning()
+    {
+        List<ServerProgress> all = _servers.Where(static one => one.IsRunning);
+        foreach (EventId id in all.ConvertAll(static one => one.Batch!.Id).Distinct())
+        {
+            // An agent that has restarted may have nothing to report.
+            List<ServerProgress> running = all.FindAll(one => one.Batch?.Id == id);
+            running.ForEach(one => one.IsRunning = MayStillRun(one, one.Report!));
+            yield return new ReadStep(id, ReadPurpose.Batch, waits: true, TakeIfOpen) { TimeLimit = _followTime };
+
+            bool TakeIfOpen(string node, EventReport report) =>
+                running.Contains(_servers.Of(node)) && Take(node, report);
+        }
+    }
+
+    private bool MayStillRun(ServerProgress server, EventReport report)
+    {
+        TimeSpan time = _now - server.Batch!.At;
+        if (report.IsFinal || report.HasDiskError || report.State == RunState.Down || time >= _options.BatchTimeout)
+        {
+            return false;
+        }
+
+        return report.State != RunState.Unknown || time < _arrivalTimeMax;
+    }
+
+    /// <summary>Asks nodes of earlier batches again. A query is not stored, so it cannot be asked for.</summary>
+    /// <param name="waits">Gives their handlers the time of another batch.</param>
+    private IEnumerable<RolloutStep> ReadLateResults(List<ServerProgress> servers, bool waits)
+    {
+        List<ServerProgress> open = servers.FindAll(static one => one.Batch is not null);
+        if (waits && open.Count > 0)
+        {
+            _reporter.Progress("Waiting for nodes of earlier batches to finish: " + NameList.Of(NamesOf(open)));
+        }
+
+        foreach (EventId id in open.Select(static one => one.Batch!.Id).Distinct().ToList())
+        {
+            yield return new ReadStep(id, ReadPurpose.LateResults, waits, (node, report) =>
+            {
+                ServerProgress server = _servers.Of(node);
+                if (!open.Contains(server) || server.Batch!.Id != id || !report.IsFinal)
+                {
+                    return false;
+                }
+
+                open.Remove(server);
+                return Take(node, report);
+            });
+        }
+
+        yield return Do(AwaitVerdicts());
+    }
 
     // Other rollouts end with their clients, and installations with their timeouts.
     private IEnumerable<RolloutStep> AwaitOthers()
     {
-        while (_rest.Count > 0 && !HasTooManyFailures && OtherAhead() is { } other)
+        while (OtherAhead() is { } other)
         {
             yield return _turn.WaitFor(other.Title);
             yield return Do(Review(updates: true));
@@ -63,23 +133,30 @@ internal sealed partial class RolloutPlanner
         yield return Do(_turn.EndWait());
     }
 
-    private TurnClaim? OtherAhead() => _turn.AheadOfBatch ?? (Room() > 0 ? null : _turn.Busy.FirstOrDefault());
+    private TurnClaim? OtherAhead() => _rule.Decide(_now) switch
+    {
+        { Action: NextAction.Send } => _turn.AheadOfBatch,
+        { Action: NextAction.AwaitOthers, Servers: [{ } busy, ..] } =>
+            _turn.AheadOfBatch ?? _turn.Busy.First(claim => claim.Node == busy.Name),
+        _ => null,
+    };
 
     // The refused batch has told an older rollout of this name about this one, so that one starts no further command.
-    private IEnumerable<RolloutStep> AwaitOlderCommand()
+    private IEnumerable<RolloutStep> AwaitOlderCommand(bool isBrief)
     {
-        Instant end = _now + (MayPassBlocked() ? _rollbackPatience : _options.BatchTimeout);
+        Instant end = _now + (isBrief ? BatchRule.Patience : _options.BatchTimeout);
         EventId? awaited = null;
-        for (int round = 0; round == 0 || _blocked.Any(IsRunning); round++)
+        for (int round = 0; round == 0 || StillBlocked().Count > 0; round++)
         {
-            if (_blocked.Where(IsRunning).Order(StringComparer.Ordinal).ToList() is [{ } first, ..] nodes)
+            if (StillBlocked() is [{ } first, ..] servers)
             {
-                EventId? older = CommandOn(first);
-                string what = $"an older rollout's command on {NameList.Of(nodes)}; to end it: serf run -stop={older}";
+                EventId? older = CommandOn(first.Name);
+                string what =
+                    $"an older rollout's command on {NameList.Of(NamesOf(servers))}; to end it: serf run -stop={older}";
                 if (_now > end)
                 {
-                    GiveUpOn(nodes, "timed out waiting for " + what);
-                    yield break;
+                    GiveUpOn(servers, "timed out waiting for " + what);
+                    break;
                 }
 
                 if (older != awaited)
@@ -93,43 +170,32 @@ internal sealed partial class RolloutPlanner
             yield return Do(Review(updates: true));
         }
 
-        _blocked.Clear();
+        _servers.At(ServerStage.Blocked).ForEach(static one => one.Stage = ServerStage.Waiting);
 
-        bool IsRunning(string node) => CommandOn(node) is not null;
-    }
-
-    private bool MayPassBlocked()
-    {
-        if (!_options.IsRollback)
-        {
-            return false;
-        }
-
-        // All others are done. The record must not wait for another name, and brings the version when that has ended.
-        if (_blocked.IsSubsetOf(_postponed) || _rest.Count == _blocked.Count)
-        {
-            return !_blocked.Any(node => _survey.LastOf(node) is { State: RecordState.Running });
-        }
-
-        // The command may only be slow, and the next batch must not take the last nodes out of service.
-        return _nodes.Except(_blocked).Except(Sick).Count(_survey.IsAlive) > _size;
+        List<ServerProgress> StillBlocked() =>
+            _servers.At(ServerStage.Blocked).FindAll(one => CommandOn(one.Name) is not null);
     }
 
     /// <returns>The command that keeps the node from a batch; null for none.</returns>
     private EventId? CommandOn(string node) =>
         _survey.LastOf(node) is { State: RecordState.Running } run ? run.Mark.Event : _turn.DeployOn(node);
 
-    private void GiveUpOn(List<string> blocked, string reason)
+    private void GiveUpOn(List<ServerProgress> blocked, string reason)
     {
-        if (!_options.IsRollback)
+        if (!_rule.CanSpare)
         {
             StopFor(StopReason.OlderCommandRuns, reason);
             return;
         }
 
-        blocked.FindAll(_postponed.Contains).ForEach(node => LeaveOutSick(node, reason));
-        Warn("these members go last, because an older command still runs there", blocked.FindAll(_postponed.Add));
-        _blocked.Clear();
+        blocked.FindAll(static one => one.IsPostponed).ForEach(one => FailWithoutBatch(one, reason));
+        List<ServerProgress> postponed = blocked.FindAll(static one => !one.IsPostponed);
+        postponed.ForEach(static one => one.IsPostponed = true);
+        Warn("these members go last, because an older command still runs there", NamesOf(postponed));
         Order();
     }
+
+    // Each survey asks all members.
+    private TimeSpan PollDelay(int round) =>
+        _pollBackoff.DelayAfter(round) + TimeSpan.FromMilliseconds(_survey.Members.Count);
 }

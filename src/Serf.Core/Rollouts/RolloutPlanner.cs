@@ -2,19 +2,20 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
-using static Serf.Rollouts.MemberSelection;
+using static Serf.Rollouts.ServerTable;
 
 namespace Serf.Rollouts;
 
 /// <summary>
 /// Sends an event, a command or a query to a few nodes at a time (<c>docs/protocol/rollouts.md</c>). It is a state
 /// machine: the host does each step that <see cref="Next"/> returns, and brings back reports and the time. The command
-/// line and the simulator are such hosts.
+/// line and the simulator are such hosts. It keeps a <see cref="ServerProgress"/> for each server, from which
+/// <see cref="BatchRule"/> decides who may go next.
 /// </summary>
 internal sealed partial class RolloutPlanner
 {
@@ -26,25 +27,14 @@ internal sealed partial class RolloutPlanner
     private readonly FleetSurvey _survey;
     private readonly Rivals _rivals;
     private readonly ClientTurn _turn;
-    private readonly RollbackNodes _rollback;
+    private readonly ServerTable _servers;
+    private readonly ServiceReview _service;
+    private readonly BatchRule _rule;
     private readonly HeldNodes? _held;
     private readonly StepSequence _steps;
 
-    // The nodes that no longer match. They count as failed, and do not stop the rollout.
-    private readonly HashSet<string> _skipped = [];
-
-    // The last batch of each node, and the node as it was listed then.
-    private readonly Dictionary<string, (EventId Id, RpcMember Member)> _sent = [];
-
-    // The nodes that have refused their batch because the command of an older rollout still runs.
-    private readonly HashSet<string> _blocked = [];
-
-    // Those for which a rollback has waited long enough. They go last.
-    private readonly HashSet<string> _postponed = [];
-
-    // The batch that is being sent or followed.
-    private List<RpcMember> _open = [];
     private bool _isSending;
+    private bool _awaitsVerdicts;
     private int _begunBatchCount;
     private RolloutStep? _step;
     private Instant _now;
@@ -61,8 +51,10 @@ internal sealed partial class RolloutPlanner
         _survey = new FleetSurvey(options, members);
         _rivals = new Rivals(options, _survey, number);
         _turn = new ClientTurn(options, selection, _survey, number, () => _now, reporter);
-        _rollback = new RollbackNodes(options, _survey);
-        _held = options.Health is { } health ? new HeldNodes(options, health, _survey, Outcome, reporter) : null;
+        _servers = new ServerTable(Outcome);
+        _service = new ServiceReview(options, selection, _survey);
+        _rule = new BatchRule(options, _servers);
+        _held = options.Health is { } health ? new(options, health, _servers, _survey, Outcome, reporter) : null;
         _after = options.After;
         _steps = new StepSequence(Run());
     }
@@ -86,8 +78,9 @@ internal sealed partial class RolloutPlanner
 
     public List<string> Succeeded => Outcome.Nodes(static outcome => outcome == NodeOutcome.Succeeded);
 
-    /// <summary>The nodes that have failed a rollback without stopping it; see <see cref="RollbackNodes"/>.</summary>
-    public List<string> Sick => Unsuccessful().FindAll(IsSick);
+    /// <summary>Those that have failed a rollback without stopping it; see <see cref="BatchRule.IsFree"/>.</summary>
+    public List<string> Sick =>
+        Unsuccessful().FindAll(node => _options.IsRollback && BatchRule.IsFree(_servers.Of(node)));
 
     /// <summary>After the last step: the rollout has succeeded, or is a rollback that lacks only sick nodes.</summary>
     public bool MayKeep
@@ -107,24 +100,26 @@ internal sealed partial class RolloutPlanner
     public List<EventId> Batches { get; } = [];
 
     /// <summary>The nodes that have had no batch, and no result for another reason.</summary>
-    public int UnbegunCount => _rest.Count(member => !Outcome.Reports.ContainsKey(NameOf(member)));
+    public int UnbegunCount => Rest.Count(static one => one.Report is null);
 
     /// <summary>The client's own node is in a batch that may restart its agent.</summary>
     public bool MayLoseAgent
     {
         get
         {
-            if (_turn.IsQueued || _held?.Holds(_options.EntryNode) == true)
+            if (_turn.IsQueued || (Entry.Check is not null && (_awaitsVerdicts || Entry.Stage == ServerStage.InBatch)))
             {
                 return true;
             }
 
-            bool runsBatch = !_isSending && _open.Exists(IsEntry);
+            bool runsBatch = !_isSending && Entry.Stage == ServerStage.InBatch;
             return runsBatch && _options.Health is { AwaitsReturn: true };
         }
     }
 
-    private bool HasTooManyFailures => FailureCount() > _failureCountMax;
+    private ServerProgress Entry => _servers.Of(_options.EntryNode);
+
+    private List<ServerProgress> Rest => _servers.Rest;
 
     /// <returns>Null if the rollout is over.</returns>
     /// <exception cref="RolloutRefusedException">The rollout cannot start.</exception>
@@ -154,13 +149,13 @@ internal sealed partial class RolloutPlanner
         }
     }
 
-    /// <summary>The node's result is still open, although its run has ended.</summary>
-    public bool IsHeld(string node) => _held?.Holds(node) == true || _blocked.Contains(node);
+    /// <summary>The node's result is still open, whatever its last report says.</summary>
+    public bool IsHeld(string node) => _servers.Of(node) is { IsPending: true } or { Stage: ServerStage.Blocked };
 
     /// <summary>Takes a node's last report after the user has stopped its command.</summary>
     public void TakeStopped(string node, EventReport report)
     {
-        bool lacksResult = Outcome.Reports.GetValueOrDefault(node) is { IsFinal: false } && !IsHeld(node);
+        bool lacksResult = _servers.Of(node) is { Report.IsFinal: false, Check: null };
         if (report.State != RunState.Ended || !lacksResult)
         {
             return;
@@ -182,22 +177,24 @@ internal sealed partial class RolloutPlanner
     public void Verify()
     {
         Outcome.Verify();
-        _held?.Verify();
         if (!IsPlanned)
         {
             Invariant.Holds(Id.Time == 0 && Batches.Count == 0, "nothing is sent before the plan");
             return;
         }
 
-        HashSet<string> rest = [.. _rest.ConvertAll(NameOf)];
-        Invariant.Holds(rest.Count == _rest.Count, "a node has one place");
-        Invariant.Holds(rest.IsSubsetOf(_nodes), "conflicts are looked for on every node that gets a batch");
-        Invariant.Holds(!rest.Overlaps(_done), "a node that is left out gets no batch");
-        Invariant.Holds(rest.IsSupersetOf(_open.ConvertAll(NameOf)), "a node keeps its place during its batch");
-        List<string> changed = [.. Succeeded.Except(_rollback.Unchanged.ConvertAll(NameOf))];
-        Invariant.Holds(
-            _options.IsQuery || changed.TrueForAll(node => _sent.ContainsKey(node) || _rivals.IsFinished(node)),
-            "a success of an earlier part counts only while the node has that content");
+        foreach (ServerProgress server in _servers.All)
+        {
+            Invariant.Holds(!server.IsLeftOut || server.Batch is null, "a node that is left out gets no batch");
+            Invariant.Holds(!server.IsRunning || server is { Batch: not null, Check: null }, "a check follows a run");
+            Invariant.Holds(server.Check is null || !server.HasSucceeded, "a node has no success before its check");
+            if (server is { HasSucceeded: true, Batch: null, Stage: not ServerStage.Unchanged } && !_options.IsQuery)
+            {
+                Invariant.Holds(
+                    _rivals.IsFinished(server.Name),
+                    "a success of an earlier part counts only while the node has that content");
+            }
+        }
     }
 
     private static NestedSteps Do(IEnumerable<RolloutStep> steps) => new(steps);
@@ -219,8 +216,8 @@ internal sealed partial class RolloutPlanner
         }
 
         // The nodes of an earlier part may still owe their checks.
-        yield return Do(AwaitHealth());
-        if (_rest.Count > 0 && HasTooManyFailures)
+        yield return Do(AwaitVerdicts());
+        if (Rest.Count > 0 && _rule.HasTooManyFailures)
         {
             StopFor(StopReason.TooManyFailures);
             yield break;
@@ -231,33 +228,33 @@ internal sealed partial class RolloutPlanner
         // A command excludes the members that are down at its signing, which a transfer may have delayed.
         yield return Do(Review(updates: !_options.IsQuery));
         yield return Do(RunBefore());
-        while (_rest.Count > 0)
+        while (_rule.Decide(_now).Action != NextAction.Finish)
         {
-            yield return Do(RunNextBatch(_begunBatchCount + 1));
+            yield return Do(RunNextBatch());
         }
 
         // A node that was slow or down in its batch may have finished since.
         List<string> open = Outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down);
         if (open.Count > 0)
         {
-            yield return Do(ReadLateResults(open, waits: false));
+            yield return Do(ReadLateResults(open.ConvertAll(_servers.Of), waits: false));
             yield return Do(Survey());
         }
     }
 
     private IEnumerable<RolloutStep> SpreadFiles()
     {
-        if (_options.Target.Files is null || _rest.Count == 0)
+        if (_options.Target.Files is null || Rest.Count == 0)
         {
             yield break;
         }
 
-        int failedBefore = FailureCount();
-        SpreadStep spread = new([.. _rest]);
+        int failedBefore = _rule.FailureCount;
+        SpreadStep spread = new(MembersOf(Rest));
         yield return spread;
         _rivals.RecordSent(spread.Id);
         spread.Reports.Failures.ForEach(failure => TakeFailedFetch(failure.Key, failure.Value));
-        if (FailureCount() > Math.Max(_failureCountMax, failedBefore))
+        if (_rule.FailureCount > Math.Max(_rule.FailureCountMax, failedBefore))
         {
             StopFor(StopReason.FilesMissing, "not all nodes have the files, so no handler was started");
         }
@@ -266,237 +263,36 @@ internal sealed partial class RolloutPlanner
     private void TakeFailedFetch(string node, EventReport report)
     {
         // A node that has returned refuses this transfer, and fetches the files with its batch.
-        if (_options.IsCommand && _downAtStart.Contains(node))
+        ServerProgress server = _servers.Of(node);
+        if (_options.IsCommand && server.WasDown)
         {
             return;
         }
 
         // It has not begun its handler, and is dropped before its batch if it has vanished.
-        if (report.State == RunState.Down && _ephemeral.Exists(member => NameOf(member) == node))
+        if (report.State == RunState.Down && server.MayVanish)
         {
             return;
         }
-
-        _rollback.MarkSick(node);
 
         // No batch has named the node, so it cannot be among those that still run.
         Outcome.Add(node, report.IsFinal ? report : new(RunState.NotRun, []));
 
         // As between batches, a member that has gone down keeps its place, unless it would never run that.
-        if (report.State != RunState.Down || !_options.ReachesDown)
+        if (server.HasPlace && (report.State != RunState.Down || !_options.ReachesDown))
         {
-            _rest.RemoveAll(member => NameOf(member) == node);
+            server.Stage = ServerStage.Done;
         }
     }
-
-    private IEnumerable<RolloutStep> RunNextBatch(int number)
-    {
-        if (!HasTooManyFailures && Busy() is { Count: > 0 } earlier)
-        {
-            yield return Do(ReadLateResults(earlier, waits: earlier.Count >= _size));
-            yield return Do(Review(updates: true));
-        }
-
-        if (!HasTooManyFailures)
-        {
-            yield return Do(AwaitTurn(number));
-            yield return Do(AwaitOthers());
-        }
-
-        // The last nodes have gone meanwhile.
-        if (_rest.Count == 0)
-        {
-            yield break;
-        }
-
-        if (HasTooManyFailures)
-        {
-            StopFor(StopReason.TooManyFailures);
-            yield break;
-        }
-
-        // A node of an earlier batch is back, and still runs. The next round waits for it.
-        int room = Room();
-        if (room <= 0)
-        {
-            yield break;
-        }
-
-        // Only nodes that are down remain, and nothing could stop the event at their return.
-        if (_options.ReachesDown && !IsAlive(_rest[0]))
-        {
-            _downAtStart.UnionWith(_rest.ConvertAll(NameOf));
-            if (FailureCount() > 0 && Outcome.Verdict != OutcomeVerdict.Success)
-            {
-                StopFor(
-                    StopReason.WithheldFromDown,
-                    "not all nodes have succeeded, so those that are down do not get the event");
-                yield break;
-            }
-        }
-
-        List<PlannedBatch> batches = Divide(room);
-        List<RpcMember> batch = batches[0].Members;
-        string names = NameList.Of(batch.ConvertAll(NameOf));
-        _reporter.Progress($"Batch {number} of {number + batches.Count - 1}: {names}");
-        yield return Do(RunBatch(batch));
-        yield return Do(Review(updates: !HasTooManyFailures));
-    }
-
-    private IEnumerable<RolloutStep> RunBatch(List<RpcMember> batch)
-    {
-        Invariant.Holds(IsPlanned && !_options.IsDryRun);
-        Invariant.Holds(batch.Count > 0, "a batch without names would select all nodes");
-        Invariant.Holds(!HasTooManyFailures, "no batch starts while too many nodes have failed");
-        Invariant.Holds(batch.Count(IsAlive) + Busy().Count <= _size, "a live node keeps its place until its result");
-        Invariant.Holds(_held is not { Count: > 0 }, "no batch starts while a node awaits its check");
-        SendStep send = new(batch, TargetOf(batch));
-        batch.ForEach(member => _rollback.RecordBatch(member, _unhealthy.Contains(NameOf(member))));
-        _open = batch;
-        _isSending = true;
-        yield return send;
-        _isSending = false;
-        if (!_options.IsQuery)
-        {
-            _rivals.RecordSent(send.Id);
-            Batches.Add(send.Id);
-            batch.ForEach(member => _sent[NameOf(member)] = (send.Id, member));
-        }
-
-        // A member that was back for its batch may be taken down by it, like any other.
-        _downAtStart.ExceptWith(batch.FindAll(IsAlive).ConvertAll(NameOf));
-        batch.ForEach(member => Outcome.Remove(NameOf(member)));
-        ReadStep follow = new(send.Id, ReadPurpose.Batch, waits: true, Take);
-        yield return follow;
-
-        // The connection may end before the first report.
-        bool hasEntryEnded =
-            IsHeld(_options.EntryNode) || Outcome.Reports.GetValueOrDefault(_options.EntryNode) is { IsFinal: true };
-        if (follow.AgentError is not null && !hasEntryEnded)
-        {
-            _ = Take(_options.EntryNode, new(RunState.Down, []));
-        }
-
-        if (!batch.ConvertAll(NameOf).TrueForAll(_blocked.Contains))
-        {
-            _begunBatchCount++;
-        }
-
-        CloseBatch();
-        yield return Do(AwaitHealth());
-    }
-
-    private EventTarget TargetOf(List<RpcMember> batch)
-    {
-        // An earlier release ignores the plan. Its agent counts it toward the size, and as a filter of a kept event.
-        bool isReadable = _survey.Find(_options.EntryNode) is not { } entry || FleetSurvey.KeepsRecords(entry);
-        bool hasPlan = batch.Exists(FleetSurvey.KeepsRecords) && (isReadable || _options.Health is not null);
-        int count = _nodes.Count(node => _survey.Find(node) is not { } member || _selection.MayHaveHandler(member));
-        BatchPlan plan = new(count, _options.Health) { PauseSeconds = (int)_options.Pause.TotalSeconds };
-        return _options.Target.ForBatch(batch.ConvertAll(static member => member.Name), Id, hasPlan ? plan : null);
-    }
-
-    private bool Take(string node, EventReport report)
-    {
-        if (report.Results is [{ Kind: FailureKind.RefusedForOlderRollout }]
-            && _open.Exists(one => NameOf(one) == node))
-        {
-            Outcome.Remove(node);
-            _blocked.Add(node);
-            return false;
-        }
-
-        bool isSent = _sent.TryGetValue(node, out (EventId Id, RpcMember Member) sent);
-        _rivals.RecordRun(node, report, isRecorded: isSent && FleetSurvey.KeepsRecords(sent.Member));
-        bool isHeld = isSent
-            && _held?.TryHold(node, sent.Id, report, IsAlive(sent.Member), sent.Member.Release) == true;
-        if (!isHeld)
-        {
-            Outcome.Add(node, report);
-        }
-
-        return true;
-    }
-
-    private void CloseBatch()
-    {
-        foreach (RpcMember member in _open.Where(one => !_blocked.Contains(NameOf(one))))
-        {
-            _rest.RemoveAll(one => one.Name == member.Name);
-            RecordBegun(member);
-            if (!Outcome.Reports.ContainsKey(NameOf(member)))
-            {
-                Outcome.Add(NameOf(member), new(IsAlive(member) ? RunState.Silent : RunState.Down, []));
-            }
-        }
-
-        _open = [];
-    }
-
-    /// <summary>Asks nodes of earlier batches again. A query is not stored, so it cannot be asked for.</summary>
-    /// <param name="waits">Gives their handlers the time of another batch.</param>
-    private IEnumerable<RolloutStep> ReadLateResults(List<string> nodes, bool waits)
-    {
-        List<string> open = nodes.FindAll(_sent.ContainsKey);
-        if (waits && open.Count > 0)
-        {
-            _reporter.Progress("Waiting for nodes of earlier batches to finish: " + NameList.Of(open));
-        }
-
-        foreach (EventId id in open.Select(node => _sent[node].Id).Distinct().ToList())
-        {
-            yield return new ReadStep(id, ReadPurpose.LateResults, waits, (node, report) =>
-            {
-                bool isAwaited = open.Contains(node) && _sent[node].Id == id;
-                if (!isAwaited || !report.IsFinal)
-                {
-                    return false;
-                }
-
-                open.Remove(node);
-                return Take(node, report);
-            });
-        }
-
-        yield return Do(AwaitHealth());
-    }
-
-    private IEnumerable<RolloutStep> AwaitHealth()
-    {
-        if (_held is not { Count: > 0 })
-        {
-            yield break;
-        }
-
-        _held.BeginWait(_now);
-        for (int round = 0; _held.Count > 0; round++)
-        {
-            if (round > 0)
-            {
-                yield return new SleepStep(PollDelay(_held.WatchesEarlierRelease ? 1 : round - 1));
-            }
-
-            yield return Do(Survey());
-            yield return Do(_held.Review(() => _now));
-        }
-
-        // Without its agent, the rollout cannot go on.
-        if (_survey.Error is not null)
-        {
-            StopFor(StopReason.AgentLost);
-        }
-    }
-
-    // Each survey asks all members.
-    private TimeSpan PollDelay(int round) =>
-        _pollBackoff.DelayAfter(round) + TimeSpan.FromMilliseconds(_survey.Members.Count);
 
     /// <summary>Looks at the members and their records, and stops the rollout at a conflict.</summary>
     private IEnumerable<RolloutStep> Survey()
     {
         yield return Do(_survey.Renew());
         yield return Do(_turn.Claim());
-        List<string> nodes = [.. _nodes.Concat(_finished).Order(StringComparer.Ordinal)];
+        yield return Do(_service.Update(_servers));
+        List<string> nodes =
+            NamesOf(_servers.Where(static one => one.TakesPart || one.Stage == ServerStage.FinishedEarlier));
         yield return Do(_rivals.AskAbout(nodes, _rivals.IsNewer));
         if (_rivals.Find(nodes) is { } conflict)
         {
@@ -509,7 +305,9 @@ internal sealed partial class RolloutPlanner
     {
         yield return Do(Survey());
         yield return Do(_turn.Read());
-        DropGoneAndAddJoined();
+        NoteClaims();
+        DropGone();
+        AddJoined();
         if (updates)
         {
             UpdateRest();
@@ -517,31 +315,16 @@ internal sealed partial class RolloutPlanner
         }
     }
 
-    /// <returns>The live nodes whose handlers may still run. They count toward the batch size.</returns>
-    private List<string> Busy() =>
-    [
-        .. Outcome.Reports.Keys.Where(node => _survey.IsAlive(node) && !IsSick(node)
-            && Outcome.Reports[node].State is RunState.Waiting or RunState.Taken or RunState.Silent),
-    ];
-
-    private bool IsSick(string node) => _rollback.IsSick(node, Outcome.Reports[node]);
-
-    private int FailureCount() => Unsuccessful().Count(StopsRollout);
-
-    private bool StopsRollout(string unsuccessful)
+    private void NoteClaims()
     {
-        if (_skipped.Contains(unsuccessful) || IsSick(unsuccessful))
+        List<TurnClaim> busy = _turn.Busy;
+        busy.ForEach(claim => _servers.Of(claim.Node));
+        foreach (ServerProgress server in _servers.All)
         {
-            return false;
+            List<TurnClaim> claims = busy.FindAll(claim => claim.Node == server.Name);
+            server.BusySince = claims.Count > 0 ? server.BusySince ?? _now : null;
+            server.InstallsOther = claims.Exists(static claim => claim.Stage == TurnStage.Installing);
         }
-
-        // A member that was already down stops the rollout only if its handler fails.
-        if (_downAtStart.Contains(unsuccessful))
-        {
-            return Outcome.Reports[unsuccessful].State is not (RunState.Down or RunState.Unknown);
-        }
-
-        return true;
     }
 
     private List<string> Unsuccessful() =>

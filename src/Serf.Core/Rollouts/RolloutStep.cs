@@ -87,7 +87,7 @@ internal enum ReadPurpose : byte
     /// <summary>Only the planner needs them.</summary>
     Internal,
 
-    /// <summary>The event is the batch that was sent last.</summary>
+    /// <summary>The event is the batch that was sent last, or one that was read with a time limit.</summary>
     Batch,
 
     /// <summary>The event was sent last, and only has its nodes repeat their check.</summary>
@@ -108,6 +108,9 @@ internal sealed class ReadStep(EventId id, ReadPurpose purpose, bool waits, Func
     public ReadPurpose Purpose => purpose;
 
     public bool Waits => waits;
+
+    /// <summary>Replaces the time of a batch; null for no such limit. A later step may go on reading.</summary>
+    public TimeSpan? TimeLimit { get; init; }
 
     public bool Take(string node, EventReport report) => take(node, report);
 }

@@ -6,6 +6,9 @@ internal enum StopReason : byte
     /// <summary>More nodes have failed than the user allows.</summary>
     TooManyFailures,
 
+    /// <summary>The version has taken a batch of servers out of service, and has passed nowhere since.</summary>
+    NoSuccessSinceFailure,
+
     /// <summary>Too many nodes could not fetch the files.</summary>
     FilesMissing,
 

@@ -31,6 +31,10 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
 
     void IProgressReporter.Progress(string text)
     {
+        if (text.StartsWith("Warning: no other server", StringComparison.Ordinal))
+        {
+            fleet.Output.Add("warn of the last server");
+        }
     }
 
     void IProgressReporter.Hint(string text)
@@ -49,6 +53,11 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
 
     private static string EndOf(RolloutStop? stop, bool hasSucceeded = true)
     {
+        if (stop is { Reason: StopReason.NoSuccessSinceFailure })
+        {
+            return $"stopped: {stop.Reason}, with the advice {stop.Explanation!.Split(' ')[^1]}";
+        }
+
         if (stop is not null)
         {
             return $"stopped: {stop.Reason}";
@@ -126,7 +135,8 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
             target = target.With(new EventFiles(new ByteString(new byte[32])));
         }
 
-        return new(ByteText.ToBytes(line.Words[1]), target, new()
+        // The versions of a deploy differ only by their labels.
+        return new(ByteText.ToBytes(line.Command == "deploy" ? "install" : line.Words[1]), target, new()
         {
             Label = line.Words[1],
             Batch = line.Value("-batch") ?? "100%",
@@ -140,6 +150,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         new(ExampleFleet.Name, target, version.Payload, NodeCount.Parse(version.Details.Batch)!.Value)
         {
             Expectation = Expected ?? byDefault,
+            HasExpectFlag = Expected is not null,
             FailureCountMax = NodeCount.Parse(line.Value("-failures") ?? ""),
             Pause = version.Details.Pause,
             Health = version.Details.Health,

@@ -7,27 +7,32 @@ using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
-using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Rpc.Protocol;
-using Serf.Wire.Messages;
+using static Serf.Core.Tests.Rollouts.ExampleNode;
 
 namespace Serf.Core.Tests.Rollouts;
 
 /// <summary>Answers the steps of the planners for the nodes of an example, and notes those that change something.</summary>
 internal sealed class ExampleFleet
 {
-    private readonly SortedDictionary<string, Node> _nodes = new(StringComparer.Ordinal);
+    private static readonly TimeSpan _longWait = TimeSpan.FromSeconds(40);
+
+    private readonly SortedDictionary<string, ExampleNode> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<EventId, Dictionary<string, EventReport>> _reports = [];
     private readonly KeptEntry _entry = new(Name);
+    private readonly UnkeptBatches _unkept = new();
     private ulong _lamportTime;
+    private Instant _sleepingSince;
 
     public static ByteString Name { get; } = ByteString.FromText("app");
 
     public List<string> Output { get; } = [];
 
     public Instant Now { get; private set; }
+
+    public List<ExampleNode> Nodes => [.. _nodes.Values];
 
     public List<RpcMember> Members => [.. new RpcMembers(Infos, isDetailed: true)];
 
@@ -45,16 +50,29 @@ internal sealed class ExampleFleet
         }
     }
 
-    private List<MemberInfo> Infos => [.. _nodes.Values.Select(static node => node.Info)];
+    private List<MemberInfo> Infos =>
+        [.. _nodes.Values.Where(static node => !node.Traits.Has("pruned")).Select(static node => node.Info)];
 
     public static KeyValuePair<ByteString, ByteString> Tag(string key, string value) =>
         new(ByteString.FromText(key), ByteString.FromText(value));
 
-    /// <summary>Adds a node, or replaces its traits.</summary>
-    public void Set(string name, ExampleLine traits)
+    public void Run(string line) => Run(new ExampleLine(line.Split(' ')));
+
+    /// <summary>Does one line of an example. A command replaces the output.</summary>
+    public void Run(ExampleLine line)
     {
-        _nodes.TryAdd(name, new Node(name));
-        _nodes[name].Traits = traits;
+        if (line.Command != "nodes")
+        {
+            Output.Clear();
+            Output.Add(new ExampleClient(this, line).Run());
+            return;
+        }
+
+        foreach (string name in line.Words[1].Split(','))
+        {
+            _nodes.TryAdd(name, new ExampleNode(name));
+            _nodes[name].Traits = line;
+        }
     }
 
     public void Do(RolloutStep step, byte[]? payload)
@@ -71,8 +89,7 @@ internal sealed class ExampleFleet
                 Read(read);
                 break;
             case SleepStep sleep:
-                Output.Add($"sleep {Math.Round(sleep.Time.TotalSeconds, 1)}s");
-                Now += sleep.Time;
+                Sleep(sleep.Time);
                 break;
             case ClaimStep { Claim.WaitsFor: { } subject }:
                 if (subject.Length > 0 && !Output.Contains("wait for " + subject))
@@ -101,17 +118,34 @@ internal sealed class ExampleFleet
         }
     }
 
-    private static HandlerResult ResultOf(string command, string failure) =>
-        new(command, 1, failure, default, 0, [], IsOver: true);
+    // Sleeps in a row are one line. A long wait goes on in long steps, which saves many rounds.
+    private void Sleep(TimeSpan time)
+    {
+        if (Output is [.., { } last] && last.StartsWith("sleep ", StringComparison.Ordinal))
+        {
+            Output.RemoveAt(Output.Count - 1);
+        }
+        else
+        {
+            _sleepingSince = Now;
+        }
 
-    private static EventReport Ended(string failure = "") => new(RunState.Ended, [ResultOf("install", failure)]);
+        Now += Now - _sleepingSince > _longWait ? _longWait : time;
+        TimeSpan slept = Now - _sleepingSince;
+        Output.Add(slept > _longWait ? "sleep until the timeout" : $"sleep {Math.Round(slept.TotalSeconds, 1)}s");
+    }
 
     private UserEvent NewEvent(EventTarget target, byte[]? payload) =>
         new(++_lamportTime, target.AddTo(Name), payload ?? [], coalesce: false);
 
     private void Read(ReadStep read)
     {
-        foreach ((string name, Node node) in _nodes)
+        if (read.TimeLimit is { } limit && _reports[read.Id].Values.Any(static one => one.State == RunState.Waiting))
+        {
+            Sleep(limit);
+        }
+
+        foreach ((string name, ExampleNode node) in _nodes)
         {
             if (read.Id == RecordProbe.Turns && node.IsAlive)
             {
@@ -119,7 +153,7 @@ internal sealed class ExampleFleet
             }
             else if (RecordProbe.IsProbe(read.Id) && node.IsAlive)
             {
-                _ = read.Take(name, new(RunState.Ended, [new RecordAnswer(node.Record).ToResult()]));
+                _ = read.Take(name, new(RunState.Ended, [_unkept.Answer(read.Id) ?? node.Answer.ToResult()]));
             }
             else if (_reports.GetValueOrDefault(read.Id)?.GetValueOrDefault(name) is { } report)
             {
@@ -142,7 +176,9 @@ internal sealed class ExampleFleet
         Output.Add("batch " + string.Join(' ', names));
         UserEvent batch = NewEvent(send.Target, payload);
         send.Id = batch.Id;
-        _reports[batch.Id] = names.ToDictionary(static name => name, name => _nodes[name].Run(batch));
+        _reports[batch.Id] = names.ToDictionary(static name => name, name => _nodes[name].Run(batch, Now));
+        _unkept.Take(batch);
+        Nodes.FindAll(static node => node.Traits.Has("is-pruned-meanwhile")).ForEach(static node => node.Traits = new(["pruned"]));
     }
 
     private void Publish(PublishStep publish)
@@ -150,93 +186,9 @@ internal sealed class ExampleFleet
         UserEvent step = NewEvent(publish.Target, publish.Payload);
         Output.Add($"{step.Keep!.Step.ToString().ToLowerInvariant()} {KeptEntry.LabelOf(step)}");
         _entry.Add(step);
+        _unkept.Take(step);
         publish.Id = step.Id;
         _reports[step.Id] =
             _nodes.Where(static one => one.Value.IsAlive).ToDictionary(static one => one.Key, static _ => Ended());
-    }
-
-    private sealed class Node(string name)
-    {
-        private string _version = "";
-
-        public ExampleLine Traits { get; set; } = new([]);
-
-        public RunRecord? Record { get; private set; }
-
-        public bool IsAlive => !Traits.Has("down");
-
-        public MemberInfo Info =>
-            new(ByteString.FromText(name), default, Tags, IsAlive ? MemberStatus.Alive : MemberStatus.Failed, default)
-            {
-                Release = Traits.Has("1.19") ? new(1, 19, 0) : ProgramRelease.Current,
-                Lifetime = NodeLifetime.Lasting,
-                IsExpected = !IsAlive,
-            };
-
-        private Tags Tags => Tags.From(
-        [
-            Tag("role", Traits.Value("role") ?? "web"),
-            Record is { State: RecordState.Failed } ? Tag(KeptEntry.FailedTag, $"{Name}") : Tag(KeptEntry.TagPrefix + Name, _version),
-        ]);
-
-        // What others do ends after a second.
-        public TurnAnswer AnswerTurns(Instant now)
-        {
-            if (now >= default(Instant) + TimeSpan.FromSeconds(1))
-            {
-                return new([]);
-            }
-
-            return new(Traits.Value("claim") is { } claim ? [TurnExampleTests.ClaimOf(claim.Split(','))] : [])
-            {
-                FirstUntried = Traits.Has("untried") ? 1UL : 0,
-            };
-        }
-
-        public EventReport Run(UserEvent batch)
-        {
-            if (!IsAlive)
-            {
-                return new(RunState.Down, []);
-            }
-
-            if (Traits.Has("wrong-clock"))
-            {
-                return Ended(FailureText.Refusal("expired"));
-            }
-
-            _version = KeptEntry.LabelOf(batch);
-            Record = new(RunMark.Of(batch), RecordState.Running);
-            if (Traits.Has("hangs"))
-            {
-                return new(RunState.Waiting, []);
-            }
-
-            bool fails = Traits.Has("fails") || Traits.Value("fails") == _version;
-            Record = Record with { State = fails || Traits.Has("fails-check") ? RecordState.Failed : RecordState.Ok };
-            if (Traits.Has("gets-newer"))
-            {
-                Record = Record with { Mark = Record.Mark with { Rollout = new(batch.LamportTime + 100, 1) } };
-            }
-
-            if (Traits.Has("then-crashes"))
-            {
-                Traits = new(["fails-check"]);
-            }
-
-            if (Traits.Has("then-stops"))
-            {
-                Traits = new(["down"]);
-            }
-
-            if (fails || batch.Health is null)
-            {
-                return Ended(fails ? FailureText.Exit(1) : "");
-            }
-
-            Record = Record with { HasFailedCheck = Record.State == RecordState.Failed };
-            Record = Record with { Failure = Record.State == RecordState.Failed ? HealthWait.NotPassed : "" };
-            return new(RunState.Ended, [ResultOf("install", ""), ResultOf(HealthWait.VerdictName, FailureText.Unchecked)]);
-        }
     }
 }

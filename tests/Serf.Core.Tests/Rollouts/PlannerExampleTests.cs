@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using Xunit;
 
@@ -16,18 +15,7 @@ public sealed class PlannerExampleTests
     private static List<string> Run(List<ExampleLine> lines)
     {
         ExampleFleet fleet = new();
-        foreach (ExampleLine line in lines)
-        {
-            if (line.Command == "nodes")
-            {
-                Array.ForEach(line.Words[1].Split(','), name => fleet.Set(name, line));
-                continue;
-            }
-
-            fleet.Output.Clear();
-            fleet.Output.Add(new ExampleClient(fleet, line).Run());
-        }
-
+        lines.ForEach(fleet.Run);
         return fleet.Output;
     }
 }

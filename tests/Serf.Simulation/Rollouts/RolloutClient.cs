@@ -238,7 +238,7 @@ internal sealed class RolloutClient : IRolloutReporter
             _part.BeginSurvey(Cluster.World.Now);
         }
 
-        _connection.Read(read.Id, read.Waits ? _options.BatchTimeout : null, Take, Then(Advance));
+        _connection.Read(read.Id, read.Waits ? read.TimeLimit ?? _options.BatchTimeout : null, Take, Then(Advance));
 
         void Take(string node, EventReport report)
         {

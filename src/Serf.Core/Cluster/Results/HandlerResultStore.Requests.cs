@@ -97,6 +97,12 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
             return;
         }
 
+        if (_rollouts.Unkept.Answer(probe) is { } batches)
+        {
+            found(new EventReport(RunState.NotRun, [batches], IsDurable));
+            return;
+        }
+
         if (RecordProbe.IsProbe(probe))
         {
             AnswerRecord(probe, found);

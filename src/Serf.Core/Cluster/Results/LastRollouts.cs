@@ -32,6 +32,8 @@ internal sealed class LastRollouts
 
     public LastAttempts Attempts { get; } = new();
 
+    public UnkeptBatches Unkept { get; } = new();
+
     /// <summary>The newest first.</summary>
     public List<FailedRollout> Failed =>
         [.. _entries.Select(static entry => entry.Failure).OfType<FailedRollout>().Reverse()];
@@ -83,6 +85,11 @@ internal sealed class LastRollouts
             && HasListedSender(userEvent))
         {
             Attempts.Add(userEvent);
+        }
+
+        if (userEvent.Keep is not null && HasListedSender(userEvent))
+        {
+            Unkept.Take(userEvent);
         }
 
         // A rollback has no batch if all nodes have its version.

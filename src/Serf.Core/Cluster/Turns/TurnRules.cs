@@ -39,7 +39,7 @@ internal static class TurnRules
     public static bool IsDisplacedBy(TurnClaim newer, TurnClaim older) =>
         !newer.IsOfServer && !older.IsOfServer && newer.HasNameOf(older) && newer.Serial > older.Serial;
 
-    /// <summary>Whether a server that is busy with something else takes a place in a client's batch.</summary>
+    /// <summary>Whether a client must mind a server that is busy with something else.</summary>
     /// <param name="waits">The client waits for other names.</param>
     public static bool TakesPlace(TurnClaim own, TurnClaim other, bool waits)
     {
@@ -48,10 +48,10 @@ internal static class TurnRules
             return false;
         }
 
-        // A rollback never waits.
+        // A rollback waits only before it takes the last server that serves.
         if (own.IsRollback)
         {
-            return false;
+            return other.Stage == TurnStage.Installing && !other.HasNameOf(own);
         }
 
         // The client counts its own batches by their results.

@@ -42,6 +42,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     // The nodes of a command by their status, while the output is grouped.
     private readonly SortedDictionary<string, List<string>> _statuses = new(StringComparer.Ordinal);
 
+    private ShownOutput? _shownOutput;
+    private bool _hasFollowed;
+
     /// <summary>Prints the live output; null for none.</summary>
     public OutputPrinter? Output { get; init; }
 
@@ -98,12 +101,19 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         return Output?.Conclude(status) ?? status;
     }
 
-    /// <summary>Asks for the results, and prints them as they come.</summary>
+    /// <summary>Asks for the results, and prints them as they come. A further call prints only the news.</summary>
     /// <param name="take">Receives each report.</param>
     /// <exception cref="RpcClientException">Also after an interrupt.</exception>
     public void Follow(RpcClient client, FollowRunsRequest request, Action<string, EventReport> take)
     {
-        Style.PrintId(context, request.Id, isJson, isBatch: Rollout is not null);
+        if (!_hasFollowed)
+        {
+            _hasFollowed = true;
+            _shownOutput = Output is null ? null : new ShownOutput(Output);
+            Style.PrintId(context, request.Id, isJson, isBatch: Rollout is not null);
+        }
+
+        _shownOutput?.BeginRequest();
         request.WantsOutput = Output is not null;
         try
         {
@@ -117,13 +127,19 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
                 Output is null ? null : (node, skipped, bytes) =>
                 {
                     Style.RecordOutput(node);
-                    Output.Add(node, skipped, bytes);
+                    _shownOutput!.Add(node, skipped, bytes);
                 });
             Style.RecordEnd(Reports);
         }
         finally
         {
-            Output?.EndAll();
+            // The rest of a line may come with the next call.
+            if (client.IsInterrupted
+                || !Reports.Any(one => one.Value.State == RunState.Waiting && IsHeld?.Invoke(one.Key) == true))
+            {
+                Output?.EndAll();
+            }
+
             PrintRest(hasOpen: Style.ReportsAfterInterrupt || !client.IsInterrupted);
             context.Output.Write(isJson ? "" : _erase);
         }
@@ -264,7 +280,8 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <summary>Prints a node's result once, and again if it turns out to be out of order.</summary>
     public void Print(string node, EventReport report)
     {
-        if (!_printed.Add((node, report.IsOutOfOrder)))
+        bool goesOn = !report.IsFinal && IsHeld?.Invoke(node) == true;
+        if (goesOn || !_printed.Add((node, report.IsOutOfOrder)))
         {
             return;
         }

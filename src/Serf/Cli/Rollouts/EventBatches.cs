@@ -33,6 +33,8 @@ internal sealed class EventBatches(
     // After this time, the nodes that have not begun a command are named.
     private static readonly TimeSpan _silence = TimeSpan.FromSeconds(5);
 
+    // Those of the batches that are followed with a time limit, and so more than once.
+    private readonly Dictionary<EventId, ResultPrinter> _printers = [];
     private List<string> _expected = [];
     private SentCommand? _command;
 
@@ -168,6 +170,13 @@ internal sealed class EventBatches(
             Output = Output,
             Style = _command ?? ResultStyle.OfEvents,
         };
+        if (read.TimeLimit is { } limit)
+        {
+            asked.Timeout = limit.Ticks * TimeSpan.NanosecondsPerTick;
+            _printers.TryAdd(read.Id, printer);
+            printer = _printers[read.Id];
+        }
+
         if (read.Purpose == ReadPurpose.Batch)
         {
             printer.Follow(client, asked, (node, report) => read.Take(node, report));

@@ -45,6 +45,9 @@ internal sealed class Rollout(
     /// <inheritdoc cref="RolloutOptions.KeptExpectation"/>
     public Expectation? KeptExpectation { get; init; }
 
+    /// <inheritdoc cref="RolloutOptions.HasExpectFlag"/>
+    public bool HasExpectFlag { get; init; }
+
     public List<string> Succeeded => _planner.Succeeded;
 
     public List<string> Failed => Outcome.Nodes(static outcome => outcome == NodeOutcome.Failed);
@@ -195,6 +198,7 @@ internal sealed class Rollout(
         _options = flags.AddTo(_options, members) with
         {
             Expectation = expectation,
+            HasExpectFlag = HasExpectFlag,
             KeptExpectation = KeptExpectation,
             Health = Health,
             EntryNode = _options.IsQuery ? "" : client.OwnName() ?? "",

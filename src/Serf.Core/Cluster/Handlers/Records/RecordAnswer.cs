@@ -16,6 +16,7 @@ internal sealed record RecordAnswer(RunRecord? Last)
     private const ulong SeenFlag = 4;
     private const ulong UnrecordedPastFlag = 8;
     private const ulong DurableFlag = 16;
+    private const ulong VersionFlag = 32;
 
     /// <summary>The newest event that selects the node, begun or not; null if it remembers none.</summary>
     public RunMark? Accepted { get; init; }
@@ -28,6 +29,9 @@ internal sealed record RecordAnswer(RunRecord? Last)
 
     /// <summary>The highest serial of a kept rollout that its handlers have met.</summary>
     public ulong KeptSerial { get; init; }
+
+    /// <summary>The <see cref="ContentHash.OfVersion"/> of the last run; 0 unless the node tells it.</summary>
+    public ulong Version { get; init; }
 
     /// <summary>It may have run events that no record shows, as under an earlier release.</summary>
     public bool HasUnrecordedPast { get; init; }
@@ -51,6 +55,7 @@ internal sealed record RecordAnswer(RunRecord? Last)
             Seen = (flags & SeenFlag) == 0 ? null : RunMark.Read(ref fields),
             Boot = ByteText.FromBytes(fields.Text()),
             KeptSerial = fields.Number(),
+            Version = (flags & VersionFlag) == 0 ? 0 : fields.Number(),
             HasUnrecordedPast = (flags & UnrecordedPastFlag) != 0,
             IsDurable = (flags & DurableFlag) != 0,
         };
@@ -62,13 +67,19 @@ internal sealed record RecordAnswer(RunRecord? Last)
         using ByteBuffer output = new();
         Varint.Write(
             (Last is null ? 0 : LastFlag) | (Accepted is null ? 0 : AcceptedFlag) | (Seen is null ? 0 : SeenFlag)
-            | (HasUnrecordedPast ? UnrecordedPastFlag : 0) | (IsDurable ? DurableFlag : 0),
+            | (HasUnrecordedPast ? UnrecordedPastFlag : 0) | (IsDurable ? DurableFlag : 0)
+            | (Version == 0 ? 0 : VersionFlag),
             output);
         Last?.Write(output);
         Accepted?.Write(output);
         Seen?.Write(output);
         Varint.WriteText(ByteText.ToBytes(Boot), output);
         Varint.Write(KeptSerial, output);
+        if (Version != 0)
+        {
+            Varint.Write(Version, output);
+        }
+
         return new HandlerResult(ResultName, 1, "", default, 0, output.Written.ToArray(), IsOver: true);
     }
 }

@@ -29,6 +29,13 @@ internal static class RecordProbe
     public static EventId For(ByteString key) =>
         new(0, (Prefix << KeyBits) | (EventId.Of(0, key.Span, default).Hash >> (64 - KeyBits)));
 
+    /// <summary>Asks instead for the <see cref="UnkeptBatches"/> of the version that this step belongs to.</summary>
+    public static EventId BatchesOf(UserEvent step)
+    {
+        ByteString version = ByteString.FromText($"b{ContentHash.OfVersion(step):x12}");
+        return For(new ByteString([.. EventTarget.Separator, .. version.Span, .. step.Name.Span]));
+    }
+
     public static bool IsProbe(EventId id) => HandlerProbe.IsProbe(id) && id.Hash >> KeyBits == Prefix;
 
     /// <summary>The name under which a node records the event.</summary>

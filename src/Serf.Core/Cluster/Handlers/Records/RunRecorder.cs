@@ -96,6 +96,7 @@ internal sealed class RunRecorder(
     public RecordAnswer Answer(EventId probe) =>
         new(_table.Find(probe) is { Run.Exists: true } slot ? slot.Run.ToRecord() : null)
         {
+            Version = _table.Find(probe)?.Run.Batch is { Keep: not null } batch ? ContentHash.OfVersion(batch) : 0,
             Boot = _table.Boot,
             HasUnrecordedPast = _table.HasUnrecordedPast && _file is not null,
             IsDurable = _file is not null,

@@ -1,0 +1,334 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+
+namespace Serf.Rollouts;
+
+/// <summary>
+/// Decides who may go next in a rollout. For deploys, kept events and their rollbacks it has one rule: <b>a version
+/// that fails costs one batch of serving servers</b>, plus the failures that the user allows.
+/// </summary>
+/// <remarks>
+/// <para>
+/// A server that fails may be broken, or the version may fail everywhere, as while a database is down. A rollout must
+/// go on in the first case and stop in the second, and the failure itself does not tell which it is. So the rule does
+/// not ask why a server has failed. It asks what the next batch could cost.
+/// </para>
+/// <para>
+/// <b>Safety.</b> A server is <i>taken</i> if it may have served before it ran this version, and does not serve now.
+/// That includes one which has crashed in its batch. A serving server goes only while fewer than a batch are taken.
+/// The count comes from what the cluster has recorded, not from this client's memory, so a repeat of the command, by
+/// anybody, begins with the servers that the last try has taken. They stop counting when the version passes somewhere
+/// <i>after</i> their failure: then it works, and they are broken. An earlier success proves nothing, because an
+/// outage may have begun since. So without a new success, no number of repeats takes more than a batch.
+/// </para>
+/// <para>
+/// <b>Progress.</b> A batch costs nothing on a server that is out of service already, so such a server may always go,
+/// and goes first. That is also how a stopped rollback resumes after the outage: a taken server passes, and frees the
+/// others. A failure that has cost nothing is <i>free</i>. It never stops a rollback, and after
+/// <see cref="Patience"/> the others go on while that server is still at work. A deploy must also reach its
+/// <c>-expect</c>, so it goes on like that only if it could do without all such servers.
+/// </para>
+/// <para>
+/// <b>The last server.</b> A server that is at work may only be slow. So as long as one may come back, the rollout
+/// leaves one other serving. For the batch of another name, a rollback waits no longer than its patience.
+/// </para>
+/// <para>
+/// <b>Doubt.</b> A record shows only the last run. A server that was broken before, and has then failed this version
+/// too, looks like one that the version has taken. Safety wins: the rollout stops, and names the <c>-expect</c> with
+/// which the user, who knows more, lets it go on.
+/// </para>
+/// </remarks>
+internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
+{
+    /// <summary>With the time to the next look, a server that costs nothing delays the others by 15 s at most.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(11.5);
+
+    /// <summary>The servers in one batch.</summary>
+    public int Size { get; set; }
+
+    /// <summary>What <c>-failures</c> or <c>-expect</c> allows.</summary>
+    public int FailureCountMax { get; set; }
+
+    /// <summary>A server without a verdict counts until it has succeeded.</summary>
+    public int FailureCount => servers.Where(CountsAsFailure).Count;
+
+    public bool HasTooManyFailures => FailureCount > FailureCountMax;
+
+    /// <summary>The rollout can reach its goal even if no server that is out of service comes back.</summary>
+    public bool CanSpare
+    {
+        get
+        {
+            if (options.IsRollback)
+            {
+                return true;
+            }
+
+            static bool IsDelayed(ServerProgress one) =>
+                one.Stage == ServerStage.Blocked || one is { HasPlace: true, IsPostponed: true } || one.InstallsOther;
+
+            int count = servers.Where(one => CountsAsFailure(one) || IsDelayed(one)).Count;
+            return options.Keeps && FailureCountMax > 0 && count <= FailureCountMax;
+        }
+    }
+
+    /// <summary>The live servers whose batch has timed out, and may still run. They keep their places.</summary>
+    public List<ServerProgress> Overdue
+    {
+        get
+        {
+            bool canSpare = CanSpare;
+            return servers.Where(one => one is { IsAlive: true, IsPending: false } && !(canSpare && IsFree(one))
+                && one.Report?.State is RunState.Waiting or RunState.Taken or RunState.Silent);
+        }
+    }
+
+    public static bool IsOutOfService(Service service) => service is Service.OutOfService or Service.Taken;
+
+    public static bool Serves(ServerProgress server) =>
+        server is { IsAlive: true, InstallsOther: false, Service: Service.Serving or Service.HasVersion };
+
+    /// <summary>This rollout has taken nothing from the server, whatever its result.</summary>
+    public static bool IsFree(ServerProgress server)
+    {
+        // It has had no batch: it has gone down before that, or could not fetch the files.
+        if (server.Batch is not { } batch)
+        {
+            return true;
+        }
+
+        // It was out of service, or has only run its check.
+        if (!CostsServer(batch.Before))
+        {
+            return true;
+        }
+
+        // It had died already, and nobody knew.
+        if (batch.Before == Service.Silent && server.Report is null or { State: RunState.Down })
+        {
+            return true;
+        }
+
+        // No program has started, as with a full disk or a wrong clock.
+        return server.Report is { State: RunState.NotRun } or { HasDiskError: true }
+            || (server.Report?.LastResults is [_, ..] results && results.TrueForAll(static one => one.Kind.IsRefusal));
+    }
+
+    public BatchDecision Decide(Instant now)
+    {
+        List<ServerProgress> rest = servers.Rest;
+        List<ServerProgress> pending = servers.Where(static one => one.IsPending);
+        bool canSpare = CanSpare;
+
+        // A batch ends with its verdicts, and the exit code needs all of them.
+        if (pending.Exists(one => rest.Count == 0 || !canSpare || !MayGoOnWithout(one, now)))
+        {
+            return new(NextAction.AwaitVerdicts, pending);
+        }
+
+        if (rest.Count == 0)
+        {
+            return new(NextAction.Finish, []);
+        }
+
+        if (HasTooManyFailures)
+        {
+            return new(NextAction.StopForFailures, servers.Where(CountsAsFailure));
+        }
+
+        List<ServerProgress> overdue = Overdue;
+        if (overdue.Count >= Size)
+        {
+            return new(NextAction.StopForFullBatch, overdue);
+        }
+
+        if (servers.At(ServerStage.Blocked) is [_, ..] blocked)
+        {
+            bool isBrief = canSpare && GainsByPassing(blocked, rest);
+            return new(isBrief ? NextAction.AwaitOlderCommandBriefly : NextAction.AwaitOlderCommand, blocked);
+        }
+
+        // Servers that install something else take places too. If they go now, they need no second one.
+        List<ServerProgress> busy = servers.Where(one => TakesPlace(one, canSpare, now) && !overdue.Contains(one));
+        int firstCount = busy.Count(static one => one is { HasPlace: true, InstallsOther: true });
+        int room = Size - overdue.Count;
+        room = Math.Min(room, Math.Max(room - (busy.Count - firstCount), firstCount));
+        if (room <= 0)
+        {
+            return new(NextAction.AwaitOthers, busy);
+        }
+
+        List<ServerProgress> taken = Taken();
+        List<ServerProgress> returning = servers.Where(one => MayComeBack(one, canSpare, now));
+        int takeCountMax = Size + FailureCountMax - taken.Count;
+        if (Choose(rest, takeCountMax, leavesOne: returning.Count > 0) is [_, ..] chosen)
+        {
+            return new(NextAction.Send, chosen, room);
+        }
+
+        // Only serving servers remain, and none may go. A success that is still to come would change that.
+        if (pending.Count > 0)
+        {
+            return new(NextAction.AwaitVerdicts, pending);
+        }
+
+        return takeCountMax > 0 ? new(NextAction.AwaitOthers, returning) : new(NextAction.StopForTaken, taken);
+    }
+
+    private static bool CostsServer(Service service) => service is Service.Serving or Service.Empty or Service.Silent;
+
+    /// <returns>The Lamport time at which this version has taken the server; null if it has not.</returns>
+    private static ulong? TakenAt(ServerProgress server)
+    {
+        if (server.HasSucceeded)
+        {
+            return null;
+        }
+
+        // By an earlier try.
+        if ((server.Batch?.Before ?? server.Service) == Service.Taken)
+        {
+            return server.TakenAt;
+        }
+
+        if (IsFree(server))
+        {
+            return null;
+        }
+
+        // Servers are also removed for other reasons, so a success at any time clears the version.
+        return server.Stage == ServerStage.Gone ? 0 : server.Batch!.Id.Time;
+    }
+
+    // Those that this version has taken since it last passed anywhere.
+    private List<ServerProgress> Taken()
+    {
+        ulong passedAt = servers.All.Max(static one => one.PassedAt);
+        List<ServerProgress> taken = servers.Where(one => options.Keeps && TakenAt(one) >= passedAt);
+
+        // The allowed failures are of the live servers. An -expect that these can meet also allows for the dead.
+        int count = servers.Where(static one => one.TakesPart).Count;
+        int deadCount = options.Expectation.IsOfLiving ? 0 : taken.Count(static one => !one.TakesPart);
+        if (options.HasExpectFlag && count >= options.Expectation.NeededOf(count + deadCount))
+        {
+            taken.RemoveAll(static one => !one.TakesPart);
+        }
+
+        return taken;
+    }
+
+    /// <param name="takeCountMax">How many more servers the version may take.</param>
+    /// <param name="leavesOne">One server must go on serving.</param>
+    private List<ServerProgress> Choose(List<ServerProgress> rest, int takeCountMax, bool leavesOne)
+    {
+        List<ServerProgress> chosen = [];
+        int servingCount = servers.Where(Serves).Count;
+        foreach (ServerProgress server in rest)
+        {
+            // It would hold up the batch again.
+            if (server.IsPostponed && chosen is [{ IsPostponed: false }, ..])
+            {
+                continue;
+            }
+
+            if (options.Keeps && CostsServer(server.Service))
+            {
+                if (takeCountMax <= 0 || (leavesOne && servingCount == 1 && Serves(server)))
+                {
+                    continue;
+                }
+
+                takeCountMax--;
+                servingCount -= Serves(server) ? 1 : 0;
+            }
+
+            chosen.Add(server);
+        }
+
+        return chosen;
+    }
+
+    private bool CountsAsFailure(ServerProgress server)
+    {
+        if (!server.IsUnsuccessful || server.Stage == ServerStage.Unmatched)
+        {
+            return false;
+        }
+
+        if (options.IsRollback && IsFree(server))
+        {
+            return false;
+        }
+
+        // A member that was already down counts only if its handler fails.
+        return !server.WasDown || server.Report!.State is not (RunState.Down or RunState.Unknown);
+    }
+
+    private bool MayGoOnWithout(ServerProgress pending, Instant now)
+    {
+        // It has served until this batch, or has served again since.
+        if (pending.Batch is not { } batch || !IsOutOfService(batch.Before) || pending.Check?.Earlier is not null)
+        {
+            return false;
+        }
+
+        // The client cannot follow other servers while its own agent restarts.
+        if (pending.Name == options.EntryNode && options.Health is { AwaitsReturn: true })
+        {
+            return false;
+        }
+
+        return now >= batch.At + Patience;
+    }
+
+    // Whether it is of any use to stop waiting for an older command.
+    private bool GainsByPassing(List<ServerProgress> blocked, List<ServerProgress> rest)
+    {
+        // The command is of another name, and the server still has its version of this one.
+        if (options.IsRollback && !blocked.Exists(static one => IsOutOfService(one.Service)))
+        {
+            return true;
+        }
+
+        List<ServerProgress> others =
+            rest.FindAll(static one => one is { Stage: ServerStage.Waiting, IsPostponed: false });
+        if (others.Count > 0)
+        {
+            return Choose(others, takeCountMax: 1, leavesOne: true).Count > 0;
+        }
+
+        // All others are done. A deploy has succeeded by then, but a rollback must still undo that command.
+        return !options.IsRollback;
+    }
+
+    private bool TakesPlace(ServerProgress server, bool canSpare, Instant now)
+    {
+        if (server.BusySince is not { } since || options.IsRollback)
+        {
+            return false;
+        }
+
+        return !(canSpare && server.InstallsOther && now >= since + Patience);
+    }
+
+    // It is out of service for now, and the rollout is going on without it.
+    private bool MayComeBack(ServerProgress server, bool canSpare, Instant now)
+    {
+        if (server.IsPending || (server is { HasPlace: true, IsPostponed: true } && IsOutOfService(server.Service)))
+        {
+            return true;
+        }
+
+        // A batch of all servers is meant to take them all.
+        if (!server.InstallsOther || Size >= servers.Where(static one => one.TakesPart).Count)
+        {
+            return false;
+        }
+
+        return options.IsRollback ? now < server.BusySince + Patience : !TakesPlace(server, canSpare, now);
+    }
+}

@@ -1,0 +1,231 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using static Serf.Rollouts.MemberSelection;
+using static Serf.Rollouts.ServerTable;
+
+namespace Serf.Rollouts;
+
+// Does what the rule decides, one batch after the other.
+internal sealed partial class RolloutPlanner
+{
+    private IEnumerable<RolloutStep> RunNextBatch()
+    {
+        if (!_rule.HasTooManyFailures && _rule.Overdue is [_, ..] overdue)
+        {
+            yield return Do(ReadLateResults(overdue, waits: overdue.Count >= _rule.Size));
+            yield return Do(Review(updates: true));
+        }
+
+        BatchDecision decision = _rule.Decide(_now);
+        switch (decision.Action)
+        {
+            case NextAction.StopForFailures or NextAction.StopForFullBatch or NextAction.StopForTaken:
+                StopBy(decision);
+                yield break;
+            case NextAction.AwaitVerdicts:
+                yield return Do(AwaitVerdicts());
+                yield return Do(Review(updates: !_rule.HasTooManyFailures));
+                yield break;
+            case NextAction.AwaitOlderCommand or NextAction.AwaitOlderCommandBriefly:
+                yield return Do(AwaitOlderCommand(isBrief: decision.Action == NextAction.AwaitOlderCommandBriefly));
+                break;
+            case NextAction.Send or NextAction.AwaitOthers:
+                yield return Do(Pause());
+                break;
+        }
+
+        yield return Do(AwaitOthers());
+
+        // Otherwise the servers have changed during those waits, and the next round sees to that.
+        if (_rule.Decide(_now) is { Action: NextAction.Send } next && !TryWithholdFromDown())
+        {
+            List<RpcMember> batch = Divide(next.Servers, next.Room)[0].Members;
+            AnnounceBatch(batch.ConvertAll(_servers.Of), next.Room);
+            yield return Do(RunBatch(batch));
+            yield return Do(Review(updates: !_rule.HasTooManyFailures));
+        }
+    }
+
+    private void StopBy(BatchDecision decision)
+    {
+        // The rollout has gone on without these, and ends before their verdicts.
+        _servers.Where(static one => one.IsPending).ForEach(one => _reporter.Checked(one.Name, isCutOff: false));
+        string names = NameList.Of(NamesOf(decision.Servers));
+        if (decision.Action == NextAction.StopForFullBatch)
+        {
+            StopFor(StopReason.BatchFull, $"the batch size allows no more nodes while these may still run: {names}");
+        }
+        else if (decision.Action == NextAction.StopForTaken)
+        {
+            StopFor(
+                StopReason.NoSuccessSinceFailure,
+                $"this version may have taken {names} out of service, and has passed nowhere since, so the other "
+                + $"servers stay as they are. If it is not to blame, add -expect={Succeeded.Count + Rest.Count}");
+        }
+        else
+        {
+            StopFor(StopReason.TooManyFailures);
+        }
+    }
+
+    // If only nodes that are down remain, nothing could stop the event at their return.
+    private bool TryWithholdFromDown()
+    {
+        if (!_options.ReachesDown || IsAlive(Rest[0].Member))
+        {
+            return false;
+        }
+
+        Rest.ForEach(static one => one.WasDown = true);
+        if (_rule.FailureCount == 0 || Outcome.Verdict == OutcomeVerdict.Success)
+        {
+            return false;
+        }
+
+        StopFor(
+            StopReason.WithheldFromDown, "not all nodes have succeeded, so those that are down do not get the event");
+        return true;
+    }
+
+    private void AnnounceBatch(List<ServerProgress> batch, int room)
+    {
+        Warn(
+            "not waiting for these members, which were out of service before",
+            NamesOf(_servers.Where(one => one.IsPending && one.Batch!.Id == Batches[^1])));
+        if (_options.Keeps && TakesLastServing(batch))
+        {
+            _reporter.Progress(
+                $"Warning: no other server is in service while this runs on {NameList.Of(NamesOf(batch))}");
+        }
+
+        int number = _begunBatchCount + 1;
+        int laterCount = Divide([.. Rest.Except(batch)], room).Count;
+        _reporter.Progress($"Batch {number} of {number + laterCount}: {NameList.Of(NamesOf(batch))}");
+    }
+
+    // A failure of another name may also have taken a server out of its load balancer.
+    private bool TakesLastServing(List<ServerProgress> batch)
+    {
+        List<RpcMember> selected = _survey.Members.FindAll(_selection.Matches).FindAll(_selection.IsRequired);
+        List<ServerProgress> serving = selected.FindAll(one => !_service.FailsOtherName(one))
+            .ConvertAll(_servers.Of).FindAll(BatchRule.Serves);
+        return _selection.Target.Nodes.Count == 0 && selected.Count > _rule.Size && serving.Count > 0
+            && serving.TrueForAll(one => one.Service == Service.Serving && batch.Contains(one));
+    }
+
+    private IEnumerable<RolloutStep> RunBatch(List<RpcMember> members)
+    {
+        Invariant.Holds(IsPlanned && !_options.IsDryRun);
+        Invariant.Holds(members.Count > 0, "a batch without names would select all nodes");
+        Invariant.Holds(!_rule.HasTooManyFailures, "no batch starts while too many nodes have failed");
+        Invariant.Holds(
+            members.Count(IsAlive) + _rule.Overdue.Count <= _rule.Size, "a live node keeps its place until its result");
+        Invariant.Holds(
+            _servers.All.TrueForAll(static one => !one.IsPending || BatchRule.IsFree(one)),
+            "no batch starts while a node that has served awaits its verdict");
+        List<ServerProgress> batch = members.ConvertAll(_servers.Of);
+        SendStep send = new(members, TargetOf(members));
+        batch.ForEach(static one => one.Stage = ServerStage.InBatch);
+        _isSending = true;
+        yield return send;
+        _isSending = false;
+
+        // The rule may let the next batch start before this one has ended.
+        bool isBrief = _rule.CanSpare && Rest.Count > batch.Count && !MayLoseAgent
+            && batch.Exists(static one => BatchRule.IsOutOfService(one.Service));
+        RecordSent(batch, send.Id, isBrief);
+        ReadStep follow =
+            new(send.Id, ReadPurpose.Batch, waits: true, Take) { TimeLimit = isBrief ? _followTime : null };
+        yield return follow;
+
+        // The connection may end before the first report.
+        if (follow.AgentError is not null && Entry is { Check: null, Stage: ServerStage.InBatch }
+            && Entry.Report is not { IsFinal: true })
+        {
+            _ = Take(Entry.Name, new(RunState.Down, []));
+        }
+
+        if (!batch.TrueForAll(static one => one.Stage == ServerStage.Blocked))
+        {
+            _begunBatchCount++;
+        }
+
+        CloseBatch();
+        yield return Do(AwaitVerdicts());
+    }
+
+    private void RecordSent(List<ServerProgress> batch, EventId id, bool isFollowedBriefly)
+    {
+        if (!_options.IsQuery)
+        {
+            _rivals.RecordSent(id);
+            Batches.Add(id);
+            batch.ForEach(one => one.Batch = new SentBatch(id, _now, one.Member, one.Service));
+        }
+
+        foreach (ServerProgress server in batch)
+        {
+            // A member that was back for its batch may be taken down by it, like any other.
+            server.WasDown &= !IsAlive(server.Member);
+            server.IsRunning = isFollowedBriefly;
+            Outcome.Remove(server.Name);
+        }
+    }
+
+    private EventTarget TargetOf(List<RpcMember> batch)
+    {
+        // An earlier release ignores the plan. Its agent counts it toward the size, and as a filter of a kept event.
+        bool isReadable = _survey.Find(_options.EntryNode) is not { } entry || FleetSurvey.KeepsRecords(entry);
+        bool hasPlan = batch.Exists(FleetSurvey.KeepsRecords) && (isReadable || _options.Health is not null);
+        int count = _servers.All.Count(
+            one => one.TakesPart && (_survey.Find(one.Name) is not { } member || _selection.MayHaveHandler(member)));
+        BatchPlan plan = new(count, _options.Health) { PauseSeconds = (int)_options.Pause.TotalSeconds };
+        return _options.Target.ForBatch(batch.ConvertAll(static member => member.Name), Id, hasPlan ? plan : null);
+    }
+
+    /// <returns>Whether the report is news.</returns>
+    private bool Take(string node, EventReport report)
+    {
+        ServerProgress server = _servers.Of(node);
+        bool isFollowed = server.Stage is ServerStage.InBatch or ServerStage.Blocked || server.IsRunning;
+        if (report.Results is [{ Kind: FailureKind.RefusedForOlderRollout }] && isFollowed)
+        {
+            Outcome.Remove(node);
+            server.Stage = ServerStage.Blocked;
+            server.Batch = null;
+            server.IsRunning = false;
+            return false;
+        }
+
+        SentBatch? sent = server.Batch;
+        server.IsRunning = server.IsRunning && MayStillRun(server, report);
+        _rivals.RecordRun(node, report, isRecorded: sent is not null && FleetSurvey.KeepsRecords(sent.Member));
+        bool isHeld = sent is not null && !server.IsRunning
+            && _held?.TryHold(node, sent.Id, report, IsAlive(sent.Member), sent.Member.Release) == true;
+        if (!isHeld)
+        {
+            Outcome.Add(node, report);
+        }
+
+        return true;
+    }
+
+    private void CloseBatch()
+    {
+        foreach (ServerProgress server in _servers.At(ServerStage.InBatch))
+        {
+            server.Stage = ServerStage.Done;
+            RecordBegun(server);
+            if (server.Report is null)
+            {
+                Outcome.Add(server.Name, new(IsAlive(server.Member) ? RunState.Silent : RunState.Down, []));
+            }
+        }
+    }
+}

@@ -1,0 +1,189 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Kept;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Rollouts;
+
+/// <summary>What a batch of a kept rollout would cost on a server.</summary>
+internal enum Service : byte
+{
+    /// <summary>It serves the name, and would stop for the batch.</summary>
+    Serving,
+
+    /// <summary>It has no version of the name, but may serve something else.</summary>
+    Empty,
+
+    /// <summary>It does not answer, so it may serve, or may have died.</summary>
+    Silent,
+
+    /// <summary>It serves this very version, so the batch would start no program.</summary>
+    HasVersion,
+
+    /// <summary>It is out of service, and not through this version.</summary>
+    OutOfService,
+
+    /// <summary>It is out of service, and its last run was of this version, or may have been.</summary>
+    Taken,
+}
+
+/// <summary>Reads from the records and tags of the servers which version each has, and whether it serves.</summary>
+internal sealed class ServiceReview(RolloutOptions options, MemberSelection selection, FleetSurvey survey)
+{
+    private readonly UserEvent _version = options.Version;
+
+    // The Lamport times of the batches that earlier rollouts of this version have sent; null until they are needed.
+    private Dictionary<string, ulong>? _earlierBatches;
+
+    /// <summary>Brings the records up to date with the last survey.</summary>
+    public IEnumerable<RolloutStep> Update(ServerTable servers)
+    {
+        if (options.Keeps && survey.Error is null)
+        {
+            List<RpcMember> selected = survey.Members.FindAll(selection.Matches);
+            if (_earlierBatches is null && survey.Records.Count > 0 && !selected.TrueForAll(HasAnswered))
+            {
+                yield return AskForEarlierBatches();
+            }
+
+            selected.ForEach(member => servers.Of(member));
+            servers.All.ForEach(Update);
+        }
+
+        servers.All.ForEach(server => server.IsAlive = survey.IsAlive(server.Name));
+    }
+
+    /// <summary>Whether the last run of the node was of this version. In doubt, it was.</summary>
+    public bool HasRunVersion(string node)
+    {
+        if (survey.Records.GetValueOrDefault(node) is not { Last: { } last } answer)
+        {
+            return false;
+        }
+
+        if (answer.Version != 0)
+        {
+            return answer.Version == ContentHash.OfVersion(_version);
+        }
+
+        // Before release 1.22, only the tag has the label, and a node that has failed has no tag.
+        bool showsOther = options.Target.IsDeploy && TagOf(node).Length > 0 && !ShowsTag(node);
+        return last.Mark.Content == options.Content && !showsOther;
+    }
+
+    /// <summary>The record of the node shows a success of this version, and no other is about to start.</summary>
+    public bool HasInstalled(string node)
+    {
+        if (survey.LastOf(node) is not { State: RecordState.Ok } last || !HasRunVersion(node))
+        {
+            return false;
+        }
+
+        return survey.Records[node].Accepted is not { } next || next.Event.Time <= last.Mark.Event.Time;
+    }
+
+    public bool ShowsTag(string node) =>
+        ShortLabel.LabelsOf(_version).Any(label => ShortLabel.Means(TagOf(node), label));
+
+    public bool FailsOtherName(RpcMember member) => Array.Exists(
+        member.Tags[ByteString.FromText(KeptEntry.FailedTag).Span].ToString().Split(','),
+        name => name.Length > 0 && name != options.Name.ToString());
+
+    private bool HasAnswered(RpcMember member) => survey.Records.ContainsKey(MemberSelection.NameOf(member));
+
+    private string TagOf(string node) =>
+        survey.Find(node)?.Tags[ByteString.FromText(KeptEntry.TagPrefix + options.Name).Span].ToString() ?? "";
+
+    private ReadStep AskForEarlierBatches()
+    {
+        Dictionary<string, ulong> times = _earlierBatches = [];
+        return new ReadStep(RecordProbe.BatchesOf(_version), ReadPurpose.Internal, waits: false, (_, report) =>
+        {
+            foreach ((string node, ulong time) in UnkeptBatches.In(report.Results))
+            {
+                times[node] = Math.Max(times.GetValueOrDefault(node), time);
+            }
+
+            return false;
+        });
+    }
+
+    private void Update(ServerProgress server)
+    {
+        (Service service, ulong takenAt) = Judge(server);
+
+        // A further failure of a server that is out of service says nothing new.
+        if (service == Service.Taken && server is { Service: not Service.Taken, Batch: null })
+        {
+            server.TakenAt = takenAt;
+        }
+
+        server.Service = service;
+        if (service is Service.Taken or Service.OutOfService)
+        {
+            server.PassedAt = 0;
+        }
+        else if (survey.LastOf(server.Name) is { State: RecordState.Ok, IsUnchanged: false } last
+            && HasRunVersion(server.Name))
+        {
+            server.PassedAt = last.Mark.Event.Time;
+        }
+    }
+
+    private (Service Service, ulong TakenAt) Judge(ServerProgress server)
+    {
+        // An operator has removed it.
+        if (survey.Find(server.Name) is not { } member || !selection.Matches(member)
+            || (member.Status == "left" && !selection.IsRequired(member)))
+        {
+            return (Service.OutOfService, 0);
+        }
+
+        if (!HasAnswered(member))
+        {
+            return JudgeWithoutRecord(server, member);
+        }
+
+        if (survey.LastOf(server.Name) is not { } last)
+        {
+            return (TagOf(server.Name).Length > 0 ? Service.Serving : Service.Empty, 0);
+        }
+
+        // A node that was skipped keeps its tag, whatever becomes of its check.
+        bool isOfVersion = HasRunVersion(server.Name);
+        if (last.State == RecordState.Ok || last.IsUnchanged)
+        {
+            bool isSkipped = isOfVersion && options.Target.Details is not { IsForced: true };
+            return (isSkipped ? Service.HasVersion : Service.Serving, 0);
+        }
+
+        return isOfVersion ? (Service.Taken, last.Mark.Event.Time) : (Service.OutOfService, 0);
+    }
+
+    private (Service Service, ulong TakenAt) JudgeWithoutRecord(ServerProgress server, RpcMember member)
+    {
+        // An answer was lost, or it has died since.
+        if (server.Service is Service.Taken or Service.OutOfService && server.TakesPart)
+        {
+            return (server.Service, server.TakenAt);
+        }
+
+        bool isAlive = MemberSelection.IsAlive(member);
+        if (isAlive && !FleetSurvey.KeepsRecords(member))
+        {
+            return (server.IsUnhealthy ? Service.OutOfService : Service.Serving, 0);
+        }
+
+        // It may have crashed in that batch. Ephemeral servers vanish all the time, so any success clears the version.
+        if (_earlierBatches?.GetValueOrDefault(server.Name) is > 0 and ulong time && !ShowsTag(server.Name))
+        {
+            return (Service.Taken, selection.MayVanish(member) ? 0 : time);
+        }
+
+        return (Service.Silent, 0);
+    }
+}

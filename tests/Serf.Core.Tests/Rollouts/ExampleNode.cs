@@ -1,0 +1,173 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Cluster.Turns;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+
+namespace Serf.Core.Tests.Rollouts;
+
+/// <summary>A node of an example, which behaves as its traits say. <c>testdata/README.md</c> lists them.</summary>
+internal sealed class ExampleNode(string name)
+{
+    private UserEvent? _batch;
+    private RunRecord? _record;
+
+    public ExampleLine Traits { get; set; } = new([]);
+
+    /// <summary>The label of its last batch.</summary>
+    public string Version => _batch is null ? "" : KeptEntry.LabelOf(_batch);
+
+    /// <summary>When it last started a program.</summary>
+    public Instant StartedAt { get; private set; }
+
+    public bool IsAlive => !Traits.Has("down") && !Traits.Has("left") && !Traits.Has("pruned");
+
+    public bool Serves => IsAlive && HasTag;
+
+    public MemberInfo Info => new(ByteString.FromText(name), default, Tags, Status, default)
+    {
+        Release = Traits.Has("1.19") ? new(1, 19, 0) : ProgramRelease.Current,
+        Lifetime = NodeLifetime.Lasting,
+        IsExpected = Traits.Has("down"),
+    };
+
+    public RecordAnswer Answer =>
+        new(_record) { Version = _batch?.Keep is null || Traits.Has("1.21") ? 0 : ContentHash.OfVersion(_batch) };
+
+    private bool HasTag => _record is { State: RecordState.Ok } or { IsUnchanged: true };
+
+    private MemberStatus Status => IsAlive ? MemberStatus.Alive : Traits.Has("left") ? MemberStatus.Left : MemberStatus.Failed;
+
+    private Tags Tags
+    {
+        get
+        {
+            List<KeyValuePair<ByteString, ByteString>> tags = [ExampleFleet.Tag("role", Traits.Value("role") ?? "web")];
+            if (HasTag)
+            {
+                tags.Add(ExampleFleet.Tag(KeptEntry.TagPrefix + ExampleFleet.Name, Version));
+            }
+
+            if (!HasTag && _record is { State: RecordState.Failed })
+            {
+                tags.Add(ExampleFleet.Tag(KeptEntry.FailedTag, $"{ExampleFleet.Name}"));
+            }
+            else if (Traits.Has("fails-other"))
+            {
+                tags.Add(ExampleFleet.Tag(KeptEntry.FailedTag, "config"));
+            }
+
+            return Tags.From([.. tags]);
+        }
+    }
+
+    public static EventReport Ended(string failure = "") => new(RunState.Ended, [ResultOf("install", failure)]);
+
+    public TurnAnswer AnswerTurns(Instant now)
+    {
+        if (now >= default(Instant) + TimeSpan.FromSeconds(1) && !Traits.Has("for-ever"))
+        {
+            return new([]);
+        }
+
+        return new(Traits.Value("claim") is { } claim ? [TurnExampleTests.ClaimOf(claim.Split(','))] : [])
+        {
+            FirstUntried = Traits.Has("untried") ? 1UL : 0,
+        };
+    }
+
+    public EventReport Run(UserEvent batch, Instant now)
+    {
+        if (!IsAlive)
+        {
+            return new(RunState.Down, []);
+        }
+
+        if (Traits.Has("wrong-clock"))
+        {
+            return Ended(FailureText.Refusal("expired"));
+        }
+
+        if (_record is { State: RecordState.Running })
+        {
+            return Ended(FailureText.Refusal(FailureText.OlderRolloutRuns));
+        }
+
+        // After a pause, a failed check takes the tag as after a run.
+        bool isSkipped = batch is { Details.IsForced: false } && HasTag && Version == KeptEntry.LabelOf(batch);
+        bool keepsTag = isSkipped && _batch!.Rollout != batch.Rollout;
+        _batch = batch;
+        _record = new(RunMark.Of(batch), RecordState.Running) { IsUnchanged = keepsTag };
+        EventReport report = (isSkipped ? null : FailCommand(now)) ?? Check();
+        ChangeAfterRun();
+        return report;
+    }
+
+    private static HandlerResult ResultOf(string command, string failure) =>
+        new(command, 1, failure, default, 0, [], IsOver: true);
+
+    /// <returns>Null if the command succeeds.</returns>
+    private EventReport? FailCommand(Instant now)
+    {
+        StartedAt = now;
+        if (Traits.Has("hangs"))
+        {
+            return new(RunState.Waiting, []);
+        }
+
+        _record = _record! with { State = RecordState.Failed };
+        if (Traits.Has("crashes"))
+        {
+            Traits = new(["down"]);
+            return new(RunState.Down, []);
+        }
+
+        return Traits.Has("fails") || Traits.Value("fails") == Version ? Ended(FailureText.Exit(1)) : null;
+    }
+
+    private EventReport Check()
+    {
+        _record = _record! with { State = RecordState.Ok };
+        if (_batch!.Health is null)
+        {
+            return Ended();
+        }
+
+        if (Traits.Has("fails-check"))
+        {
+            _record = _record with { State = RecordState.Failed, HasFailedCheck = true, Failure = HealthWait.NotPassed };
+        }
+        else if (Traits.Has("never-passes") || Traits.Has("then-leaves"))
+        {
+            _record = _record with { State = RecordState.Unchecked };
+        }
+
+        return new(RunState.Ended, [ResultOf("install", ""), ResultOf(HealthWait.VerdictName, FailureText.Unchecked)]);
+    }
+
+    private void ChangeAfterRun()
+    {
+        if (Traits.Has("gets-newer"))
+        {
+            _record = _record! with { Mark = _record.Mark with { Rollout = new(_batch!.LamportTime + 100, 1) } };
+        }
+        else if (Traits.Has("then-crashes"))
+        {
+            Traits = new(["fails-check"]);
+        }
+        else if (Traits.Has("then-stops"))
+        {
+            Traits = new(["down"]);
+        }
+        else if (Traits.Has("then-leaves"))
+        {
+            Traits = new(["left"]);
+        }
+    }
+}
