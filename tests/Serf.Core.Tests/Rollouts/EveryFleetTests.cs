@@ -39,6 +39,7 @@ public sealed class EveryFleetTests
         foreach (State[] states in Fleets())
         {
             ExampleFleet fleet = Prepare(states, size, outage);
+            fleet.SleepMin = TimeSpan.FromSeconds(25);
             List<ExampleNode> serving = fleet.Nodes.FindAll(static node => node.Serves);
             for (int repeat = 0; repeat < RepeatCount; repeat++)
             {

@@ -17,7 +17,7 @@ namespace Serf.Core.Tests.Rollouts;
 /// <summary>Answers the steps of the planners for the nodes of an example, and notes those that change something.</summary>
 internal sealed class ExampleFleet
 {
-    private static readonly TimeSpan _longWait = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan _longWait = TimeSpan.FromSeconds(20);
 
     private readonly SortedDictionary<string, ExampleNode> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<EventId, Dictionary<string, EventReport>> _reports = [];
@@ -31,6 +31,9 @@ internal sealed class ExampleFleet
     public List<string> Output { get; } = [];
 
     public Instant Now { get; private set; }
+
+    /// <summary>Each sleep takes at least this long.</summary>
+    public TimeSpan SleepMin { get; set; }
 
     public List<ExampleNode> Nodes => [.. _nodes.Values];
 
@@ -118,7 +121,7 @@ internal sealed class ExampleFleet
         }
     }
 
-    // Sleeps in a row are one line. A long wait goes on in long steps, which saves many rounds.
+    // Sleeps in a row are one line. A long wait jumps to its timeout, which saves many rounds.
     private void Sleep(TimeSpan time)
     {
         if (Output is [.., { } last] && last.StartsWith("sleep ", StringComparison.Ordinal))
@@ -130,7 +133,8 @@ internal sealed class ExampleFleet
             _sleepingSince = Now;
         }
 
-        Now += Now - _sleepingSince > _longWait ? _longWait : time;
+        TimeSpan step = time < SleepMin ? SleepMin : time;
+        Now += Now - _sleepingSince > _longWait ? TimeSpan.FromMinutes(10) : step;
         TimeSpan slept = Now - _sleepingSince;
         Output.Add(slept > _longWait ? "sleep until the timeout" : $"sleep {Math.Round(slept.TotalSeconds, 1)}s");
     }

@@ -46,6 +46,7 @@ internal sealed class LastRollouts
     public void Open(ResultFiles files, IHostClock clock)
     {
         Attempts.Open(files);
+        Unkept.Save = files.Open(UnkeptBatches.FileName, UnkeptBatches.Format, Unkept.Load);
         Action<byte[]> replace = files.Open(FileName, Format, body => Load(body, clock.WallTime));
         _save = () => replace(Encode(clock.WallTime));
     }

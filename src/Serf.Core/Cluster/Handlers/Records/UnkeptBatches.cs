@@ -1,5 +1,7 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
+using Serf.Cluster.Persistence;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -11,14 +13,26 @@ namespace Serf.Cluster.Handlers.Records;
 /// </summary>
 internal sealed class UnkeptBatches
 {
+    public const string FileName = "unkept-batches";
+
     private const string ResultName = "-batches";
 
     // Of all names. A rollout stops at its failures, so the newest entries are those that matter.
     private const int EntryCountMax = 4096;
     private const int AnswerSizeMax = 4096;
 
+    // Of the kept name and the node together.
+    private const int NamesSizeMax = 1000;
+
     // The oldest first.
     private readonly List<Entry> _entries = [];
+
+    public static FileFormat Format { get; } = new ChecksumFormat(
+        version: 1, sizeMax: EntryCountMax * (NamesSizeMax + 32),
+        "Only other members know which nodes an unfinished rollout has reached");
+
+    /// <summary>Replaces the body of the file; null without a file.</summary>
+    public Action<byte[]>? Save { get; set; }
 
     /// <returns>The nodes in an answer, each with the Lamport time of its batch.</returns>
     public static List<(string Node, ulong Time)> In(IReadOnlyList<HandlerResult> results)
@@ -32,17 +46,32 @@ internal sealed class UnkeptBatches
         return fields.Items(static (ref entry) => (ByteText.FromBytes(entry.Text()), entry.Number()), EntryCountMax);
     }
 
+    public void Load(ReadOnlySpan<byte> body)
+    {
+        VarintReader fields = new(body);
+        _entries.AddRange(fields.Items(Entry.Read, EntryCountMax));
+    }
+
+    public byte[] Encode()
+    {
+        using ByteBuffer output = new();
+        _entries.ForEach(entry => entry.Write(output));
+        return output.Written.ToArray();
+    }
+
     /// <param name="step">Any step of a kept rollout, from a listed signer.</param>
     public void Take(UserEvent step)
     {
         if (step.Role is EventRole.KeptBatch or EventRole.DeployBatch && RecordProbe.Counts(step))
         {
             Add(step);
+            Save?.Invoke(Encode());
         }
         else if (step is { Role: EventRole.TableStep, Keep.Step: KeepStep.Record })
         {
             EventId probe = RecordProbe.BatchesOf(step);
             _entries.RemoveAll(entry => entry.Probe == probe && entry.Time < step.LamportTime);
+            Save?.Invoke(Encode());
         }
     }
 
@@ -70,7 +99,10 @@ internal sealed class UnkeptBatches
         EventId probe = RecordProbe.BatchesOf(batch);
         foreach (ByteString node in batch.Target.Nodes)
         {
-            _entries.Add(new Entry(batch.Name, probe, node, batch.LamportTime));
+            if (batch.Name.Length + node.Length <= NamesSizeMax)
+            {
+                _entries.Add(new Entry(batch.Name, probe, node, batch.LamportTime));
+            }
         }
 
         if (_entries.Count > EntryCountMax)
@@ -79,5 +111,17 @@ internal sealed class UnkeptBatches
         }
     }
 
-    private sealed record Entry(ByteString Name, EventId Probe, ByteString Node, ulong Time);
+    private sealed record Entry(ByteString Name, EventId Probe, ByteString Node, ulong Time)
+    {
+        public static Entry Read(ref VarintReader fields) => new(
+            ByteString.Copy(fields.Text()), new(0, fields.Number()), ByteString.Copy(fields.Text()), fields.Number());
+
+        public void Write(ByteBuffer output)
+        {
+            Varint.WriteText(Name.Span, output);
+            Varint.Write(Probe.Hash, output);
+            Varint.WriteText(Node.Span, output);
+            Varint.Write(Time, output);
+        }
+    }
 }
