@@ -37,7 +37,7 @@ CLIENT := artifacts/bin/Serf.Portable/debug
 SOURCES := $(shell find src dist/serf.service rd.xml build/static-link.targets build/order.txt build/order.ld Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
 .PHONY: all help run demo build test test-long lint aot order blackbox image deb model check clean install uninstall \
-  client-smoke dist dist-client dist-test packages install-test tool-package texts \
+  client-smoke dist dist-client dist-test arm64-test packages install-test tool-package texts \
   prerequisites-client prerequisites-wine prerequisites-aot prerequisites-test prerequisites-partition \
   prerequisites-deb prerequisites-dist prerequisites-lint lint-scripts FORCE
 
@@ -65,7 +65,7 @@ clean: ## remove all build output
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", groups++ ? "\n" : "", substr($$0, 5) } /^### / { print "  " substr($$0, 5) } \
-	  /^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	  /^[a-z0-9-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 ##@ Before a merge; .ci/run runs these and installs what they need
 
@@ -109,7 +109,7 @@ uninstall: ## stop the service and remove the files installed by `make install`
 deb: prerequisites-deb out/serf texts ## build the Debian package: out/serf-native_VERSION_ARCHITECTURE.deb
 	@sh build/deb.sh out out '$(VERSION)' $(PROCESSOR)
 
-image: out/serf ## build the container image `serf` from out/serf and busybox-static: ENGINE=docker or podman
+image: out/serf texts ## build the container image `serf` from out/serf and busybox-static: ENGINE=docker or podman
 	@sh build/image.sh out/serf
 
 packages: prerequisites-test ## build the three NuGet packages of the .NET library into out/packages
@@ -130,6 +130,10 @@ dist-test: prerequisites-client prerequisites-wine ## after `make dist`, deploy 
 	@sh tests/system/client/run.sh tool out/dist/serf-$$(uname -m) out/dist osx-arm64
 	@sh tests/system/client/run.sh wine out/dist/serf-$$(uname -m) out/dist
 
+arm64-test: ## after `make dist`, run a cluster of its arm64 program, or of SERF_BINARY=, natively or under qemu
+	@sh build/prerequisites.sh arm64
+	@sh tests/system/arm64/run.sh '$(or $(SERF_BINARY),out/dist/serf-aarch64)'
+
 order: prerequisites-aot prerequisites-partition ## regenerate build/order.txt, the function order for the linker; run after large changes
 	@# This build has symbols and the normal build does not, so neither may reuse the other's output.
 	rm -f artifacts/bin/Serf/release*/native/serf
@@ -138,27 +142,32 @@ order: prerequisites-aot prerequisites-partition ## regenerate build/order.txt, 
 	sh build/isolated.sh sh build/order.sh artifacts/order
 
 # Used by dist.sh: the .NET tool package for one architecture.
-tool-package: out/serf
-	dotnet pack src/Serf -c Release $(PROGRAM) $(PACK)
+tool-package: out/serf texts
+	dotnet pack src/Serf -c Release $(PROGRAM) $(PACK) -p:ToolLicenses='$(CURDIR)/out/texts/LICENSES'
 
 texts: out/texts/serf.1
-out/texts/serf.1: out/serf build/texts.sh build/man.sh build/components.sh
+out/texts/serf.1: out/serf build/texts.sh build/man.sh build/components.sh build/licenses.sh LICENSE dist/licenses $(wildcard dist/notices/*)
 	@LINKER=$(LINKER) sh build/texts.sh artifacts/bin/Serf/release_linux-$(PROCESSOR) '$(VERSION)' $(PROCESSOR) out/texts
 
 ### ARCH=x64 or arm64 selects the architecture, and LINKER=gcc the C compiler that links
 
 include build/campaigns.mk
 
+# The image contains the licenses.
+containers: texts
+
 # Only the compiler's exit code matters. Linker warnings about the C library are expected for a static executable.
 out/serf: $(SOURCES) artifacts/settings | prerequisites-aot
+	@# The SDK does not count the system's archives and our C files as inputs of the linker.
+	@rm -f artifacts/bin/Serf/release_linux-$(PROCESSOR)/native/serf
 	dotnet publish src/Serf/Serf.csproj -c Release -o out $(QUIET) $(PROGRAM)
 	@touch $@
 
-# Changes whenever a variable, the version, the SDK, OpenSSL or libsodium changes, which triggers a rebuild.
+# Changes whenever a variable, the version, the SDK or a linked file of the system changes, which triggers a rebuild.
 artifacts/settings: FORCE | prerequisites-aot
 	@mkdir -p artifacts
 	@echo "$(PROGRAM) $$(dotnet --version 2>&1) $$(echo OPENSSL_VERSION_TEXT | $(LINKER) -E -P -include openssl/opensslv.h - 2>&1 | tail -n 1)" >$@.new
-	@cksum "$$($(LINKER) -print-file-name=libsodium.a)" >>$@.new 2>&1 || :
+	@files=$$(sh build/linked-files.sh) && echo "$$files" | xargs -d '\n' cksum >>$@.new
 	@cmp -s $@.new $@ || cp $@.new $@
 
 prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist prerequisites-client \

@@ -15,7 +15,7 @@ cp -r "$from/serf" "$from/texts" LICENSE README.md SECURITY.md docs build/instal
 # Keep the source layout, so that links between the pages work.
 cp -r dist/serf.service dist/serf.json dist/serf-alerts.yml dist/prometheus.yml dist/Dockerfile dist/compose.yaml \
     dist/compose.sidecar.yaml dist/kubernetes "$tree/$name/dist"
-sh build/licenses.sh "$from/texts/components" >"$tree/$name/LICENSES"
+cp "$tree/$name/texts/LICENSES" "$tree/$name/LICENSES"
 chmod -R u=rwX,go=rX "$tree"
 file=$to/$name.tar.gz
 tar --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -C "$tree" -c "$name" | gzip -9n >"$file"

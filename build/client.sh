@@ -13,18 +13,24 @@ tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 options="-c Release --artifacts-path artifacts/client --nologo -v quiet -p:ProgramVersion=$version"
 
-# licenses RUNTIME: those of the Linux program, without the libraries that only it has.
+# component NAME VERSION LICENSE
+component() {
+    echo "$1 $2 pkg:nuget/$1@$2 $3"
+}
+
+# licenses RUNTIME: prints those of the packages that were last restored. Only an archive contains the runtime.
 licenses() {
     assets=artifacts/client/obj/Serf.Portable/project.assets.json
     {
         for package in K4os.Compression.LZ4:MIT Microsoft.Extensions.ObjectPool:MIT System.IO.Hashing:MIT libsodium:ISC; do
-            echo "${package%:*} $(sed -n "s:^ *\"${package%:*}/\([^\"]*\)\".*:\1:p" $assets | head -n 1) - ${package#*:}"
+            component "${package%:*}" "$(sed -n "s:^ *\"${package%:*}/\([^\"]*\)\".*:\1:p" $assets | head -n 1)" "${package#*:}"
         done
-        echo "Microsoft.NETCore.App.Runtime.$1 10 - MIT"
+        if [ "$1" != any ]; then
+            package=Microsoft.NETCore.App.Runtime.$1
+            component "$package" "$(sed -n "/\"name\": \"$package\"/ { n; s/.*\[\([^,]*\),.*/\1/p; }" $assets)" MIT
+        fi
     } >"$tree/components"
-    sh build/licenses.sh "$tree/components" | sed 's/is linked statically and contains/comes with/; s/\.NativeAOT//' |
-        awk '/^---+$/ { skips = last == "OpenSSL" || last == "glibc" } NR > 1 && !skips { print last } { last = $0 }
-            END { print last }'
+    sh build/licenses.sh "$tree/components" $assets
 }
 
 # archive RUNTIME
@@ -54,8 +60,10 @@ archive() {
 
 for runtime; do
     if [ "$runtime" = any ]; then
+        dotnet restore src/Serf.Portable --artifacts-path artifacts/client --nologo -v quiet
+        licenses any >"$tree/LICENSES"
         # shellcheck disable=SC2086
-        dotnet pack src/Serf.Portable $options -r any -p:ToolVersion="$version" -o "$to"
+        dotnet pack src/Serf.Portable $options -r any -p:ToolVersion="$version" -p:ToolLicenses="$tree/LICENSES" -o "$to"
         # shellcheck disable=SC2086
         dotnet pack src/Serf $options -p:ToolVersion="$version" -o "$to"
     else

@@ -40,9 +40,7 @@ for example in serf.json serf-alerts.yml prometheus.yml Dockerfile compose.yaml 
     kubernetes/cluster.yaml kubernetes/sidecar.yaml; do
     put 644 dist/$example usr/share/doc/$name/examples/$example
 done
-sh build/licenses.sh "$from/texts/components" >"$tree/copyright"
-put 644 "$tree/copyright" usr/share/doc/$name/copyright
-rm "$tree/copyright"
+put 644 "$from/texts/LICENSES" usr/share/doc/$name/copyright
 put 644 dist/debian/lintian-overrides usr/share/lintian/overrides/$name
 # Keep the source layout, so that links between the pages work.
 put 644 README.md usr/share/doc/$name/README.md

@@ -1,6 +1,6 @@
 #!/bin/sh
 # dist.sh VERSION: builds all packages for both architectures into out/dist: archive, Debian package and .NET tool, plus
-# each bare executable and its SBOM, the client for macOS and Windows, the library's packages and SHA256SUMS.
+# each bare executable with its licenses and SBOM, the client for macOS and Windows, the library's packages and SHA256SUMS.
 set -eu
 
 version=$1
@@ -19,9 +19,11 @@ for processor in $other $host; do
     make --no-print-directory ARCH="$processor" aot texts
     # Named as `uname -m` prints it, so that one command can serve both.
     case $processor in
-    x64) cp out/serf "$dist/serf-x86_64" ;;
-    arm64) cp out/serf "$dist/serf-aarch64" ;;
+    x64) executable=$dist/serf-x86_64 ;;
+    arm64) executable=$dist/serf-aarch64 ;;
     esac
+    cp out/serf "$executable"
+    cp out/texts/LICENSES "$executable.LICENSES.txt"
     sh build/archive.sh out "$dist" "$version" "$processor"
     sh build/deb.sh out "$dist" "$version" "$processor"
     sh build/sbom.sh "$version" out/texts/components >"$dist/serf-native-$version-linux-$processor.cdx.json"

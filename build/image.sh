@@ -1,6 +1,6 @@
 #!/bin/sh
 # image.sh PROGRAM: builds the container image `serf` from the program and Debian's busybox-static, without a base
-# image. ENGINE selects docker or podman.
+# image. The directory texts/ from `make` must be beside the program. ENGINE selects docker or podman.
 set -eu
 
 fail() {
@@ -23,6 +23,10 @@ mkdir -p out/image/bin out/image/usr/bin
 mkdir -m 1777 out/image/tmp
 install "$program" out/image/usr/bin/serf
 install "$busybox" out/image/bin/busybox
+install -D -m 644 "$(dirname "$program")/texts/LICENSES" out/image/usr/share/serf/LICENSES
+mkdir out/image/usr/share/busybox
+# The help begins with the version and the copyright.
+"$busybox" --help | sed '/^$/q' | cat - dist/notices/GPL-2.0 >out/image/usr/share/busybox/LICENSE
 for tool in $("$busybox" --list | grep -vx busybox); do
     ln -s busybox "out/image/bin/$tool"
 done

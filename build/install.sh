@@ -73,6 +73,7 @@ done <<FILES
 644 $from/texts/serf.zsh $prefix/share/zsh/site-functions/_serf
 644 $from/texts/serf.fish $prefix/share/fish/vendor_completions.d/serf.fish
 644 $(dirname "$service")/serf-alerts.yml $prefix/share/serf/serf-alerts.yml
+644 $from/texts/LICENSES $prefix/share/serf/LICENSES
 644 $unit $units/serf.service
 FILES
 

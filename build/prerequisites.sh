@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes sure that what a step needs is there: prerequisites.sh aot|test|lint|peer|browser|partition|firewall|shells|recipes|tools|brokers|ansible|model|client|wine|deb|dist
+# Makes sure that what a step needs is there: prerequisites.sh aot|test|lint|peer|browser|partition|firewall|shells|recipes|tools|brokers|ansible|model|client|wine|arm64|deb|dist
 #
 #   aot        the C compiler that links the program (LINKER), and the static C library, OpenSSL and libsodium
 #   test       what the tests need besides the SDK
@@ -16,6 +16,7 @@
 #   model      spin and gcc, for the model of `serf once`
 #   client     sshd, Python and curl, for the tests of the portable client
 #   wine       Wine, for the test of the client for Windows
+#   arm64      qemu-user, unless this machine runs arm64 programs itself
 #   deb        what builds the Debian package
 #   dist       what `aot` needs for both architectures, `deb`, and zip
 #
@@ -99,7 +100,7 @@ check_linker() {
         compiler=$(echo "$compiler" | tr _ -)
         library=libssl-dev:$foreign
         sodium=libsodium-dev:$foreign
-        headers=libc6-dev-$foreign-cross
+        headers="libc6-dev-$foreign-cross libc6-dev:$foreign"
         ;;
     gcc | clang)
         compiler=$linker
@@ -336,6 +337,13 @@ check() {
         need_commands wine:wine zip:zip unzip:unzip
         command -v wine >/dev/null 2>&1 || need wine64
         ;;
+    arm64)
+        check_namespaces
+        need_commands readelf:binutils
+        if [ "$(uname -m)" != aarch64 ] && ! command -v qemu-aarch64-static >/dev/null 2>&1; then
+            need_commands qemu-aarch64:qemu-user
+        fi
+        ;;
     deb)
         check_packaging
         ;;
@@ -350,7 +358,7 @@ check() {
         check_linker
         ;;
     *)
-        echo "usage: prerequisites.sh aot|test|lint|peer|browser|partition|firewall|shells|recipes|tools|brokers|ansible|model|client|wine|deb|dist" >&2
+        echo "usage: prerequisites.sh aot|test|lint|peer|browser|partition|firewall|shells|recipes|tools|brokers|ansible|model|client|wine|arm64|deb|dist" >&2
         exit 2
         ;;
     esac

@@ -1,6 +1,6 @@
 #!/bin/sh
-# texts.sh FROM VERSION PROCESSOR TO: writes the man page, the completions and the list of components to the directory
-# TO. They are generated from the program's help output. The directory FROM contains the managed build of the program,
+# texts.sh FROM VERSION PROCESSOR TO: writes the man page, the completions, the components and their licenses to the directory
+# TO. The first two are generated from the program's help output. The directory FROM contains the managed build of the program,
 # which `dotnet` can run on any architecture.
 set -eu
 
@@ -24,5 +24,6 @@ for shell in bash zsh fish; do
     "$directory/serf" completion "$shell" >"$to/serf.$shell"
 done
 sh "$(dirname "$0")/components.sh" "$processor" >"$to/components"
+sh "$(dirname "$0")/licenses.sh" "$to/components" "$(dirname "$0")/../artifacts/obj/Serf/project.assets.json" >"$to/LICENSES"
 sh "$(dirname "$0")/man.sh" "$directory/serf" "$version" >"$directory/serf.1"
 cp "$directory/serf.1" "$to/serf.1"

@@ -3,13 +3,13 @@
 #     docker build -f dist/Dockerfile -t serf .
 #
 # shell     the default: builds the source, and includes Alpine's shell and tools for event handlers
-# program   only the binary; without a shell for handlers, clients must receive events over the RPC port
+# program   only the binary and its licenses; without a shell for handlers, clients must receive events over the RPC port
 # busybox   out/serf and Debian's busybox-static, without a base image; build it with `make image`
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 RUN apt-get update && apt-get install -y --no-install-recommends make git gcc libc6-dev libssl-dev libsodium-dev
 WORKDIR /build
 COPY . .
-RUN make aot
+RUN make aot texts
 
 FROM scratch AS settings
 COPY dist/container/etc /etc
@@ -38,6 +38,7 @@ CMD ["agent"]
 
 FROM settings AS program
 COPY --from=build /build/out/serf /serf
+COPY --from=build /build/out/texts/LICENSES /usr/share/serf/LICENSES
 ENV PATH=/
 
 FROM settings AS busybox
@@ -49,3 +50,4 @@ RUN addgroup -g 65532 serf && adduser -u 65532 -G serf -h /data -H -s /bin/sh -D
 FROM settings AS shell
 COPY --from=alpine / /
 COPY --from=build /build/out/serf /usr/bin/serf
+COPY --from=build /build/out/texts/LICENSES /usr/share/serf/LICENSES

@@ -14,6 +14,8 @@ namespace Serf.Blackbox.Platform;
 /// <summary>The files in dist/.</summary>
 public sealed partial class PackagingTests : BlackboxTest
 {
+    private const string Notices = "The notices of this build.\n";
+
     private static readonly string _repository = Binaries.RepositoryRoot();
 
     [Fact]
@@ -92,6 +94,7 @@ public sealed partial class PackagingTests : BlackboxTest
                 "usr/share/serf/serf-alerts.yml",
             ],
             path => Assert.True(File.Exists(Path.Combine(root, path)), path));
+        Assert.Equal(Notices, File.ReadAllText(Path.Combine(root, "usr/share/doc/serf-native/copyright")));
         AssertLinksLeadSomewhere(Path.Combine(root, "usr/share/doc/serf-native"));
     }
 
@@ -150,6 +153,8 @@ public sealed partial class PackagingTests : BlackboxTest
             "\nExecStart=/opt/serf/bin/serf agent ",
             File.ReadAllText(Path.Combine(destination, "etc/systemd/system/serf.service")),
             StringComparison.Ordinal);
+        Assert.Equal(Notices, File.ReadAllText(Path.Combine(unpacked, "LICENSES")));
+        Assert.Equal(Notices, File.ReadAllText(Path.Combine(destination, "opt/serf/share/serf/LICENSES")));
         AssertLinksLeadSomewhere(unpacked);
 
         Assert.Equal(0, CliResult.Of("env", [.. install, "uninstall"]).ExitCode);
@@ -161,7 +166,7 @@ public sealed partial class PackagingTests : BlackboxTest
     {
         string[] listed = [.. Components().Split('\n', StringSplitOptions.RemoveEmptyEntries)];
         string[] names = [.. listed.Select(line => line.Split(' ')[0])];
-        string licenses = File.ReadAllText(Path.Combine(_repository, "dist/licenses"));
+        string licenses = Licenses();
         IEnumerable<string> referenced = ((string[])["Serf", "Serf.Core"])
             .Select(project => XDocument.Load(Path.Combine(_repository, "src", project, project + ".csproj")))
             .SelectMany(project => project.Descendants("PackageReference"))
@@ -174,9 +179,52 @@ public sealed partial class PackagingTests : BlackboxTest
         Assert.Contains("glibc", names);
         Assert.All(listed, line => Assert.Equal(4, line.Split(' ').Length));
 
-        // The name of the runtime's package ends with the processor.
-        Assert.All(names, name => Assert.Matches(
-            $@"(?m)^(.*, )?{Regex.Escape(name.Split(".linux-")[0])}(,.*)?\n-+$", licenses));
+        // Each has a heading.
+        Assert.All(names, name => Assert.Matches($@"(?m)^{Regex.Escape(name)}(:.*)?\n[-=]+$|, {Regex.Escape(name)}\n-+$", licenses));
+        Assert.All(
+            (string[])["LICENSE", "dist/notices/Apache-2.0", "dist/notices/LGPL-2.1", "dist/notices/glibc.copyright"],
+            file => Assert.Contains(File.ReadAllText(Path.Combine(_repository, file)).Trim(), licenses, StringComparison.Ordinal));
+        Assert.Contains(".NET Runtime uses third-party libraries", licenses, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("libcrypto.a")]
+    [InlineData("libsodium.a")]
+    [InlineData("libc.a")]
+    [InlineData("libgcc.a")]
+    public void Make_links_again_when_an_archive_changes_without_a_new_version_or_time(string archive)
+    {
+        // Like the SDK, this dotnet does not link while its last output exists.
+        string script = Write("update", $$"""
+            set -e
+            cd '{{Folder}}'
+            mkdir bin lib src
+            for file in Makefile build dist rd.xml Directory.Build.props Directory.Build.targets Directory.Packages.props; do
+                cp -r '{{_repository}}'/$file .
+            done
+            cat >bin/dotnet <<'END'
+            #!/bin/sh
+            native=artifacts/bin/Serf/release_linux-{{Processor}}/native
+            [ "$1" = publish ] && [ ! -e $native/serf ] || exit 0
+            mkdir -p out $native
+            echo linked | tee out/serf $native/serf
+            END
+            printf '#!/bin/sh\nexec gcc -L"$PWD/lib" "$@"\n' >bin/linker
+            chmod +x bin/*
+            build() { echo $1; MAKEFLAGS= PATH=$PWD/bin:$PATH make -s -o prerequisites-aot out/serf LINKER=linker; }
+            original=$(gcc -print-file-name={{archive}})
+            cp -p "$original" lib
+            build first
+            build unchanged
+            echo 'int fix;' | gcc -x c -c -o fix.o -
+            ar r lib/{{archive}} fix.o
+            touch -r "$original" lib/{{archive}}
+            build updated
+            """);
+
+        CliResult result = CliResult.Of("sh", null, [script], TimeSpan.FromSeconds(120));
+
+        Assert.True(result.Output == "first\nlinked\nunchanged\nupdated\nlinked\n", result.Output + result.Error);
     }
 
     [Fact]
@@ -187,7 +235,11 @@ public sealed partial class PackagingTests : BlackboxTest
             Path.Combine(_repository, "dist/Dockerfile"),
             "program",
             _repository,
-            new Dictionary<string, string> { ["/build/out/serf"] = Binaries.Ours },
+            new Dictionary<string, string>
+            {
+                ["/build/out/serf"] = Binaries.Ours,
+                ["/build/out/texts/LICENSES"] = Write("LICENSES", Notices),
+            },
             PathOf("root"));
         Agent friend = Start("friend");
         string address = NextAddress();
@@ -203,7 +255,7 @@ public sealed partial class PackagingTests : BlackboxTest
         CliResult asked = CliResult.Of(members[0], members[1..]);
 
         Assert.Equal(
-            ["/data/README", "/data/snapshot", "/etc/group", "/etc/passwd", "/serf"],
+            ["/data/README", "/data/snapshot", "/etc/group", "/etc/passwd", "/serf", "/usr/share/serf/LICENSES"],
             image.Files.Where(file => !file.StartsWith("/data/events/", StringComparison.Ordinal)));
         Assert.Contains("/data/events/head", image.Files);
         Assert.Equal("65532:65532", image.User);
@@ -228,6 +280,15 @@ public sealed partial class PackagingTests : BlackboxTest
     private static string Components() => CliResult.Of(
         "env", "LINKER=gcc", "sh", Path.Combine(_repository, "build/components.sh"), Processor).Output;
 
+    private string Licenses()
+    {
+        CliResult result = CliResult.Of(
+            "sh", Path.Combine(_repository, "build/licenses.sh"), Write("components", Components()),
+            Path.Combine(_repository, "artifacts/obj/Serf/project.assets.json"));
+        Assert.True(result.ExitCode == 0, result.Error);
+        return result.Output;
+    }
+
     /// <returns>A directory with the files that <c>make</c> puts into <c>out</c>.</returns>
     private string Made()
     {
@@ -243,7 +304,7 @@ public sealed partial class PackagingTests : BlackboxTest
         File.WriteAllText(
             Path.Combine(texts, "serf.1"),
             CliResult.Of("sh", Path.Combine(_repository, "build/man.sh"), Binaries.Ours, "1.2.3").Output);
-        File.WriteAllText(Path.Combine(texts, "components"), Components());
+        File.WriteAllText(Path.Combine(texts, "LICENSES"), Notices);
         return made;
     }
 

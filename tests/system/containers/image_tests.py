@@ -122,7 +122,8 @@ def join_token() -> None:
 
 def other_targets() -> None:
     """There is no registry here, so the program replaces the build stage, and busybox replaces Alpine."""
-    (WORK / "build/build/out").mkdir(parents=True)
+    (WORK / "build/build/out/texts").mkdir(parents=True)
+    shutil.copy(ROOT / "out/image/usr/share/serf/LICENSES", WORK / "build/build/out/texts")
     shutil.copy(ROOT / "out/image/usr/bin/serf", WORK / "build/build/out")
     dockerfile = (ROOT / "dist/Dockerfile").read_text()
     dockerfile = re.sub(r"(?s)FROM \S+ AS build\n.*?\n\n", "", dockerfile, count=1)
