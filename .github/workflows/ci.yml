@@ -13,10 +13,11 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
         with:
-          global-json-file: global.json
+          # Earlier releases and their tests are built from the history.
+          fetch-depth: 0
+      - uses: ./.github/actions/setup
       # The tests create namespaces and mounts.
       - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run
 
@@ -29,11 +30,11 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-dotnet@v6
         with:
           global-json-file: global.json
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v7
         with:
           python-version: '3.12'
       - run: dotnet publish src/Serf.Portable -o out --use-current-runtime --self-contained -p:PublishTrimmed=true -p:PublishSingleFile=true

@@ -9,22 +9,35 @@ permissions:
   contents: read
 
 jobs:
-  simulate:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [compat-test, upgrade-test, campaign, fuzz, client-test]
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
         with:
-          global-json-file: global.json
-      - run: make campaign ROUND="$GITHUB_RUN_NUMBER" JOBS=4
+          # Earlier releases and their tests are built from the history.
+          fetch-depth: 0
+      - uses: ./.github/actions/setup
+      # The simulator and the fuzzer get new seeds each night.
+      - run: sudo --preserve-env env "PATH=$PATH" make ${{ matrix.target }} ROUND="$GITHUB_RUN_NUMBER" SEED="$GITHUB_RUN_NUMBER" JOBS=4
+      - name: Keep the inputs that failed
+        if: failure() && matrix.target == 'fuzz'
+        uses: actions/upload-artifact@v7
+        with:
+          name: fuzz
+          path: artifacts/fuzz
 
-  client:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
+  # Unlike qemu on x86-64, a real processor reorders memory accesses as arm64 may.
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-dotnet@v6
         with:
           global-json-file: global.json
-      - run: sudo --preserve-env env "PATH=$PATH" make client-test
+      - run: sudo --preserve-env env "PATH=$PATH" make out/serf arm64-test SERF_BINARY=out/serf
