@@ -123,21 +123,6 @@ internal sealed partial class EventStore
         return _head.IsUnwritten ? WriteHead() : null;
     }
 
-    /// <summary>Finds an event by the ID that other nodes know, and returns it under that ID.</summary>
-    public UserEvent? FindSent(EventId id)
-    {
-        foreach (RetimedRange range in _head.Retimed)
-        {
-            if (id.Time > range.Shift && Find(id with { Time = id.Time - range.Shift }, []) is { } stored
-                && range.Covers(stored))
-            {
-                return stored.At(id.Time);
-            }
-        }
-
-        return Find(id, []);
-    }
-
     /// <returns>The Lamport time under which other nodes know an early event; null if it is the stored one.</returns>
     public ulong? SentTimeOf(UserEvent stored)
     {

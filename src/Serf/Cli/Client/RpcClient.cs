@@ -552,17 +552,6 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
         }
     }
 
-    /// <summary>Takes the records of the only stream that the agent has sent so far.</summary>
-    public List<TRecord> TakeSent<TRecord>()
-        where TRecord : struct, IRecord
-    {
-        // The reply to any command comes after them.
-        Call(RpcCommands.Stats);
-        List<TRecord> records = _records.Select(one => Read<TRecord>(Accepted(one))).ToList();
-        _records.Clear();
-        return records;
-    }
-
     /// <summary>Reads the records of a query; see docs/protocol/rpc.md#query-records.</summary>
     /// <param name="take">Receives each ack and each answer.</param>
     public QueryEnd FollowQuery(Action<QueryRecord> take)
