@@ -26,6 +26,9 @@ internal interface ICommandHost
     {
     }
 
+    /// <summary>False if a command or its check has moved or removed its directory.</summary>
+    bool HasDirectory(string path) => true;
+
     /// <summary>Waits until all file systems have written what programs have changed so far.</summary>
     /// <param name="onSynced">Runs on the handler thread.</param>
     void SyncDisks(Action onSynced);

@@ -102,6 +102,8 @@ internal sealed partial class HandlerLoop : ICommandHost
 
     void ICommandHost.KeepDirectory(string path) => CommandDirectories.RemoveRecord(path);
 
+    bool ICommandHost.HasDirectory(string path) => Libc.TryStat(path, out _);
+
     void ICommandHost.SyncDisks(Action onSynced)
     {
         _sync ??= new DiskWorker("sync");

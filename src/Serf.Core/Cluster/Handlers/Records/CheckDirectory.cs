@@ -27,6 +27,11 @@ internal sealed class CheckDirectory(
     /// <param name="onEnded">Gets null or the error.</param>
     public void Prepare(Action<string?> onEnded)
     {
+        if (_path is not null && !processes.HasDirectory(_path))
+        {
+            Remove();
+        }
+
         if (_path is not null)
         {
             onEnded(null);
