@@ -38,6 +38,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     private bool _hasReadFile;
     private AgentSearch? _search;
     private SshDialer? _ssh;
+    private string? _identityAgent;
     private RpcClient? _shared;
 
     /// <summary>The agent's address that other flags of the command imply; null for none.</summary>
@@ -58,9 +59,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
 
     public override int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
-        context.IdentityAgent = () => UsesSsh(context)
-            ? new SshDialer(new(GivenAddress(context)!), context.Error, mayPrompt: false).IdentityAgent()
-            : null;
+        context.IdentityAgent = () => _identityAgent ??= FindIdentityAgent(context) ?? "";
         try
         {
             return base.Run(arguments, context);
@@ -129,6 +128,21 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     }
 
     protected bool UsesSsh(CliContext context) => SshAddress.HasScheme(GivenAddress(context) ?? "");
+
+    private string? FindIdentityAgent(CliContext context)
+    {
+        try
+        {
+            return UsesSsh(context)
+                ? new SshDialer(new(GivenAddress(context)!), context.Error, mayPrompt: false).IdentityAgent()
+                : null;
+        }
+        catch (RpcClientException)
+        {
+            // The login reports a wrong address or a missing ssh.
+            return null;
+        }
+    }
 
     private string? GivenAddress(CliContext context) =>
         _address.IsSet ? _address.Value : DefaultAddress ?? AddressVariable(context);

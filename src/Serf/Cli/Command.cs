@@ -32,7 +32,7 @@ internal sealed class CliContext
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public required Func<string, string?> Environment { get; init; }
 
-    /// <summary>Returns the <c>IdentityAgent</c> of the command's login through ssh, or null.</summary>
+    /// <summary>Returns the <c>IdentityAgent</c> of the command's login through ssh, if it has one.</summary>
     public Func<string?> IdentityAgent { get; set; } = static () => null;
 
     /// <summary>Whether stderr goes to another place than stdout; null if the system does not tell.</summary>
@@ -140,7 +140,7 @@ internal abstract class Command(FlagSet flags)
             error ??= !TakesProgram && Flags.FindMisplaced("rpc-auth", "sign") is not null
                 ? "The arguments contain a flag that may have a secret."
                 : null;
-            int status = error is not null ? RejectFlag(error, context) : Run(context);
+            int status = error is not null ? throw Misuse(error) : Run(context);
             return FailsWithoutOutput ? context.ConfirmOutput(status) : status;
         }
         catch (CommandException failure) when (failure.IsUsage && misplaced is not null)
@@ -170,9 +170,6 @@ internal abstract class Command(FlagSet flags)
     /// <returns>The exit code.</returns>
     /// <exception cref="CommandException">The command failed.</exception>
     protected virtual int Run(CliContext context) => 0;
-
-    /// <summary>In place of a run. <see cref="FlagSet.Arguments"/> has the words after the wrong flag.</summary>
-    protected virtual int RejectFlag(string error, CliContext context) => throw Misuse(error);
 
     protected static CommandException Misuse(string text) => new(text, isUsage: true);
 

@@ -91,7 +91,7 @@ public sealed class InputTests : CommandCluster
     }
 
     [Fact]
-    public void Nothing_runs_if_the_input_may_be_for_the_command_or_for_its_caller()
+    public void The_command_gets_a_copy_of_input_that_may_be_for_it_or_for_its_caller()
     {
         Agent web = Webs(1)[0];
         WritePut(web);
@@ -104,8 +104,9 @@ public sealed class InputTests : CommandCluster
         [
             "cat text | sh put.sh",
             "cat text | sh -c 'sh put.sh; exit'",
-            "{ until [ -e end ]; do sleep 0.1; done; cat text; } | { sh put.sh; status=$?; touch end; exit $status; }",
-            Pipes + "'{ until [ -e over ]; do sleep 0.1; done; } | sh -c \"sh put.sh; s=\\$?; touch over; exit \\$s\"'",
+            "{ sleep 1.5; cat text; } | { sh put.sh; exit; }",
+            "{ echo header; sleep 1.5; echo text; } | sh put.sh",
+            Pipes + "'{ sleep 1.5; cat text; } | sh put.sh'",
             "sh header.sh <text",
             "while read -r line; do sh header.sh <text || exit; done <text",
             "cat skip.sh put.sh >script; sh script <text",
@@ -120,9 +121,61 @@ public sealed class InputTests : CommandCluster
             "{ cat library.sh; echo 'put < <(cat text)'; } >script; bash script",
         ];
 
-        Assert.All(scripts, script => AssertEnds(1, "nothing was sent. Add -stdin.* -n ", Shell(web, script)));
+        Assert.All(scripts, script =>
+        {
+            File.Delete(PathOf("web1.in"));
+            AssertEnds(0, "gets a copy .* Add -stdin.* -n ", Shell(web, script));
+            Assert.EndsWith("text\n", File.ReadAllText(PathOf("web1.in")), StringComparison.Ordinal);
+        });
+    }
 
-        Assert.False(File.Exists(PathOf("web1.in")));
+    [Theory]
+    [InlineData("seq 3", "sh put.sh; sh put.sh")]
+    [InlineData("seq 100000", "sh put.sh")]
+    [InlineData("seq 0 400000", "while read -r line; do sh put.sh; break; done; echo 0 >rest")]
+    public void A_script_keeps_what_is_piped_into_it(string producer, string script)
+    {
+        Agent web = Webs(1)[0];
+        WritePut(web);
+        Write("script", script + "; cat >>rest\n");
+
+        AssertEnds(0, "1 of 1", Shell(web, $"{producer} | sh -e script && {producer} | cmp - rest"));
+    }
+
+    [Fact]
+    public void More_than_a_pipe_holds_arrives_through_a_script()
+    {
+        Agent web = Webs(1)[0];
+        WritePut(web);
+
+        AssertEnds(0, "1 of 1", Shell(web, "seq 400000 | sh put.sh && seq 400000 | cmp - web1.in"));
+    }
+
+    [Fact]
+    public void A_script_with_a_loop_does_not_wait_for_the_end_of_its_list()
+    {
+        Agent web = Webs(1)[0];
+        Write("each", $"while read -r n; do {Program(web)} -- touch {Folder}/ran$n; done\n");
+
+        AssertEnds(0, "does not get stdin", Shell(web, $"{{ seq 2; {Await("ran2")}; }} | sh -e each"));
+    }
+
+    [Theory]
+    [InlineData("", 1, "gets a copy")]
+    [InlineData("", 310, "too long to take it along")]
+    [InlineData("-batch=1 -check=true", 270, "too long to take it along")]
+    public void A_hook_runs_its_command_and_keeps_its_input(string flags, int length, string pattern)
+    {
+        Agent web = Webs(1)[0];
+        Write("hook", $"{Await("sent")}; {Program(web)} {flags} -- true {new string('x', length)} && grep -q main\n");
+
+        using Process hook = StartWithOpenInput("hook");
+        hook.StandardInput.WriteLine("refs/heads/main");
+        hook.StandardInput.Close();
+        Write("sent", "");
+
+        Assert.True(hook.WaitForExit(Patience));
+        AssertEnds(0, pattern, new CliResult("", hook.StandardError.ReadToEnd(), hook.ExitCode));
     }
 
     [Fact]

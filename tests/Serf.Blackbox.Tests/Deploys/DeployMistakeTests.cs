@@ -81,7 +81,7 @@ public sealed class DeployMistakeTests : DeployCluster
 
     [Theory]
     [Trait("Client", "Native")]
-    [InlineData("sh script <text", "Error: a deploy gets no stdin, and nothing was sent")]
+    [InlineData("sh script <text", "Warning: a deploy gets no stdin")]
     [InlineData("cat text | sh script", "Warning: a deploy gets no stdin")]
     public void A_deploy_does_not_drop_the_input_of_its_script_silently(string start, string pattern)
     {

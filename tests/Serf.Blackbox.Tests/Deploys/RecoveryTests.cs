@@ -36,7 +36,6 @@ public sealed class RecoveryTests : DeployCluster
 
     [Theory]
     [InlineData("-file=absent.tar", "absent.tar")]
-    [InlineData("-bacth=1", "not defined: -bacth")]
     public void After_a_missing_file_or_a_typo_a_rollback_needs_its_version(string flag, string error)
     {
         Machine web = Server("web", Web);

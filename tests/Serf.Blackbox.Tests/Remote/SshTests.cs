@@ -37,6 +37,13 @@ public sealed class SshTests : BlackboxTest
         @"2 of 2 nodes succeeded (?!.*status)",
         "echo 'IdentityAgent ~/agent' >>anna/.ssh/config; anna ssh-agent -a /home/anna/empty serf run -- true");
 
+    [Theory]
+    [InlineData("env -u SSH_AUTH_SOCK serf run -- true")]
+    [InlineData("ssh-agent -a /home/anna/usual sh -c 'ssh-add -q other; serf run -- true'")]
+    public void That_agent_also_signs_if_the_usual_one_is_missing_or_has_another_key(string command) => Expect(
+        @"2 of 2 nodes succeeded (?!.*status)",
+        $"echo 'IdentityAgent ~/agent' >>anna/.ssh/config; anna ssh-keygen -q -t ed25519 -N '' -f other; anna {command}");
+
     [Fact]
     public void Of_several_keys_in_the_ssh_agent_the_listed_one_signs() => Expect(
         @"2 of 2 nodes succeeded (?!.*status)",

@@ -163,6 +163,50 @@ public sealed class KeyAtHandTests : MixedTest
     }
 
     [Fact]
+    public void What_has_no_room_for_an_unasked_signature_goes_unsigned_to_the_nodes_that_need_none()
+    {
+        Agent open = Node("open", null);
+        Node("strict", open, _strict);
+        open.AwaitStatuses("open=alive strict=alive", Patience);
+        string text = new('x', 400);
+        string[] scripts =
+        [
+            $"printf '%s\\n' 1 2 3 4{text} 5 6{text} 7 | serf event -stdin deploy",
+            $"serf event -coalesce=false deploy 8{text}",
+            $"serf event -wait -expect=1 deploy 9{text}",
+            $"serf query -timeout=1s other {new string('x', 850)}",
+        ];
+
+        Assert.All(scripts, script =>
+        {
+            CliResult result = Shell(open, "export SERF_SIGN=anna; " + script);
+            Assert.Contains("Warning: sent unsigned", result.Error, StringComparison.Ordinal);
+            Assert.Equal(0, result.ExitCode);
+        });
+
+        ILookup<string, char> runs =
+            AwaitRecorded("runs", 14).Select(line => line.Split(' ')).ToLookup(words => words[0], words => words[1][0]);
+        Assert.Equal(("123456789", "12357"), (string.Concat(runs["open"]), string.Concat(runs["strict"])));
+        Machine.Fail(Shell(open, $"serf event -sign=anna deploy {text}"), "exceeds");
+    }
+
+    [Fact]
+    public void If_all_nodes_need_the_signature_the_error_says_that_it_takes_the_room()
+    {
+        Agent web = Node("web", null, _strict);
+        string text = new('x', 400);
+        string[] scripts =
+        [
+            $"serf event deploy {text}", $"serf event -wait deploy {text}", $"serf event -batch=1 deploy {text}",
+            $"serf event -keep deploy {text}", $"echo {text} | serf event -stdin deploy",
+            $"serf query deploy {new string('x', 850)}",
+        ];
+
+        Assert.All(scripts, script => Machine.Fail(
+            Shell(web, "export SERF_SIGN=anna; " + script), "exceeds", "The signature that the nodes need takes"));
+    }
+
+    [Fact]
     public void A_dry_run_says_that_a_key_is_missing()
     {
         Agent web = Node("web", null, _strict);

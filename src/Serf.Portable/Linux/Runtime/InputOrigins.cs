@@ -7,6 +7,8 @@ internal static class InputOrigins
 {
     public static InputOrigin Of(WaitingInput _) => InputOrigin.Unknown;
 
+    public static bool IsOnCommandLine(WaitingInput _) => false;
+
     public static InputOrigin Of(WaitingInput input, out TimeSpan age)
     {
         age = TimeSpan.Zero;

@@ -11,6 +11,7 @@ using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
+using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
@@ -107,11 +108,15 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
 
     protected override int Run(CliContext context)
     {
+        CheckArguments();
+        CheckFlags();
+        CommandInput.CheckForDeploy(context);
         try
         {
             return Deploy(context);
         }
-        catch (Exception exception) when (exception is CommandException or RpcClientException { IsAway: false })
+        catch (Exception exception)
+            when (exception is CommandException { IsUsage: false } or RpcClientException { IsAway: false })
         {
             ReportFailure(context);
             throw;
@@ -122,29 +127,11 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         }
     }
 
-    protected override int RejectFlag(string error, CliContext context)
-    {
-        List<string> errors = [error];
-        while (Flags.Parse(Flags.Arguments) is { } next)
-        {
-            errors.Add(next);
-        }
-
-        // The user may have meant another cluster, or no change at all.
-        if (!errors.Exists(static one => one.Length == 0
-            || one.Contains("-rpc", StringComparison.Ordinal) || one.Contains("-dry", StringComparison.Ordinal)))
-        {
-            ReportFailure(context);
-        }
-
-        return base.RejectFlag(error, context);
-    }
-
     // A script may roll back next, and must not undo the deploy before this one.
     private void ReportFailure(CliContext context)
     {
         bool lacksKey = _isKeyTried && _key is null;
-        if (Flags.Arguments.IsEmpty || VersionFlags.IsDryRun.Value || Words.Contains("-dry-run") || lacksKey)
+        if (VersionFlags.IsDryRun.Value || Words.Contains("-dry-run") || lacksKey)
         {
             return;
         }
@@ -157,8 +144,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
             if (kept.Planner.NeedsFailureReport)
             {
                 _key ??= kept.OpenKey();
-                bool hasLabel = Flags.Arguments is [_, not "--" and { } word, ..]
-                    && KeptDetails.IsLabel(ByteText.ToBytes(word));
+                bool hasLabel = KeptDetails.IsLabel(ByteText.ToBytes(Flags.Arguments[1]));
                 kept.ReportFailure(hasLabel ? Flags.Arguments[1] : "?");
             }
         }
@@ -170,9 +156,6 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
 
     private int Deploy(CliContext context)
     {
-        CheckArguments();
-        CheckFlags();
-        CommandInput.RefuseForDeploy(context);
         VersionFlags.Sign.IsRequired = true;
         RpcClient client = Join(context, "Error deploying: ", _patience);
         ByteString name = ByteString.FromText(Flags.Arguments[0]);
@@ -236,9 +219,25 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
     }
 
     // It would wait for the rollout that waits for it.
-    private static bool IsStartedByCommand(CliContext context) =>
-        context.Environment("SERF_DEPLOY_NAME") is { Length: > 0 }
-        || context.Environment("SERF_USER_EVENT") == RemoteCommand.EventName.ToString();
+    private static bool IsStartedByCommand(CliContext context)
+    {
+        if (IsOfCommand(context.Environment))
+        {
+            return true;
+        }
+
+        if (context.Environment("SERF_SELF_NAME") is not null)
+        {
+            return false;
+        }
+
+        // sudo drops the variables, and /proc hides those of another user's processes.
+        return Callers.VariablesFromAgent() is { } variables ? IsOfCommand(variables) : Callers.IncludeAgent();
+    }
+
+    private static bool IsOfCommand(Func<string, string?> variables) =>
+        variables("SERF_DEPLOY_NAME") is { Length: > 0 }
+        || variables("SERF_USER_EVENT") == RemoteCommand.EventName.ToString();
 
     private WantedVersion WithSpareCopies(WantedVersion version, KeptStatus? status)
     {

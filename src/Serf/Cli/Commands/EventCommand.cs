@@ -213,7 +213,6 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         if (!_target.HasLists && !target.IsPacked && !_files.IsSet && !_dryRun.Value && !_keep.Value)
         {
-            AmbiguousFilter.Refuse(context, target, () => SharedClient(context, "Error sending event: "));
             using SigningKey? atHand = OpenKeyAtHand(context, target);
             return waits ? SendAndWait(context, target, null, expectation, timeout, isJson) : Send(context, target);
         }
@@ -229,7 +228,6 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
         List<RpcMember> members = new ClusterSelection(context, client, target).All();
         target = _target.Read(members);
-        AmbiguousFilter.Refuse(context, target, () => client);
         new ClusterSelection(context, client, target).RequireReadableTarget(members);
         if (_keep.Value)
         {
@@ -434,7 +432,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         members = isRetry ? [] : members.FindAll(selection.Matches);
         selection.WarnOfPartialMatches(members);
         selection.MentionLeft(members);
-        follow.Id = isRetry ? follow.Id : client.Publish(_sign.Sign(Request(target) with { IsAwaited = true }));
+        follow.Id = isRetry ? follow.Id : _sign.Publish(client, Request(target) with { IsAwaited = true });
         Failure = isRetry ? Failure : "Error waiting for event: ";
         ResultPrinter printer = new(context, isJson, isRetry, expectation ?? Expectation.All)
         {
@@ -542,14 +540,14 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         RpcClient client = SharedClient(context, "Error sending event: ");
         if (!wantsId && request.Target is null)
         {
-            client.Call(RpcCommands.Event, _sign.Sign(request));
+            _sign.Send(client, request);
             _sign.WarnOfRefusals(context, client, request);
             return null;
         }
 
         try
         {
-            string id = VisibleText.Of(client.Publish(_sign.Sign(request)));
+            string id = VisibleText.Of(_sign.Publish(client, request));
             if (request.Target is { Filters.Count: > 0 } target && MemberHints.MembersOrNull(client) is { } members)
             {
                 new ClusterSelection(context, client, target).WarnOfPartialMatches(members);

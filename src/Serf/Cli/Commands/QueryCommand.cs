@@ -111,7 +111,6 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         using SigningKey? key = _sign.Open(context, () => SharedClient(context, Failure));
         RpcClient client = SharedClient(context, "Error sending query: ");
         request.FilterNodes = _nodes.Names(client).ConvertAll(ByteString.FromText);
-        AmbiguousFilter.Refuse(context, request.Target, () => client);
         using SigningKey? atHand = _sign.OpenAtHand(context, client, request.Name, request.Target);
         using Interrupt interrupt = new(client.Interrupt, onAnySignal: isRollout);
         if (_format.Value is not ("text" or "json"))
@@ -137,7 +136,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             bool isFiltered = request.FilterNodes.Count + request.FilterTags.Count > 0;
             List<RpcMember> members = isFiltered ? client.Members() : [];
             List<string> hints = MemberHints.OfQuery(request, members);
-            client.Call(RpcCommands.Query, _sign.Sign(request));
+            _sign.Send(client, request);
             hints.ForEach(hint => Hint.Write(context, hint));
             selection.WarnOfPartialMatches(members);
         }

@@ -9,6 +9,7 @@ using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -122,12 +123,17 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         ClusterSelection.AwaitJoin(context, client, _joinTimeout, PollInterval);
         List<RpcMember> members = new ClusterSelection(context, client, target).All();
         CommandWords.CheckFirstWord(Flags, members, _files.Value, context);
-        AmbiguousFilter.Refuse(context, _target.Read(members), () => client);
         target = _target.Read(members).With(new RemoteCommand((int)Math.Ceiling(_timeout.Value.TotalSeconds)));
         ClusterSelection selection = new(context, client, target);
+        AmbiguousFilter.RefuseAtPrompt(context, selection, members);
         selection.RequireLiveOutput(members, "serf run");
         selection.RequireReadableTarget(members);
         using CommandInput input = _input.Open(context, Words.AsSpan(0, Words.Length - Flags.Arguments.Length));
+        if (input.IsOptional && !FitsWithFiles(input.Wrap(text), target))
+        {
+            input.Drop("the command is too long to take it along");
+        }
+
         using FileUpload? upload = PrepareFiles(context, client, target, input);
         target = upload is null ? target : target.With(new EventFiles(upload.Id));
         uint lifetime = (uint)Math.Ceiling(_expires.Value.TotalSeconds);
@@ -153,6 +159,14 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         return isOver ? 0 : 1;
     }
 
+    private bool FitsWithFiles(string command, EventTarget target)
+    {
+        target = target.With(EventFiles.ToFetch(new(new byte[FileManifest.HashSize])));
+        int size = _sign.Size + RemoteCommand.EventName.Length + ByteText.ToBytes(command).Length
+            + target.Bytes.Length - target.NodesSize + (_rollout.IsWanted() ? RolloutMark.Size : 0);
+        return size <= EventBatches.EventRoom;
+    }
+
     /// <summary>Reads the files and the input, and uploads them unless this is a dry run.</summary>
     /// <returns>Null if there is nothing to send along.</returns>
     private FileUpload? PrepareFiles(CliContext context, RpcClient client, EventTarget target, CommandInput input)
@@ -162,9 +176,10 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
             return null;
         }
 
-        FileUpload upload = new(_files.Value, context, client, isCommand: true, input.File);
+        FileUpload? upload = null;
         try
         {
+            upload = new(_files.Value, context, client, isCommand: true, input.File);
             target = target.With(new EventFiles(upload.Id));
             if (_dryRun.Value)
             {
@@ -179,8 +194,14 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         }
         catch (Exception exception) when (exception is CommandException or RpcClientException)
         {
-            upload.Dispose();
-            throw;
+            upload?.Dispose();
+            if (!input.IsOptional || _files.IsSet || exception is RpcClientException { IsAway: true })
+            {
+                throw;
+            }
+
+            input.Drop(exception.Message);
+            return null;
         }
     }
 

@@ -231,7 +231,7 @@ internal sealed class KeptRollout : IProgressReporter
         EventRequest request = new(Planner.Name, step.Payload, Coalesce: false) { Target = step.Target };
         try
         {
-            step.Id = EventBatches.IdIn(_client.Publish(_sign.Sign(request)));
+            step.Id = EventBatches.IdIn(_sign.Publish(_client, request));
         }
         catch (RpcClientException exception)
             when (step.Target is { IsDeploy: true, Keep.Step: KeepStep.Attempt }

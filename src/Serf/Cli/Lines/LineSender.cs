@@ -41,6 +41,9 @@ internal sealed class LineSender(
     private int _pause = PauseMillisecondsMin;
     private long _confirmedCountAtPause;
 
+    // The longest payload that has had room for its signature.
+    private int _signedSizeMax;
+
     // The first refusal since the last pause; null for none.
     private string? _fullReason;
     private bool _hasToldOfWait;
@@ -106,7 +109,7 @@ internal sealed class LineSender(
     {
         bool isPaced = false;
         bool mustPoll = Waiter is { IsDue: true };
-        while (!mustPoll && _fullReason is null && _openCount < _window && !IsStopped() && HasUnsentLine())
+        while (!mustPoll && _fullReason is null && HasRoom() && !IsStopped() && HasUnsentLine())
         {
             isPaced = Pacer?.HasRoom(isIdle: _openCount == 0) == false;
             if (isPaced)
@@ -141,6 +144,9 @@ internal sealed class LineSender(
             throw new RpcClientException(RpcClient.ConnectionEnded);
         }
     }
+
+    // No line may overtake one that may have to be sent again without its signature.
+    private bool HasRoom() => _openCount == 0 || (_openCount < _window && !_lines[_openCount - 1].MayLoseSignature);
 
     private bool HasUnsentLine()
     {
@@ -177,8 +183,10 @@ internal sealed class LineSender(
     {
         try
         {
-            EventRequest request = sign.Sign(template with { Payload = line.Payload, IsChained = _openCount > 0 });
-            line.Sequence = client.Enqueue(request, wantsId: Waiter is not null);
+            EventRequest request = template with { Payload = line.Payload, IsChained = _openCount > 0 };
+            bool signs = line.SizeError is null;
+            line.MayLoseSignature = signs && sign.IsUnasked && line.Payload.Length > _signedSizeMax;
+            line.Sequence = client.Enqueue(signs ? sign.Sign(request) : request, wantsId: Waiter is not null);
             _openCount++;
             Pacer?.CountEvent();
         }
@@ -207,8 +215,17 @@ internal sealed class LineSender(
                 _lines.RemoveAt(index);
                 Waiter?.Add(line.Number, RpcClient.Read<PublishReply>(reply).Id);
                 break;
+            case RpcErrorKind.TooLarge when line.MayLoseSignature:
+                line.SizeError = reply.Error;
+                break;
+            case RpcErrorKind.RefusedByAll when line.SizeError is { } sizeError:
+                SkipTooLong(line.Number, sign.ExplainSize(sizeError));
+                _lines.RemoveAt(index);
+                break;
             case RpcErrorKind.TooLarge:
-                SkipTooLong(line.Number, reply.Error);
+                // An event grows by a few bytes with its Lamport time.
+                _signedSizeMax = Math.Min(_signedSizeMax, line.Payload.Length - 1);
+                SkipTooLong(line.Number, line.SizeError is null ? sign.ExplainSize(reply.Error) : reply.Error);
                 _lines.RemoveAt(index);
                 break;
             case RpcErrorKind.Overload:
@@ -232,6 +249,15 @@ internal sealed class LineSender(
                     "Warning: " + LineReport.Range(_lines[earlier].Number, _lines[^1].Number)
                     + " may be out of order: the agent is full, and of an earlier release. Now sending one by one\n");
             }
+        }
+
+        if (line.SizeError is null)
+        {
+            _signedSizeMax = Math.Max(_signedSizeMax, line.Payload.Length);
+        }
+        else
+        {
+            sign.WarnOfNoRoom();
         }
 
         _report.ConfirmedCount++;
@@ -270,5 +296,11 @@ internal sealed class LineSender(
 
         /// <summary>The number of its open request; 0 for none.</summary>
         public ulong Sequence { get; set; }
+
+        /// <summary>It has a signature that nobody has asked for, and that is not known to fit.</summary>
+        public bool MayLoseSignature { get; set; }
+
+        /// <summary>Why the agent has refused it with that signature; null if it has not.</summary>
+        public string? SizeError { get; set; }
     }
 }

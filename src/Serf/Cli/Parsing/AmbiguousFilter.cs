@@ -5,6 +5,7 @@ using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
+using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -12,24 +13,23 @@ using Serf.Rpc.Protocol;
 namespace Serf.Cli.Parsing;
 
 /// <summary>
-/// <c>run</c>, <c>event</c> and <c>query</c> match a filter anywhere in a value, and other commands match the whole
-/// value. Scripts rely on that, but a person is asked which is meant.
+/// <c>serf run</c> matches a filter anywhere in a value, while <c>members</c> and <c>deploy</c> match the whole value.
+/// Scripts rely on that, but a person at a prompt is asked which is meant.
 /// </summary>
 internal static class AmbiguousFilter
 {
     private static readonly SearchValues<byte> _operators = SearchValues.Create("^$|()[]{}*+?\\"u8);
 
     /// <exception cref="CommandException">A plain word matches both a whole value and a longer one.</exception>
-    public static void Refuse(CliContext context, EventTarget target, Func<RpcClient> connect)
+    public static void RefuseAtPrompt(CliContext context, ClusterSelection selection, List<RpcMember> all)
     {
-        if (!context.IsTerminal || !target.Filters.Any(static filter => IsPlain(filter.Value)))
+        if (!context.IsTerminal || !Callers.HaveTyped("-tag", context.Environment))
         {
             return;
         }
 
-        RpcClient client = connect();
-        ClusterSelection selection = new(context, client, target);
-        List<RpcMember> members = (MemberHints.MembersOrNull(client) ?? []).FindAll(selection.IsRequired);
+        EventTarget target = selection.Target;
+        List<RpcMember> members = all.FindAll(selection.IsRequired);
         foreach ((ByteString key, ByteString word) in target.Filters.Where(static filter => IsPlain(filter.Value)))
         {
             List<RpcMember> longer = members.FindAll(

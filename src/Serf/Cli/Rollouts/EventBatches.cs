@@ -235,7 +235,7 @@ internal sealed class EventBatches(
         _command = Commands?.Send(sent, members);
         if (_command is not { } command)
         {
-            return client.Publish(sign.Sign(sent with { IsAwaited = true }));
+            return sign.Publish(client, sent with { IsAwaited = true });
         }
 
         DateTime end = DateTime.UtcNow.AddTicks(follow.UnknownTimeout / TimeSpan.NanosecondsPerTick);

@@ -65,7 +65,7 @@ internal sealed class QueryBatches(
         _isSent = names.Count > 0;
         if (_isSent)
         {
-            client.Call(RpcCommands.Query, sign.Sign(request with { FilterNodes = names, Batch = true }));
+            sign.Send(client, request with { FilterNodes = names, Batch = true });
             client.EndRecordsWithin(TimeSpan.FromTicks(request.Timeout / TimeSpan.NanosecondsPerTick));
         }
     }

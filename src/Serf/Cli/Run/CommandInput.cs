@@ -4,6 +4,7 @@ using Serf.Cli.Formatting;
 using Serf.Cluster.Files;
 using Serf.Linux.Interop;
 using Serf.Linux.Runtime;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Run;
 
@@ -20,7 +21,9 @@ internal sealed class CommandInput(CliContext context) : IDisposable
     private static readonly TimeSpan _startTime = TimeSpan.FromSeconds(1);
 
     private readonly WaitingInput _input = new(context.InputDescriptor);
-    private bool _isImplicit;
+
+    // Null if a flag has decided, or if there is no input.
+    private InputOrigin? _origin;
 
     // The command has started while an input was open and empty that may yet bring something for it.
     private bool _wasIdle;
@@ -28,8 +31,11 @@ internal sealed class CommandInput(CliContext context) : IDisposable
     /// <summary>Null if the command gets no input.</summary>
     public SpooledFile? File { get; private set; }
 
+    /// <summary>The <see cref="File"/> may be meant only for a caller, which must not fail because of it.</summary>
+    public bool IsOptional => File is not null && _origin is InputOrigin.Inherited or InputOrigin.Shared;
+
     /// <summary>Keeps the command that resumes a rollout from running without its input.</summary>
-    public string[] ResumeFlags => File is not null && _isImplicit ? ["-stdin"] : [];
+    public string[] ResumeFlags => File is not null && _origin is not null ? ["-stdin"] : [];
 
     /// <summary>Reads the input to its end.</summary>
     /// <exception cref="CommandException">It cannot be read or kept, or is missing.</exception>
@@ -49,48 +55,50 @@ internal sealed class CommandInput(CliContext context) : IDisposable
         }
     }
 
-    /// <summary>Reads the input to its end if it is the command's. Any other input stays unread.</summary>
+    /// <summary>Reads the input to its end if it is the command's, and copies one that it has inherited.</summary>
     /// <exception cref="CommandException">It cannot be read or kept, or the user must say whose it is.</exception>
     public void ReadOwn()
     {
-        _isImplicit = true;
         if (_input.StateAfter(TimeSpan.Zero) == InputState.None)
         {
             return;
         }
 
-        InputOrigin origin = InputOrigins.Of(_input, out TimeSpan age);
-        TimeSpan patience = origin == InputOrigin.Caller || age > _startTime ? TimeSpan.Zero : _startTime - age;
-        InputState state = _input.StateAfter(patience);
+        _origin = InputOrigins.Of(_input, out TimeSpan age);
+        InputState state = AwaitWriter(age);
         if (state == InputState.None)
         {
             return;
         }
 
-        if (IsForCommand(origin, state))
-        {
-            Take(state);
-        }
-        else if (origin == InputOrigin.Caller)
+        if (_origin == InputOrigin.Caller)
         {
             Warn("it belongs to the calling script or loop");
         }
-        else if (origin == InputOrigin.Unknown || state != InputState.Idle)
+        else if (state == InputState.Idle && _origin != InputOrigin.Own)
+        {
+            // sshd and CI runners leave stdin open for every command that they start.
+            _wasIdle = true;
+            Warn("it is open, but nothing has arrived");
+        }
+        else if (_origin is InputOrigin.Own or InputOrigin.Program)
+        {
+            Take(state);
+        }
+        else if (_origin == InputOrigin.Unknown)
         {
             throw new CommandException(
                 $"Error: stdin may be for this command or for the calling script, and nothing was sent. {Advice}");
         }
         else
         {
-            // A refusal would stop every command that sshd or a CI runner starts: they leave stdin open.
-            _wasIdle = true;
-            Warn("it is open, but nothing has arrived");
+            TakeInherited(state);
         }
     }
 
     /// <summary>Without its input, "cat >file" would empty that file on each node, and on every new one.</summary>
-    /// <exception cref="CommandException">There is an input that <c>serf run</c> would send.</exception>
-    public static void RefuseForDeploy(CliContext context)
+    /// <exception cref="CommandException">The deploy's own command line gives it an input.</exception>
+    public static void CheckForDeploy(CliContext context)
     {
         WaitingInput input = new(context.InputDescriptor);
         InputState state = input.StateAfter(TimeSpan.Zero);
@@ -100,17 +108,26 @@ internal sealed class CommandInput(CliContext context) : IDisposable
         }
 
         const string Remedy = "Save the input in a file and add -file, or redirect stdin from /dev/null";
-        InputOrigin origin = InputOrigins.Of(input);
-        if (IsForCommand(origin, state))
+        if (InputOrigins.IsOnCommandLine(input))
         {
             throw new CommandException($"Error: a deploy gets no stdin, and nothing was sent. {Remedy}");
         }
 
         // No release has sent a deploy's stdin, so a caller that works, such as a git hook, has it for itself.
-        if (origin == InputOrigin.Unknown || (origin != InputOrigin.Caller && state != InputState.Idle))
+        InputOrigin origin = InputOrigins.Of(input);
+        bool isLeftOpen = state == InputState.Idle && origin is InputOrigin.Program or InputOrigin.Inherited;
+        if (origin != InputOrigin.Caller && !isLeftOpen)
         {
             context.Error.Write($"Warning: a deploy gets no stdin. {Remedy}\n");
         }
+    }
+
+    /// <summary>Lets the command run without the input, and says why.</summary>
+    public void Drop(string reason)
+    {
+        Dispose();
+        File = null;
+        Warn(reason);
     }
 
     /// <returns>The text for the nodes' shell.</returns>
@@ -125,14 +142,81 @@ internal sealed class CommandInput(CliContext context) : IDisposable
             return status;
         }
 
+        if (_origin == InputOrigin.Shared)
+        {
+            // It may be the next line for a loop.
+            Warn("it arrived after the start");
+            return status;
+        }
+
         context.Error.Write($"Error: stdin arrived after the start, so the command did not get it. {Advice}\n");
         return 1;
     }
 
     public void Dispose() => File?.Dispose();
 
-    private static bool IsForCommand(InputOrigin origin, InputState state) =>
-        origin == InputOrigin.Own || (origin == InputOrigin.Program && state != InputState.Idle);
+    /// <param name="age">How long the writer has had to begin.</param>
+    private InputState AwaitWriter(TimeSpan age)
+    {
+        if (_origin is InputOrigin.Inherited or InputOrigin.Piped or InputOrigin.Shared)
+        {
+            SharedPipe.Grow(_input);
+        }
+
+        TimeSpan patience = _origin == InputOrigin.Caller || age > _startTime ? TimeSpan.Zero : _startTime - age;
+        InputState state = _input.StateAfter(patience);
+        if (_origin != InputOrigin.Piped || state is InputState.None or InputState.Complete)
+        {
+            return state;
+        }
+
+        Hint.Write(context, $"waiting for the end of what is piped into the calling script. {Advice}");
+        return SharedPipe.AwaitWriter(_input);
+    }
+
+    private void TakeInherited(InputState state)
+    {
+        string? obstacle = state == InputState.Complete ? Copy() : "it is still being written";
+        if (obstacle is null)
+        {
+            string size = FileManifest.SizeText(File?.Size ?? 0);
+            Hint.Write(context, $"the command gets a copy of the {size} that wait on stdin. Add -stdin to confirm "
+                + "that, or -n to send none");
+        }
+        else if (_origin == InputOrigin.Piped)
+        {
+            // No loop needs it, and without it "cat >file" would empty that file.
+            Take(state);
+        }
+        else
+        {
+            Warn(obstacle);
+        }
+    }
+
+    /// <returns>Null, or why there is no copy.</returns>
+    private string? Copy()
+    {
+        int copy = _input.IsFile ? Descriptors.Duplicate(_input.Descriptor) : SharedPipe.Copy(_input);
+        if (copy < 0)
+        {
+            return "it cannot be read without taking it from the calling program";
+        }
+
+        try
+        {
+            File = SpooledFile.Of(FileName, copy, _input.IsFile, context);
+            return null;
+        }
+        catch (CommandException exception)
+        {
+            return exception.Message;
+        }
+        finally
+        {
+            Descriptors.Close(ref copy);
+        }
+    }
 
     private void Take(InputState state)
     {
@@ -150,5 +234,5 @@ internal sealed class CommandInput(CliContext context) : IDisposable
     }
 
     private void Warn(string reason) =>
-        context.Error.Write($"Warning: the command does not get stdin: {reason}. {Advice}\n");
+        context.Error.Write($"Warning: the command does not get stdin: {VisibleText.Of(reason)}. {Advice}\n");
 }

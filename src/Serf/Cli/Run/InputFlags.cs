@@ -10,8 +10,8 @@ internal sealed class InputFlags(FlagSet flags)
     public const string Help = """
           -n                        Send no input. Default: false.
           -stdin                    Read stdin to its end, and send it to the command on
-                                    each node. Default: only an unread file, or a pipe
-                                    into this command, is sent.
+                                    each node. Default: a file or a pipe is sent, unless
+                                    the calling script or loop needs it.
         """;
 
     private static readonly string[] _namesOfInput = ["fd:0", "/dev/stdin", "/dev/fd/0", "/proc/self/fd/0"];

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.IO;
 using System.Linq;
 using System.Text;
 using Serf.Cli.Client;
@@ -36,7 +37,10 @@ internal sealed class SignFlag(FlagSet flags)
     private SigningKey? _key;
     private SignatureNeed? _need;
     private SignersOfName? _signers;
-    private bool _isUnasked;
+    private TextWriter? _sizeWarning;
+
+    /// <summary>The key was only at hand, and some nodes may run a request without its signature.</summary>
+    public bool IsUnasked { get; private set; }
 
     public bool IsSet => _source.IsSet || _key is not null;
 
@@ -101,7 +105,8 @@ internal sealed class SignFlag(FlagSet flags)
         try
         {
             _key = OpenListed(source, context, client, _signers);
-            _isUnasked = true;
+            IsUnasked = true;
+            _sizeWarning = context.Error;
         }
         catch (CommandException exception)
         {
@@ -157,11 +162,70 @@ internal sealed class SignFlag(FlagSet flags)
         SignedKind kind = request.Target?.Keep is { Step: not KeepStep.Batch } ? SignedKind.Record : SignedKind.Event;
         SignedContent content = new(kind, request.Name, request.Target?.Bytes ?? default, request.Payload);
         return Sign(content, LimitOf(request)) is { } signature
-            ? request with { Name = signature.AddTo(request.Name), Lifetime = _isUnasked ? request.Lifetime : 0 }
+            ? request with { Name = signature.AddTo(request.Name), Lifetime = IsUnasked ? request.Lifetime : 0 }
             : request;
     }
 
-    public QueryRequest Sign(QueryRequest request)
+    /// <summary>Signs and sends an event. An unasked signature is left out if it has no room.</summary>
+    public void Send(RpcClient client, EventRequest request) =>
+        SendFitting(Sign(request), request with { IsChecked = true }, one => client.Call(RpcCommands.Event, one));
+
+    /// <summary>The same for a query.</summary>
+    public void Send(RpcClient client, QueryRequest request) =>
+        SendFitting(Sign(request), request with { IsChecked = true }, one => client.Call(RpcCommands.Query, one));
+
+    /// <summary>The same for an event whose ID is wanted.</summary>
+    public string Publish(RpcClient client, EventRequest request)
+    {
+        string id = "";
+        SendFitting(Sign(request), request with { IsChecked = true }, one => id = client.Publish(one));
+        return id;
+    }
+
+    /// <summary>Says once that a request was sent without its signature.</summary>
+    public void WarnOfNoRoom()
+    {
+        _sizeWarning?.Write($"Warning: sent unsigned, because the size limit leaves no room for the {Size} bytes of "
+            + "a signature. Nodes that need one run no handler\n");
+        _sizeWarning = null;
+    }
+
+    /// <summary>Adds to the error of a signed request that is too large, if the user may not know of the key.</summary>
+    public string ExplainSize(string error) => _key is null || _source.IsSet || IsRequired
+        ? error
+        : $"{error}. The signature that the nodes need takes {Size} bytes of that room";
+
+    private void SendFitting<TRequest>(TRequest signed, TRequest unsigned, Action<TRequest> send)
+    {
+        try
+        {
+            send(signed);
+        }
+        catch (RpcClientException exception) when (exception.Kind == RpcErrorKind.TooLarge)
+        {
+            if (!IsUnasked || !IsAccepted(unsigned, send))
+            {
+                throw new RpcClientException(ExplainSize(exception.Message));
+            }
+
+            WarnOfNoRoom();
+        }
+    }
+
+    private static bool IsAccepted<TRequest>(TRequest request, Action<TRequest> send)
+    {
+        try
+        {
+            send(request);
+            return true;
+        }
+        catch (RpcClientException exception) when (exception.Kind == RpcErrorKind.RefusedByAll)
+        {
+            return false;
+        }
+    }
+
+    private QueryRequest Sign(QueryRequest request)
     {
         ByteString target = EventTarget.Encode(request.FilterNodes, request.FilterTags);
         SignedContent content = new(SignedKind.Query, request.Name, target, request.Payload);
@@ -182,7 +246,9 @@ internal sealed class SignFlag(FlagSet flags)
             return source;
         }
 
-        return context.Environment("SSH_AUTH_SOCK") is { Length: > 0 } ? SigningKey.AgentSource : null;
+        bool hasAgent =
+            context.Environment("SSH_AUTH_SOCK") is { Length: > 0 } || SshAgent.LoginSocket(context) is not null;
+        return hasAgent ? SigningKey.AgentSource : null;
     }
 
     private static bool IsSelected(RpcMember member, EventTarget? target) =>
@@ -201,7 +267,7 @@ internal sealed class SignFlag(FlagSet flags)
     {
         if (request.Lifetime == 0)
         {
-            return _isUnasked ? SignatureLimit.Covering(_need!.StoreAge) : Signature.EventLimit;
+            return IsUnasked ? SignatureLimit.Covering(_need!.StoreAge) : Signature.EventLimit;
         }
 
         // A command never becomes a job.

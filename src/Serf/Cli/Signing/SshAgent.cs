@@ -35,43 +35,62 @@ internal sealed class SshAgent(CliContext context)
     // Null for the agent at SSH_AUTH_SOCK.
     private string? _socket;
 
-    /// <summary>Finds a public key among those of the agent, or else of the agent that ssh logs in with.</summary>
-    /// <param name="wanted">Null for the agent's only Ed25519 key.</param>
+    /// <summary>The socket that the ssh configuration names for the command's login; null for none.</summary>
+    public static string? LoginSocket(CliContext context) => !OperatingSystem.IsWindows()
+        && SigningKey.ExpandHome(context.IdentityAgent() ?? "", context) is ['/', ..] socket ? socket : null;
+
+    /// <summary>Finds a public key among those of the agent, and of the agent that ssh logs in with.</summary>
+    /// <param name="wanted">Null for an agent's only Ed25519 key, or the only one that suits.</param>
     /// <param name="choose">Returns those of several keys that suit the cluster's signers.</param>
     public byte[] Select(byte[]? wanted, Func<List<byte[]>, List<byte[]>>? choose)
     {
-        try
+        // macOS always sets SSH_AUTH_SOCK to its own agent, also if a password manager has the keys.
+        string?[] sockets = LoginSocket(context) is { } login ? [null, login] : [null];
+        List<Identity> all = [];
+        foreach (string? socket in sockets)
         {
-            return SelectHere(wanted, choose);
-        }
-        catch (SerfException) when (!OperatingSystem.IsWindows())
-        {
-            // macOS always sets SSH_AUTH_SOCK to its own agent, also if a password manager has the keys.
-            if (SigningKey.ExpandHome(context.IdentityAgent() ?? "", context) is not ['/', ..] socket)
+            try
             {
-                throw;
+                all.AddRange(ListKeys(socket, wanted));
             }
-
-            _socket = socket;
-            return SelectHere(wanted, choose);
+            catch (SerfException) when (all.Count > 0 || socket != sockets[^1])
+            {
+                // One agent is enough.
+            }
         }
+
+        List<Identity> suitable = all;
+        if (all.Count > 1 && choose?.Invoke(all.ConvertAll(static one => one.Key)) is [_, ..] chosen)
+        {
+            suitable = all.FindAll(one => chosen.Contains(one.Key));
+        }
+
+        foreach (string? socket in sockets)
+        {
+            if (suitable.FindAll(one => one.Socket == socket) is [{ } only])
+            {
+                _socket = socket;
+                return only.Key;
+            }
+        }
+
+        throw new SerfException("the ssh agent has several Ed25519 keys; pass the .pub file of one:"
+            + string.Concat(all.ConvertAll(static one => $"\n  {Convert.ToBase64String(one.Key)} {one.Comment}")));
     }
 
-    private byte[] SelectHere(byte[]? wanted, Func<List<byte[]>, List<byte[]>>? choose)
+    /// <returns>At least one key.</returns>
+    private List<Identity> ListKeys(string? socket, byte[]? wanted)
     {
-        ReadOnlySpan<byte> reply = Ask([ListRequest], ListReply, ListMilliseconds);
-        List<byte[]> found = [];
-        string list = "";
+        ReadOnlySpan<byte> reply = Ask(socket, [ListRequest], ListReply, ListMilliseconds);
+        List<Identity> found = [];
         for (uint left = ReadNumber(ref reply); left > 0; left--)
         {
             byte[]? key = SshKeyFile.KeyOf(ReadString(ref reply));
             ReadOnlySpan<byte> comment = ReadString(ref reply);
             if (key is not null && (wanted is null || key.AsSpan().SequenceEqual(wanted))
-                && !found.Exists(other => key.AsSpan().SequenceEqual(other)))
+                && !found.Exists(other => key.AsSpan().SequenceEqual(other.Key)))
             {
-                found.Add(key);
-                string name = VisibleText.Of(ByteText.FromBytes(comment), hasLines: false);
-                list += $"\n  {Convert.ToBase64String(key)} {name}";
+                found.Add(new(socket, key, VisibleText.Of(ByteText.FromBytes(comment), hasLines: false)));
             }
         }
 
@@ -82,14 +101,7 @@ internal sealed class SshAgent(CliContext context)
                 : "the ssh agent does not have this key; load it with ssh-add");
         }
 
-        if (found.Count > 1 && choose is not null)
-        {
-            found = choose(found);
-        }
-
-        return found.Count == 1
-            ? found[0]
-            : throw new SerfException("the ssh agent has several Ed25519 keys; pass the .pub file of one:" + list);
+        return found;
     }
 
     public byte[] Sign(byte[] publicKey, ReadOnlySpan<byte> message)
@@ -97,7 +109,7 @@ internal sealed class SshAgent(CliContext context)
         // The key, the data, and four bytes without flags.
         byte[] key = Counted([.. SshKeyFile.KeyPrefix, .. publicKey]);
         byte[] request = [SignRequest, .. key, .. Counted(message), 0, 0, 0, 0];
-        ReadOnlySpan<byte> reply = Ask(request, SignReply, SignMilliseconds);
+        ReadOnlySpan<byte> reply = Ask(_socket, request, SignReply, SignMilliseconds);
         ReadOnlySpan<byte> blob = ReadString(ref reply);
 
         // No need to check the type name: only an Ed25519 signature will verify.
@@ -152,13 +164,13 @@ internal sealed class SshAgent(CliContext context)
     private static SerfException Malformed() => new("the reply of the ssh agent is malformed");
 
     /// <returns>The reply without its type.</returns>
-    private ReadOnlySpan<byte> Ask(ReadOnlySpan<byte> request, byte replyType, int milliseconds)
+    private ReadOnlySpan<byte> Ask(string? socket, ReadOnlySpan<byte> request, byte replyType, int milliseconds)
     {
         try
         {
-            using IConnection connection = _socket is null
+            using IConnection connection = socket is null
                 ? SshAgentDialer.Connect(context)
-                : new SocketConnection(AgentDialer.Connect("unix://" + _socket));
+                : new SocketConnection(AgentDialer.Connect("unix://" + socket));
             long deadline = Environment.TickCount64 + milliseconds;
             connection.Send(Counted(request));
             int size = BinaryPrimitives.ReadInt32BigEndian(Receive(connection, sizeof(int), deadline));
@@ -181,4 +193,6 @@ internal sealed class SshAgent(CliContext context)
                     : "ssh agent: " + SocketText.Reason(error.SocketErrorCode));
         }
     }
+
+    private sealed record Identity(string? Socket, byte[] Key, string Comment);
 }

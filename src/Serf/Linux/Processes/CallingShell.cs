@@ -39,6 +39,10 @@ internal sealed class CallingShell
     /// <summary>It redirects its own stdin even for a single program. Other shells do that after the fork.</summary>
     public bool RedirectsBeforeFork => NameOf(_arguments[0]) is "sh" or "dash" or "ash" && !IsBash;
 
+    /// <summary>It reads its commands from the terminal to which this process writes.</summary>
+    public bool IsInteractive => !IsSubshell && !HasOption('c') && FirstOperand() is null
+        && Libc.IsTerminal(1) && IsSameFile(PathOf(0), "/proc/self/fd/1");
+
     private bool IsBash => NameOf(_arguments[0]) == "bash" || IsSameFile($"/proc/{_process}/exe", "/bin/bash");
 
     /// <returns>Null if the process is no shell.</returns>
@@ -138,7 +142,7 @@ internal sealed class CallingShell
 
     private static bool IsFile(string path) => Libc.TryStat(path, out FileStat stat) && stat.IsRegular;
 
-    private static bool IsSameFile(string path, string otherPath) =>
+    public static bool IsSameFile(string path, string otherPath) =>
         Libc.TryStat(path, out FileStat one) && Libc.TryStat(otherPath, out FileStat other)
         && (one.Device, one.Inode) == (other.Device, other.Inode);
 

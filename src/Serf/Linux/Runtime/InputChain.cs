@@ -42,6 +42,7 @@ internal sealed class InputChain
 
             _oldest = caller;
             HasOtherProgram |= shell is not { IsSubshell: true };
+            HasOnlyShells &= shell is not null;
             if (shell is not null)
             {
                 Shells.Add(shell);
@@ -57,6 +58,9 @@ internal sealed class InputChain
 
     /// <summary>It has come through a script or another program, and not only through subshells.</summary>
     public bool HasOtherProgram { get; }
+
+    /// <summary>All callers that have inherited it are among the <see cref="Shells"/>.</summary>
+    public bool HasOnlyShells { get; } = true;
 
     /// <summary>The shell that has connected it. Null if another program has.</summary>
     public CallingShell? Source { get; }

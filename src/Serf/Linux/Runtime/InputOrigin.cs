@@ -12,6 +12,12 @@ internal enum InputOrigin : byte
     /// <summary>Such a program has made it for the calling script, which has passed it on.</summary>
     Inherited,
 
+    /// <summary>A producer writes it into the calling script, which has no <c>read</c> of its own.</summary>
+    Piped,
+
+    /// <summary>A caller may be reading it too, as a loop does, and it may never end.</summary>
+    Shared,
+
     /// <summary>It is the rest of the calling script, or of a loop's list.</summary>
     Caller,
 

@@ -5,8 +5,8 @@ using Serf.Linux.Processes;
 namespace Serf.Linux.Runtime;
 
 /// <summary>
-/// Decides the <see cref="InputOrigin"/>. Any doubt makes it unknown: a command that runs without its input may
-/// empty a file on all nodes, and one that gets its caller's may leak a script or end a loop.
+/// Decides the <see cref="InputOrigin"/>. A command that runs without its input may empty a file on all nodes, and
+/// one that takes its caller's may leak a script or end a loop.
 /// </summary>
 internal static class InputOrigins
 {
@@ -19,8 +19,16 @@ internal static class InputOrigins
         InputOrigin origin = Of(input, chain);
 
         // A writer that a shell has started may be just about to end without output.
-        age = origin == InputOrigin.Inherited ? chain.Age : TimeSpan.Zero;
+        age = origin is InputOrigin.Inherited or InputOrigin.Shared ? chain.Age : TimeSpan.Zero;
         return origin;
+    }
+
+    /// <summary>Whether a shell has connected the input to this very command, or to its function.</summary>
+    public static bool IsOnCommandLine(WaitingInput input)
+    {
+        InputChain chain = new(input.Descriptor);
+        return chain is { Source: not null, IsSourceVisible: true, HasOtherProgram: false }
+            && Of(input, chain) == InputOrigin.Own;
     }
 
     private static InputOrigin Of(WaitingInput input, InputChain chain)
@@ -42,8 +50,7 @@ internal static class InputOrigins
 
         if (!chain.IsSourceVisible)
         {
-            // Shells connect programs with pipes.
-            return chain.IsSocket ? InputOrigin.Inherited : InputOrigin.Unknown;
+            return OfHiddenShell(input, chain);
         }
 
         InputOrigin origin = chain.IsRedirected ? OfRedirection(chain, source) : OfPipeline(chain, source);
@@ -51,18 +58,32 @@ internal static class InputOrigins
             && (source.HasOtherInput() || chain.Shells.Exists(static shell => shell.HasOtherInput())))
         {
             // The loop may have its list from there, as in "read -u 3".
-            return InputOrigin.Unknown;
+            return InputOrigin.Shared;
         }
 
         return origin;
     }
 
+    private static InputOrigin OfHiddenShell(WaitingInput input, InputChain chain)
+    {
+        // Shells connect programs with pipes.
+        if (chain.IsSocket)
+        {
+            return InputOrigin.Inherited;
+        }
+
+        return chain.HasOtherProgram || input.StateAfter(TimeSpan.Zero) == InputState.Complete
+            ? InputOrigin.Shared
+            : InputOrigin.Unknown;
+    }
+
     private static InputOrigin OfProgram(WaitingInput input, InputChain chain)
     {
         // The program has built a pipeline, as a shell does. sshd and CI runners hold the other end themselves.
-        if (input.StateAfter(TimeSpan.Zero) == InputState.Idle && ProcessTable.IsOutputOfProcess(input.Descriptor))
+        if ((chain.HasOtherProgram || input.StateAfter(TimeSpan.Zero) == InputState.Idle)
+            && ProcessTable.IsOutputOfProcess(input.Descriptor))
         {
-            return chain.HasOtherProgram ? InputOrigin.Unknown : InputOrigin.Own;
+            return chain.HasOtherProgram ? OfPipeIntoScript(chain) : InputOrigin.Own;
         }
 
         return chain.IsDirect ? InputOrigin.Program : InputOrigin.Inherited;
@@ -77,7 +98,7 @@ internal static class InputOrigins
         }
 
         // This process has been the shell that read the file as its script.
-        return chain.IsDirect && input.HasPassed("exec "u8) ? InputOrigin.Caller : InputOrigin.Unknown;
+        return chain.IsDirect && input.HasPassed("exec "u8) ? InputOrigin.Caller : InputOrigin.Shared;
     }
 
     // Unlike a file, a pipe does not show whether a loop has read from it.
@@ -86,13 +107,13 @@ internal static class InputOrigins
         ShellScript script = source.FindScript();
 
         // Here, even the here-document of a single command looks like that of a loop.
-        if (source.RedirectsBeforeFork)
+        if (source.RedirectsBeforeFork && !chain.HasOtherProgram)
         {
-            return script.HasLoop || chain.HasOtherProgram ? InputOrigin.Unknown : InputOrigin.Own;
+            return script.HasLoop ? InputOrigin.Unknown : InputOrigin.Own;
         }
 
         // Otherwise the loop may be elsewhere in the script, and this pipe a function's.
-        return script is { HasLoop: true, MayHaveFunctions: false }
+        return script is { HasLoop: true, MayHaveFunctions: false } && !source.RedirectsBeforeFork
             ? InputOrigin.Caller
             : OfCompoundCommand(chain, script);
     }
@@ -102,7 +123,7 @@ internal static class InputOrigins
         if (chain.Shells.TrueForAll(static shell => !shell.IsSubshell || shell.HasReadNothing))
         {
             // A script or a program may want the pipe for itself, before or after this command.
-            return chain.HasOtherProgram ? InputOrigin.Unknown : InputOrigin.Own;
+            return chain.HasOtherProgram ? OfPipeIntoScript(chain) : InputOrigin.Own;
         }
 
         // A subshell also reads the output of "$(...)", but in blocks.
@@ -116,6 +137,26 @@ internal static class InputOrigins
     }
 
     // For a pipe into a function, a loop or a group of commands.
-    private static InputOrigin OfCompoundCommand(InputChain chain, ShellScript script) =>
-        script.HasLoop || script.MayRead || chain.HasOtherProgram ? InputOrigin.Unknown : InputOrigin.Own;
+    private static InputOrigin OfCompoundCommand(InputChain chain, ShellScript script)
+    {
+        if (script.HasLoop)
+        {
+            return InputOrigin.Shared;
+        }
+
+        if (chain.HasOtherProgram)
+        {
+            return script.MayRead ? InputOrigin.Shared : OfPipeIntoScript(chain);
+        }
+
+        return script.MayRead ? InputOrigin.Unknown : InputOrigin.Own;
+    }
+
+    // The producer of a loop's list, such as "tail -f", need not end. Any program but a shell may be such a loop.
+    private static InputOrigin OfPipeIntoScript(InputChain chain)
+    {
+        bool mayRead = !chain.HasOnlyShells || chain.Shells.Exists(
+            static shell => !shell.IsSubshell && shell.FindScript() is { HasLoop: true } or { MayRead: true });
+        return mayRead ? InputOrigin.Shared : InputOrigin.Piped;
+    }
 }

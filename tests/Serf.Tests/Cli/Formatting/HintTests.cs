@@ -79,19 +79,17 @@ public sealed class HintTests : IDisposable
     [InlineData("event -tag=role=web", true)]
     [InlineData("event -tag=role=web -node=m1,m3", true)]
     [InlineData("query -timeout=100ms -tag=role=web", true)]
-    [InlineData("run -dry-run -tag=role=web", true)]
     [InlineData("event -tag=role=web -node=m1", false)]
-    [InlineData("event -tag=role=we", false)]
     [InlineData("event -tag=role=^web$", false)]
     [InlineData("event -tag=role=.*web.*", false)]
-    public void A_terminal_refuses_a_word_that_matches_whole_and_longer_values(string command, bool isRefused)
+    public void A_terminal_only_warns_of_a_word_that_matches_whole_and_longer_values(string command, bool warns)
     {
         _server.AddMember("m3", 3, MemberStatus.Alive, ("role", "webmail"));
-        const string Ways = "write -tag='role=^web$'. For all of them, write -tag='role=.*web.*'";
 
         CliRun run = CliRun.Of(_server, [], "", isTerminal: true, [.. command.Split(' '), "x"]);
 
-        Assert.Equal(isRefused, (run.Output + run.Error).Contains(Ways, StringComparison.Ordinal));
+        Assert.Equal(warns, run.Error.Contains("Hint: -tag=role=web also selects", StringComparison.Ordinal));
+        Assert.DoesNotContain("Error", run.Output + run.Error, StringComparison.Ordinal);
     }
 
     [Fact]

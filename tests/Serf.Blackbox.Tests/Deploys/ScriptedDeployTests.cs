@@ -1,0 +1,72 @@
+using Serf.Blackbox.Harness;
+using Serf.Blackbox.Invites;
+using Xunit;
+
+namespace Serf.Blackbox.Deploys;
+
+/// <summary>Command lines that must change nothing, and scripts that must not be refused or held up.</summary>
+public sealed class ScriptedDeployTests : DeployCluster
+{
+    [Fact]
+    public void Help_a_dry_run_and_a_usage_error_send_nothing()
+    {
+        Machine web = Server("web", Web);
+        Ship(web, "v1");
+        Ship(web, "v2");
+        string[] lines =
+        [
+            "app --help", "app v3 --dry-run", "app", "-bacth=1 app v3 -- true", "-format=xml app v3 -- true",
+            "-tag=role app v3 -- true", "-dry-run -file=missing app v3 -- true",
+        ];
+
+        Assert.All(lines, line => Assert.Equal(1, Anna(web, ["deploy", .. line.Split(' ')]).ExitCode));
+
+        AssertEnds(0, "Kept app v1", Anna(web, "rollback", "app"));
+    }
+
+    [Fact]
+    public void A_check_gets_new_copies_of_the_files_if_the_command_has_moved_its_directory()
+    {
+        Machine web = Server("web", Web);
+
+        CliResult result = Anna(
+            web, "deploy", $"-file={Write("app", "v1")}", $"-check=cmp app {PathOf("current/app")}", "app", "v1", "--",
+            $"mv \"$PWD\" {PathOf("current")}");
+
+        AssertEnds(0, "Kept app v1", result);
+    }
+
+    [Theory]
+    [Trait("Client", "Native")]
+    [InlineData("env -i")]
+    [InlineData("exec env -i")]
+    public void A_deploy_without_the_variables_does_not_wait_for_the_rollout_that_has_started_it(string start)
+    {
+        Machine web = Server("web", Web);
+        string script = Write(
+            "inner", $"'{Binaries.Ours}' deploy -rpc-addr=unix://{web.Socket} -sign={PathOf("anna")} app v1 -- true");
+
+        AssertEnds(0, "1 of 1", Anna(web, "run", "-batch=1", "--", $"{start} /bin/sh {script}; exit"));
+
+        AwaitMatch(web, 0, "app v1", "kept");
+    }
+
+    [Fact]
+    [Trait("Client", "Native")]
+    public void An_ambiguous_filter_is_refused_at_a_prompt_but_not_in_a_script()
+    {
+        Require.Tool("script");
+        Machine web = Server("web", Web);
+        Server("mail", "-tag=role=webmail");
+        string run = $"{Binaries.Ours} run -rpc-addr=unix://{web.Socket} -sign=anna {Web} -- true";
+        Write("plain", run + "\n");
+        Write("replaced", $"exec {run}\n");
+        CliResult Type(string line) => CliResult.Of(
+            "sh", "-c", $"cd {Folder}; echo '{line}; exit' | HISTFILE= script -qec 'bash --norc' /dev/null");
+
+        AssertEnds(1, "For all of them, write", Type(run));
+        Assert.All(
+            ["sh plain", "bash <plain", "sh replaced", "bash replaced"],
+            line => AssertEnds(0, "(?s)also selects longer values.*2 of 2", Type(line)));
+    }
+}
