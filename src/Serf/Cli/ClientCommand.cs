@@ -59,6 +59,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
 
     public override int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
+        context.UsesSsh = () => UsesSsh(context);
         context.IdentityAgent = () => _identityAgent ??= FindIdentityAgent(context) ?? "";
         try
         {

@@ -32,6 +32,9 @@ internal sealed class CliContext
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public required Func<string, string?> Environment { get; init; }
 
+    /// <summary>Returns whether the command logs in through ssh.</summary>
+    public Func<bool> UsesSsh { get; set; } = static () => false;
+
     /// <summary>Returns the <c>IdentityAgent</c> of the command's login through ssh, if it has one.</summary>
     public Func<string?> IdentityAgent { get; set; } = static () => null;
 

@@ -69,8 +69,8 @@ internal sealed class SignFlag(FlagSet flags)
     /// <param name="isSigned">The kept version has a signature, so all its successors need one.</param>
     public SigningKey? OpenIfNeeded(CliContext context, RpcClient client, ByteString name, bool isSigned)
     {
-        bool needsKey = !_source.IsSet && SourceAtHand(context) is not null
-            && (isSigned || NeedOf(client).OwnSignersOf(name) is not null);
+        bool needsKey = !_source.IsSet && MayHaveKey(context)
+            && (isSigned || NeedOf(client).OwnSignersOf(name) is not null) && SourceAtHand(context) is not null;
         return IsRequired || needsKey ? OpenAny(context, () => client) : Open(context, () => client);
     }
 
@@ -82,7 +82,7 @@ internal sealed class SignFlag(FlagSet flags)
     /// <returns>The caller disposes of it; null if no key was taken.</returns>
     public SigningKey? OpenAtHand(CliContext context, RpcClient client, ByteString? name, EventTarget target)
     {
-        if (IsSet || SourceAtHand(context) is not { } source || !NeedOf(client).Covers(name))
+        if (IsSet || !MayHaveKey(context) || !NeedOf(client).Covers(name) || SourceAtHand(context) is not { } source)
         {
             return null;
         }
@@ -145,7 +145,7 @@ internal sealed class SignFlag(FlagSet flags)
     /// <summary>For a dry run, which opens no key.</summary>
     public void WarnIfNoKeyAtHand(CliContext context, RpcClient client, ByteString name)
     {
-        if (!IsSet && SourceAtHand(context) is null && NeedOf(client).Covers(name))
+        if (!IsSet && NeedOf(client).Covers(name) && SourceAtHand(context) is null)
         {
             UnsignedHint.Write(context);
         }
@@ -238,6 +238,9 @@ internal sealed class SignFlag(FlagSet flags)
     public byte[]? SignRetry(string id) => EventId.TryParse(id, out EventId parsed)
         ? Sign(SignatureGate.RetryOf(parsed), Signature.RequestLimit)?.Bytes.ToArray()
         : null;
+
+    // Asking ssh for its agent starts a process, so that waits until a signature is needed.
+    private static bool MayHaveKey(CliContext context) => context.UsesSsh() || SourceAtHand(context) is not null;
 
     private static string? SourceAtHand(CliContext context)
     {

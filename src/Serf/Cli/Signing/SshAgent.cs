@@ -44,28 +44,14 @@ internal sealed class SshAgent(CliContext context)
     /// <param name="choose">Returns those of several keys that suit the cluster's signers.</param>
     public byte[] Select(byte[]? wanted, Func<List<byte[]>, List<byte[]>>? choose)
     {
-        // macOS always sets SSH_AUTH_SOCK to its own agent, also if a password manager has the keys.
-        string?[] sockets = LoginSocket(context) is { } login ? [null, login] : [null];
-        List<Identity> all = [];
-        foreach (string? socket in sockets)
-        {
-            try
-            {
-                all.AddRange(ListKeys(socket, wanted));
-            }
-            catch (SerfException) when (all.Count > 0 || socket != sockets[^1])
-            {
-                // One agent is enough.
-            }
-        }
-
+        List<Identity> all = ListCandidates(wanted, choose);
         List<Identity> suitable = all;
         if (all.Count > 1 && choose?.Invoke(all.ConvertAll(static one => one.Key)) is [_, ..] chosen)
         {
             suitable = all.FindAll(one => chosen.Contains(one.Key));
         }
 
-        foreach (string? socket in sockets)
+        foreach (string? socket in all.ConvertAll(static one => one.Socket))
         {
             if (suitable.FindAll(one => one.Socket == socket) is [{ } only])
             {
@@ -76,6 +62,35 @@ internal sealed class SshAgent(CliContext context)
 
         throw new SerfException("the ssh agent has several Ed25519 keys; pass the .pub file of one:"
             + string.Concat(all.ConvertAll(static one => $"\n  {Convert.ToBase64String(one.Key)} {one.Comment}")));
+    }
+
+    // macOS always sets SSH_AUTH_SOCK to its own agent, also if a password manager has the keys.
+    private List<Identity> ListCandidates(byte[]? wanted, Func<List<byte[]>, List<byte[]>>? choose)
+    {
+        List<Identity> usual;
+        try
+        {
+            usual = ListKeys(socket: null, wanted);
+        }
+        catch (SerfException) when (LoginSocket(context) is { } only)
+        {
+            return ListKeys(only, wanted);
+        }
+
+        if (choose is null || !context.UsesSsh() || choose(usual.ConvertAll(static one => one.Key)).Count == 1)
+        {
+            return usual;
+        }
+
+        try
+        {
+            return LoginSocket(context) is { } login ? [.. usual, .. ListKeys(login, wanted)] : usual;
+        }
+        catch (SerfException)
+        {
+            // Other nodes may list a key of the usual agent.
+            return usual;
+        }
     }
 
     /// <returns>At least one key.</returns>
