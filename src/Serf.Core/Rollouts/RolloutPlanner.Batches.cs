@@ -135,6 +135,7 @@ internal sealed partial class RolloutPlanner
         _isSending = true;
         yield return send;
         _isSending = false;
+        _lastSentAt = _now;
 
         // The rule may let the next batch start before this one has ended.
         bool isBrief = _rule.CanSpare && Rest.Count > batch.Count && !MayLoseAgent

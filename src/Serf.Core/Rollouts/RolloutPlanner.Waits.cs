@@ -144,7 +144,8 @@ internal sealed partial class RolloutPlanner
     // The refused batch has told an older rollout of this name about this one, so that one starts no further command.
     private IEnumerable<RolloutStep> AwaitOlderCommand(bool isBrief)
     {
-        Instant end = _now + (isBrief ? BatchRule.Patience : _options.BatchTimeout);
+        // The rest of their batch may have taken that long already.
+        Instant end = isBrief ? _lastSentAt + BatchRule.Patience : _now + _options.BatchTimeout;
         EventId? awaited = null;
         for (int round = 0; round == 0 || StillBlocked().Count > 0; round++)
         {

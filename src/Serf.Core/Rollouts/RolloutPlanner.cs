@@ -37,6 +37,7 @@ internal sealed partial class RolloutPlanner
     private bool _awaitsVerdicts;
     private int _begunBatchCount;
     private RolloutStep? _step;
+    private Instant _lastSentAt;
     private Instant _now;
 
     /// <param name="selection">It has the answers to the probe for handlers.</param>
@@ -101,6 +102,9 @@ internal sealed partial class RolloutPlanner
 
     /// <summary>The nodes that have had no batch, and no result for another reason.</summary>
     public int UnbegunCount => Rest.Count(static one => one.Report is null);
+
+    /// <summary>A batch that was read with a time limit will be read again.</summary>
+    public bool FollowsRunning => _servers.All.Exists(static one => one.IsRunning);
 
     /// <summary>The client's own node is in a batch that may restart its agent.</summary>
     public bool MayLoseAgent

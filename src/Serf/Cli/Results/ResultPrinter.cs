@@ -65,6 +65,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <summary>Tells the nodes whose results somebody else prints later; null for none.</summary>
     public Predicate<string>? IsHeld { get; init; }
 
+    /// <summary>Tells whether a later request may bring the rest of an unfinished line; null for never.</summary>
+    public Func<bool>? ExpectsMoreOutput { get; init; }
+
     /// <summary>The nodes that should have succeeded.</summary>
     public List<string> Counted => _outcome.Nodes(static outcome => outcome != NodeOutcome.Excused);
 
@@ -133,9 +136,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         }
         finally
         {
-            // The rest of a line may come with the next call.
-            if (client.IsInterrupted
-                || !Reports.Any(one => one.Value.State == RunState.Waiting && IsHeld?.Invoke(one.Key) == true))
+            if (client.IsInterrupted || ExpectsMoreOutput?.Invoke() != true)
             {
                 Output?.EndAll();
             }

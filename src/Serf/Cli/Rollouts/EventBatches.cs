@@ -127,7 +127,15 @@ internal sealed class EventBatches(
 
     public void OnReturned(string node) => Output?.ExcuseLoss(node);
 
-    public void AwaitStops(RolloutPlanner planner) => Commands?.AwaitStops(isJson, planner.TakeStopped);
+    public void AwaitStops(RolloutPlanner planner)
+    {
+        if (planner.FollowsRunning)
+        {
+            Output?.EndAll();
+        }
+
+        Commands?.AwaitStops(isJson, planner.TakeStopped);
+    }
 
     // A command never becomes a job.
     public void ReportWaiting(RolloutPlanner planner, OutcomeVerdict verdict) => WaitingJobNotices.Report(
@@ -167,6 +175,7 @@ internal sealed class EventBatches(
             Expected = _expected,
             Rollout = planner.Outcome,
             IsHeld = planner.IsHeld,
+            ExpectsMoreOutput = () => planner.FollowsRunning,
             Output = Output,
             Style = _command ?? ResultStyle.OfEvents,
         };
