@@ -77,9 +77,9 @@ public sealed class KeptRolloutTests : KeptCluster
         RollOut(web1, "v2", "-batch=2");
         RollOut(web1, "v3", "-batch=1", "-expect=alive");
         RollOut(web1, "v4");
-        AssertEnds(1, "more than one batch", web1.Cli("kept", "-rollback", "-batch=1", "deploy"));
+        AssertEnds(0, "Kept deploy v3.*Down: web2, web3", web1.Cli("kept", "-rollback", "-batch=1", "deploy"));
 
-        Assert.Equal("v2 v3 v4", Runs(web1));
+        Assert.Equal("v2 v3 v4 v3", Runs(web1));
     }
 
     [Fact]
