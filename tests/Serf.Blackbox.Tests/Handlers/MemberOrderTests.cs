@@ -37,6 +37,19 @@ public sealed class MemberOrderTests : BlackboxTest
         agent.Process.WaitForOutput($"[INFO] agent: Script 'sh {PathOf("join.sh")}' has caught up");
     }
 
+    [Fact]
+    public void A_script_that_still_waits_runs_before_the_agent_exits()
+    {
+        Agent agent = StartWithOpenJoin();
+        agent.Run("tags", "-set", "role=web");
+        agent.Process.WaitForOutput("Received event: member-update");
+
+        agent.Run("leave");
+
+        Assert.Equal(["join begins", "update"], AwaitRecorded("runs", 2));
+        agent.Process.WaitForOutput("the agent is stopping");
+    }
+
     // The script for the agent's own join runs until the file `open` exists.
     private Agent StartWithOpenJoin(params string[] flags)
     {

@@ -31,6 +31,8 @@ internal sealed class HandlerScheduler(
 
     public RunRecorder Records => Commands.Records;
 
+    public MemberEventOrder MemberOrder => field ??= new(Table, Observer);
+
     public ReadyHandlers Ready => field ??= new(Table, MemberOrder);
 
     public HandlerRetryPolicy Retries
@@ -68,8 +70,6 @@ internal sealed class HandlerScheduler(
     public override int Count => base.Count + Commands.Count;
 
     public override bool IsSyncing => base.IsSyncing || Commands.IsSyncing;
-
-    private MemberEventOrder MemberOrder => field ??= new(Table, Observer);
 
     // With a single process, all runs keep the order of their events, as in the original.
     private bool IsSerial => ProcessCountMax == 1;

@@ -18,11 +18,12 @@ internal sealed class MemberEventOrder(HandlerTable table, IHandlerObserver obse
     private const int HoldSecondsMax = 30;
 
     private readonly List<HandlerQueue> _late = [];
+    private bool _hasEnded;
 
     /// <returns>A command for which the next run of this one must wait; null for none.</returns>
     public HandlerQueue? FindHolder(HandlerQueue queue)
     {
-        if (OldestOf(queue) is not { } own)
+        if (_hasEnded || OldestOf(queue) is not { } own)
         {
             return null;
         }
@@ -75,6 +76,22 @@ internal sealed class MemberEventOrder(HandlerTable table, IHandlerObserver obse
                 LogLevel.Info,
                 $"agent: Script '{queue.Command}' has caught up: other scripts for member events wait for it again");
         }
+    }
+
+    /// <summary>The agent is about to exit. No store keeps member events, so a waiting run would be lost.</summary>
+    public void End()
+    {
+        foreach (HandlerQueue queue in table.Queues)
+        {
+            if (queue.Running is null && FindHolder(queue) is { } holder)
+            {
+                observer.Report(
+                    LogLevel.Warn,
+                    $"agent: Script '{queue.Command}' no longer waits for '{holder.Command}': the agent is stopping");
+            }
+        }
+
+        _hasEnded = true;
     }
 
     // The oldest member event that the command has not finished; null if it takes no part in the order.

@@ -97,6 +97,12 @@ internal sealed class StoredEventQueue : HandlerSource
     /// <summary>The next event, if there is one, is being read.</summary>
     public bool WaitsForStore => IsReading && _waiting.Count == 0;
 
+    /// <summary>The event that has had a run, and for whose retry the later ones wait; null for none.</summary>
+    public HandlerInvocation? Retried =>
+        _waiting.First?.Value is { } first && Progress.Open.GetValueOrDefault(PositionOf(first)).RunCount > 0
+            ? first
+            : null;
+
     /// <summary>The event that <see cref="Begin"/> would take. The handler must be ready.</summary>
     public HandlerInvocation Next =>
         FindDueRetry() is >= 0 and int retry ? _retries[retry].Invocation : _waiting.First!.Value;

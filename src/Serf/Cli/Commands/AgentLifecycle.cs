@@ -300,10 +300,26 @@ internal sealed class AgentLifecycle(
         // As in HashiCorp Serf, handlers outlive the agent, unless it is PID 1. With an event store, wait for
         // them: an unfinished run would be repeated after the next start.
         bool isAwaited = agent.Handlers.BeginDrain(toTheEnd: agent.HasStore || isFirst || _grace.HasBegun);
-        while (isAwaited && !_isHurried && TryTakeUntil(end, out AgentNotice notice))
+
+        // Scripts that wait for each other keep their order for as long as they can still be started afterwards.
+        if (isAwaited && !TryAwaitDrain(end + -TimeSpan.FromMilliseconds(HandlerDrainMillisecondsMax / 2)))
         {
-            isAwaited = notice.Kind != AgentNoticeKind.HandlersDrained;
+            agent.Handlers.Do(static scheduler => scheduler.MemberOrder.End());
+            _ = TryAwaitDrain(end);
         }
+    }
+
+    private bool TryAwaitDrain(Instant end)
+    {
+        while (!_isHurried && TryTakeUntil(end, out AgentNotice notice))
+        {
+            if (notice.Kind == AgentNoticeKind.HandlersDrained)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>
