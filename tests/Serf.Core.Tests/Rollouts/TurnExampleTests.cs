@@ -63,6 +63,7 @@ public sealed class TurnExampleTests
             IsOfServer = line.Command == "server",
             IsRollback = line.Command == "rollback",
             Order = new(line.Number("place"), 0),
+            ReturnTime = TimeSpan.FromMinutes(line.Has("reboots") ? 1 : 0),
             Serial = line.Number("serial"),
             Target = line.Value("for") is { } role ? EventTarget.Of([], [ExampleFleet.Tag("role", role)]) : null,
         };
@@ -78,6 +79,12 @@ public sealed class TurnExampleTests
             { Stage: TurnStage.Active } => TurnRules.AheadOfBatch(own, others),
             _ => TurnRules.AheadOfDeploy(own, others),
         };
+        if (lines[^1].Has("asks"))
+        {
+            List<TurnClaim>? watched = TurnRules.WatchedByCatchUp(ahead, others, (int)lines[^1].Number("batch"));
+            return watched?.ConvertAll(static claim => "ask " + claim.Node) ?? ["ask all"];
+        }
+
         return [.. ahead.Select(static claim => "wait for " + claim.Title).DefaultIfEmpty("go")];
     }
 }

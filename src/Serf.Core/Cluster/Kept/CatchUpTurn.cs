@@ -8,7 +8,7 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Cluster.Kept;
 
 /// <summary>
-/// Waits until this node may give up its tag to catch up with a record (<c>docs/protocol/turns.md#rules</c>).
+/// Waits until this node may leave service to catch up with a record (<c>docs/protocol/turns.md#rules</c>).
 /// </summary>
 /// <param name="onGranted">Runs when <see cref="TryTake"/> would succeed.</param>
 internal sealed class CatchUpTurn(
@@ -24,7 +24,7 @@ internal sealed class CatchUpTurn(
 
     private Wait? _wait;
 
-    /// <summary>Asks all members for their claims. Returns null, or why that has not begun.</summary>
+    /// <summary>Asks the members for their claims. Returns null, or why that has not begun.</summary>
     public delegate string? Asker(TurnSurvey survey, Action<Instant> onEnded, Instant now);
 
     /// <summary>Null unless the node wants a turn, or has one.</summary>
@@ -67,16 +67,26 @@ internal sealed class CatchUpTurn(
             members.FindOthers(one => wait.Record.Target?.Selects(one.Name, one.Tags) != false);
         int aliveCount = 1 + selected.FindAll(static one => one.Status == MemberStatus.Alive).Count;
         int batchSize = Math.Max(NodeCount.Parse(wait.Record.Details!.Batch)?.Of(aliveCount) ?? aliveCount, 1);
-        List<TurnClaim> others = wait.Survey.Claims.FindAll(claim =>
+        List<TurnClaim> others = wait.Survey.Claims.FindAll(claim => wait.Survey.Asks(claim.Node)).FindAll(claim =>
             claim.Covers(Node.Name, Node.Tags) || selected.Exists(one => claim.Covers(one.Name, one.Tags)));
         List<TurnClaim> ahead =
             TurnRules.AheadOfCatchUp(Node.Name.ToString(), others, batchSize, isOverdue: now >= wait.OverdueAt);
-        if (ahead is [{ } first, ..])
+        if (ahead.Count > 0)
         {
-            WaitFor(wait, first);
+            List<TurnClaim>? watched = TurnRules.WatchedByCatchUp(ahead, others, batchSize);
+            WaitFor(wait, (watched ?? ahead)[0]);
+            wait.Survey.Scope =
+                watched is null ? null : [Node.Name.ToString(), .. watched.ConvertAll(static one => one.Node)];
 
-            // Each round asks all members, so those at the end of a long queue ask seldom.
-            DueAt = now + _pollInterval + TimeSpan.FromMilliseconds(members.Count * (ahead.Count / batchSize));
+            // Those that ask many members from the end of a long queue do so seldom.
+            int askedCount = watched?.Count ?? members.Count;
+            DueAt = now + _pollInterval + TimeSpan.FromMilliseconds(askedCount * (ahead.Count / batchSize));
+        }
+        else if (wait.Survey.Scope is not null)
+        {
+            // Only the answers of all members can show that there is room.
+            wait.Survey.Scope = null;
+            DueAt = now;
         }
         else if (wait.Claim.Stage == TurnStage.Waiting)
         {

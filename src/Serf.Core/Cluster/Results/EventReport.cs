@@ -170,6 +170,9 @@ internal sealed record EventReport(
 /// <summary>Receives the nodes' reports on one event. It must not call the node.</summary>
 internal interface IResultSink
 {
+    /// <summary>False for a node that need not be asked.</summary>
+    bool Wants(ByteString node) => true;
+
     /// <summary>A node has sent a new report.</summary>
     void Reported(ByteString node, EventReport report);
 

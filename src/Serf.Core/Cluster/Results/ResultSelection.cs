@@ -50,6 +50,7 @@ internal sealed class ResultSelection(
         selected.AddRange(
             unseen.FindAll(name => MayMatch(pending, name, absent.DescriptionOf(name)?.Tags, hasChanged: false)));
         selected.AddRange(Removed(pending));
+        selected.RemoveAll(name => !pending.Sink.Wants(name));
         pending.Select(selected.FindAll(name => pending.Only.IsEmpty || name == pending.Only));
     }
 

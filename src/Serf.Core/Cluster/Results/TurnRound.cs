@@ -9,6 +9,8 @@ internal sealed class TurnRound(NodeContext context, TurnSurvey survey, Action<I
 {
     public static TimeSpan Timeout => TimeSpan.FromSeconds(2);
 
+    public bool Wants(ByteString node) => survey.Asks(node.ToString());
+
     public void Reported(ByteString node, EventReport report) => survey.Take(node.ToString(), report.Results);
 
     public void Ended() => context.Later(now =>

@@ -85,6 +85,29 @@ internal static class TurnRules
             other.Stage != TurnStage.Waiting || (!isOutOfService && string.CompareOrdinal(other.Node, node) < 0);
     }
 
+    /// <summary>
+    /// A server cannot go while a whole batch is ahead of it, whatever the rest does. So it watches only the batch that
+    /// will end last, and the cost of its wait does not grow with the cluster.
+    /// </summary>
+    /// <param name="ahead">The result of <see cref="AheadOfCatchUp"/>, with those that wait at its end.</param>
+    /// <returns>The claims whose nodes it asks while it waits; null if it must ask all.</returns>
+    public static List<TurnClaim>? WatchedByCatchUp(List<TurnClaim> ahead, List<TurnClaim> others, int batchSize)
+    {
+        // A server cannot answer during its restart, so its claim must be seen before.
+        if (others.Exists(static one => one.ReturnTime != default))
+        {
+            return null;
+        }
+
+        // A client may restart any server, and end meanwhile.
+        if (ahead.Exists(static one => !one.IsOfServer))
+        {
+            return null;
+        }
+
+        return ahead[^batchSize..];
+    }
+
     private static bool IsRival(TurnClaim own, TurnClaim other)
     {
         // Servers only take places in the batches.

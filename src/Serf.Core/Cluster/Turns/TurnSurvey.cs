@@ -21,6 +21,11 @@ internal sealed class TurnSurvey
             .ThenBy(static claim => claim.Node, StringComparer.Ordinal),
     ];
 
+    /// <summary>The nodes that a round asks; null for all.</summary>
+    public HashSet<string>? Scope { get; set; }
+
+    public bool Asks(string node) => Scope?.Contains(node) != false;
+
     /// <returns>Null if the node has not answered in the last round.</returns>
     public TurnAnswer? AnswerOf(string node) => _answers.GetValueOrDefault(node);
 
