@@ -17,7 +17,7 @@ internal sealed class Installations
         _open.Find(static one => one is { Version.State: VersionState.Running, Installing.IsDeploy: true })
             ?.Installing!.Id ?? default;
 
-    /// <summary>One for each name whose tag the node has given up. A first try or a retry takes nothing away.</summary>
+    /// <summary>One for each name whose tag the node has given up. A first try or a retry has had none.</summary>
     public List<TurnClaim> Claims => _open
         .FindAll(one => one.Shown is null && Before(one.Asked.Name) is not { Shown: null })
         .ConvertAll(static one => ClaimOf(one.Installing!, TurnStage.Installing));
