@@ -380,6 +380,12 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
             return record;
         }
 
+        // The flags of a rollback apply once. Later rollbacks and catch-ups go as the version was deployed.
+        if (_wanted!.Restored is { } restored)
+        {
+            details = details with { Batch = restored.Batch, Pause = restored.Pause };
+        }
+
         // After a repeat, another rollback would otherwise install the version that the first has removed.
         bool repeatsRollback = RepeatsKept && status!.Record!.Details is { IsRollback: true };
         return record.With(details with

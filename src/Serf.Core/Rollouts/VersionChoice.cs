@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Turns;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
@@ -12,8 +13,16 @@ namespace Serf.Rollouts;
 /// <param name="isOwn">Whether the client's key has signed a record; null if the client signs nothing.</param>
 internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isOwn, IProgressReporter reporter)
 {
-    /// <summary>Asks whether a deploy of the name is under way. A rollback stops that one.</summary>
-    public Func<bool> IsDeployRunning { get; init; } = static () => false;
+    /// <summary>Asks all members for their claims.</summary>
+    public Func<List<TurnClaim>> ReadClaims { get; init; } = static () => [];
+
+    /// <summary>
+    /// Whether a deploy that has changed no node still leaves something to roll back: the batches of a rollout that it
+    /// has taken over, whose own client rolls nothing back. A trial is meant to stay.
+    /// </summary>
+    /// <param name="before">The status before the deploy; null for a new name.</param>
+    public static bool InheritsChanges(KeptStatus? before, KeptStatus after) =>
+        after.IsUnfinished && !(before?.Trial is { } trial && before.StateOf(trial) == RememberedVersion.Trial);
 
     /// <param name="after">The status after the failure; null for a new name.</param>
     /// <param name="serial">Of the deploy that has failed.</param>
@@ -80,8 +89,12 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
                 $"the last deploy has changed no node, so {version.Label} stays. To go further back, name a version");
         }
 
-        return wanted;
+        return wanted with { Restored = version.Record.Details };
     }
+
+    // A rollback is meant to stop such a deploy. Of one that waits for its turn, the user may not even know.
+    private bool IsDeployRunning() =>
+        ReadClaims().Exists(one => one is { IsOfServer: false, Stage: TurnStage.Active } && one.IsFor(status.Name));
 
     // One user wants to stay after the failure. Another has failed to mend a bad version, and wants it gone.
     private void RefuseGuess()

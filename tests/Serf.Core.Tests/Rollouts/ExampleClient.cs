@@ -93,7 +93,10 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
             return "failed";
         }
 
-        VersionChoice choice = new(fleet.Status, isOwn: static _ => false, this);
+        VersionChoice choice = new(fleet.Status, isOwn: static _ => false, this)
+        {
+            ReadClaims = () => [.. fleet.Nodes.SelectMany(node => node.AnswerTurns(fleet.Now).Claims)],
+        };
         WantedVersion? version = line.Command switch
         {
             "deploy" => NewVersion() with { Before = line.Has("-before") ? "migrate" : "" },
@@ -105,6 +108,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
             return "nothing to do";
         }
 
+        version = version with { Details = WithFlags(version.Details) };
         DoSteps(kept.Plan(version, _facts));
         DoSteps(kept.Begin());
         RolloutPlanner batches = RunBatches(OptionsOf(version, kept.Target, KeptPlanner.Expectation) with
@@ -119,6 +123,12 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
 
         return EndOf(batches.Stop ?? kept.Stop, batches.HasSucceeded);
     }
+
+    private KeptDetails WithFlags(KeptDetails details) => details with
+    {
+        Batch = line.Value("-batch") ?? details.Batch,
+        Pause = line.Value("-pause") is null ? details.Pause : TimeSpan.FromSeconds((long)line.Number("-pause")),
+    };
 
     private WantedVersion NewVersion()
     {

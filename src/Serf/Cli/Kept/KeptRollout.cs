@@ -178,7 +178,7 @@ internal sealed class KeptRollout : IProgressReporter
     private VersionChoice ChoiceWith(SigningKey? key) =>
         new(Status!, key is null ? null : record => IsSignedBy(record, key), this)
         {
-            IsDeployRunning = () => _client.Turns().Claims.Exists(one => !one.IsOfServer && one.IsFor(Planner.Name)),
+            ReadClaims = () => _client.Turns().Claims,
         };
 
     private ClientFacts Facts() => new(
@@ -256,9 +256,7 @@ internal sealed class KeptRollout : IProgressReporter
 
         if (rollout.Planner.Stop is { Reason: StopReason.BeforeFailed })
         {
-            // A rollback would only undo a trial that stands.
-            RollsBack = false;
-            Print("No node has changed. Mend the cause, and repeat the command, which runs -before again");
+            ExplainFailedBefore(rollout, version, next);
             return;
         }
 
@@ -281,6 +279,22 @@ internal sealed class KeptRollout : IProgressReporter
         if (!RollsBack)
         {
             aftermath.AdviceOn(version).ForEach(Print);
+        }
+    }
+
+    private void ExplainFailedBefore(Rollout rollout, UserEvent version, NextCommands next)
+    {
+        Print("No node has changed. Mend the cause, and repeat the command, which runs -before again");
+        if (StatusAfter(rollout) is not { } after || !VersionChoice.InheritsChanges(Status, after))
+        {
+            RollsBack = false;
+            return;
+        }
+
+        Print($"But another rollout of {Planner.Name} has reached some nodes, and has not finished");
+        if (!RollsBack)
+        {
+            new KeptAftermath(after, next).AdviceOn(version).ForEach(Print);
         }
     }
 
