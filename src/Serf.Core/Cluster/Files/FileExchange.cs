@@ -63,6 +63,10 @@ internal sealed class FileExchange : NodePart
     /// <inheritdoc cref="FileStore.Discard"/>
     public void Discard(ByteString id, Instant now) => _store?.Discard(id, now);
 
+    /// <inheritdoc cref="FileStore.RecordDeletion"/>
+    public void RecordDeletion(UserEvent deletion, List<UserEvent> steps, Instant now) =>
+        _store?.RecordDeletion(deletion, steps, now);
+
     /// <summary>The node has accepted an event with files. Handlers have not received it yet.</summary>
     public void OnEventAccepted(UserEvent userEvent, EventFiles files, Instant now)
     {

@@ -11,7 +11,7 @@ internal enum FilePurpose
     /// <summary>Nothing yet.</summary>
     None,
 
-    /// <summary>Only commands of <c>serf run</c>, or deploys for other nodes that allow no spare copies.</summary>
+    /// <summary>Only commands, deleted deploys, or deploys for other nodes that allow no spare copies.</summary>
     Commands,
 
     /// <summary>At least one other event, which members that are down receive later.</summary>
@@ -87,6 +87,8 @@ internal sealed class FileSet(ByteString id)
     public Instant UploadEnd { get; set; } = Instant.LongAgo;
 
     public FilePurpose Purpose { get; set; }
+
+    public FileUses Uses { get; } = new();
 
     /// <summary>A deploy or a kept event with these files selects this node.</summary>
     public bool IsOfOwnVersion { get; set; }

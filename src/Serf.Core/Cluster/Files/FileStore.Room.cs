@@ -42,9 +42,23 @@ internal sealed partial class FileStore
     {
         if (Find(id) is { } set)
         {
-            (set.AwaitedUntil, set.LikelyEnd) = (Instant.LongAgo, 0);
-            SetPurpose(set, FilePurpose.Commands);
-            DueAt = Instant.Min(DueAt, now + _commandInterval);
+            set.LikelyEnd = 0;
+            DropSoon(set, now);
+        }
+    }
+
+    /// <summary>Lets the files of a deleted deploy go like those of a command, unless others have them too.</summary>
+    /// <param name="steps">The versions and attempts of all names that have files, before the deletion.</param>
+    public void RecordDeletion(UserEvent deletion, List<UserEvent> steps, Instant now)
+    {
+        steps.ForEach(step => Find(step.Files!.Id)?.Uses.Add(step));
+        foreach (FileSet set in _sets.Values)
+        {
+            set.Uses.Delete(deletion.Name, deletion.Keep!.Serial);
+            if (set.Uses.AreDeleted)
+            {
+                DropSoon(set, now);
+            }
         }
     }
 
@@ -81,6 +95,13 @@ internal sealed partial class FileStore
     {
         bool isOwn = userEvent.Keep is not null && userEvent.Target?.FiltersMatch(Node.Tags) != false;
         set.IsOfOwnVersion |= isOwn;
+        set.Uses.Add(userEvent);
+
+        // A run or a fetch has outlasted the deletion.
+        if (userEvent.IsDeploy && set.Uses.AreDeleted)
+        {
+            return;
+        }
 
         // This node only passes the files on.
         if (!isOwn && userEvent.Details is { HasSpareCopies: false })
@@ -169,6 +190,13 @@ internal sealed partial class FileStore
     private bool IsCommandOver(FileSet set, Instant now) =>
         set is { Purpose: FilePurpose.Commands, Claims.Count: 0 } && !_held.Contains(set.Id)
         && now >= set.AwaitedUntil && now >= Instant.Max(set.CommandAt, set.ServedAt) + _offerTime;
+
+    private void DropSoon(FileSet set, Instant now)
+    {
+        set.AwaitedUntil = Instant.LongAgo;
+        SetPurpose(set, FilePurpose.Commands);
+        DueAt = Instant.Min(DueAt, now + _commandInterval);
+    }
 
     private void ScheduleExpiry(Instant now)
     {

@@ -43,6 +43,14 @@ internal sealed class KeptCopies(
         }
     }
 
+    /// <summary>Call this before the table takes the deletion, and forgets which files the name has had.</summary>
+    public void OnDeleting(UserEvent deletion, Instant now)
+    {
+        IEnumerable<UserEvent?> steps =
+            table.Entries.SelectMany(static one => one.Versions.Append(one.LastDeploy).Append(one.LastRollback));
+        files.RecordDeletion(deletion, [.. steps.OfType<UserEvent>().Where(static one => one.Files is not null)], now);
+    }
+
     /// <summary>Finds out whether any live node has the files of a version, by fetching them.</summary>
     public void Probe(UserEvent record, Instant now)
     {

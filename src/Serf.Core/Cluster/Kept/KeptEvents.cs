@@ -374,6 +374,11 @@ internal sealed class KeptEvents : NodePart
             return false;
         }
 
+        if (record.Keep!.Step == KeepStep.Deletion)
+        {
+            Copies.OnDeleting(record, now);
+        }
+
         if (!entry.Add(record))
         {
             return false;
