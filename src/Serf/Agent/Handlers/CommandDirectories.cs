@@ -65,13 +65,14 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
         orphans.RemoveAll(static one =>
             one.Process <= 1 || one.Process == Libc.SessionOf(0) || one.Start == 0
             || ProcessTable.StartOf(one.Process) != one.Start);
-        orphans.ForEach(static orphan => ProcessTable.SignalSession(orphan.Process, Libc.SignalTerminate));
+        List<RunProcesses> runs = orphans.ConvertAll(static one => new RunProcesses(one.Process, isSession: true));
+        runs.ForEach(static run => run.Signal(output: -1, Libc.SignalTerminate));
         if (names.Count > 0)
         {
             _disk.Run(() =>
             {
                 Thread.Sleep(orphans.Count > 0 ? (int)HandlerProcess.GraceMillisecondsDefault : 0);
-                orphans.ForEach(static orphan => ProcessTable.SignalSession(orphan.Process, Libc.SignalKill));
+                runs.ForEach(static run => run.Signal(output: -1, Libc.SignalKill));
                 names.ForEach(name => DirectoryTree.Remove($"{path}/{name}"));
             });
         }
@@ -118,12 +119,15 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
     public static string OfCheck(string directory) =>
         $"{directory[..directory.LastIndexOf('/')]}/0{directory[directory.LastIndexOf('-')..]}";
 
-    public static void RemoveRecord(string directory) => Libc.RemoveFile(directory + RecordSuffix);
+    public static void RemoveRecords(string directory)
+    {
+        Libc.RemoveFile(directory + RecordSuffix);
+        Libc.RemoveFile(OfCheck(directory) + RecordSuffix);
+    }
 
     public void Remove(string directory)
     {
-        RemoveRecord(directory);
-        RemoveRecord(OfCheck(directory));
+        RemoveRecords(directory);
         if (Libc.RemoveDirectory(directory) is not (0 or Libc.ErrorNotFound))
         {
             _disk.Run(() => DirectoryTree.Remove(directory));

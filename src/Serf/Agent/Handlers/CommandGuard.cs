@@ -12,16 +12,27 @@ namespace Serf.Agent.Handlers;
 internal sealed unsafe class CommandGuard
 {
     // The first line is for readers of the process list. In the stat file, the group and the session are the third and
-    // fourth field after the name. A name can forge them, so a match only ever signals its own process.
+    // fourth field after the name. A name can forge them, so a match only ever signals its own process, or the
+    // session that this leads. The sessions under su are those of RunProcesses.
     private const string Script = """
         # serf: ends the commands of serf run if the agent is killed
         while read -r line; do sessions=$line; done
         [ -n "$sessions" ] || exit
+        listed() { case " $sessions " in *" $1 "*) ;; *) false; esac; }
+        known=
+        until [ "$known" = "$sessions" ]; do
+          known=$sessions
+          for path in /proc/[0-9]*; do
+            read -r line <$path/stat && set -- ${line##*) } && [ "/proc/$4" = $path ] && ! listed "$4" &&
+              read -r line <"/proc/$2/stat" && set -- ${line##*) } && listed "$4" &&
+              case $line in *" (su) "* | *" (runuser) "*) sessions="$sessions ${path#/proc/}"; esac
+          done
+        done
         send() {
           for leader in $sessions; do kill -$1 -$leader; done
           for path in /proc/[0-9]*; do
             read -r line <$path/stat && set -- $1 ${line##*) } && [ "$4" != "$5" ] &&
-              case " $sessions " in *" $5 "*) kill -$1 ${path#/proc/}; esac
+              listed "$5" && kill -$1 ${path#/proc/}
           done
         }
         send TERM; sleep 2; send KILL

@@ -100,7 +100,7 @@ internal sealed partial class HandlerLoop : ICommandHost
         }
     }
 
-    void ICommandHost.KeepDirectory(string path) => CommandDirectories.RemoveRecord(path);
+    void ICommandHost.KeepDirectory(string path) => CommandDirectories.RemoveRecords(path);
 
     bool ICommandHost.HasDirectory(string path) => Libc.TryStat(path, out _);
 

@@ -22,8 +22,11 @@ internal sealed unsafe partial class HandlerProcess
     // Whether the process has ended but is not reaped yet.
     private bool _hasEnded;
 
-    // A process of the group that still runs after the timeout; 0 for none.
-    private int _survivor;
+    // Null until the first signal.
+    private RunProcesses? _signalled;
+
+    // One of those still runs after the timeout.
+    private bool _hasSurvivor;
 
     private enum LimitStage : byte
     {
@@ -123,15 +126,15 @@ internal sealed unsafe partial class HandlerProcess
         _limitAtMilliseconds =
             timeoutMilliseconds > 0 ? nowMilliseconds + timeoutMilliseconds : long.MaxValue;
         (_stage, _stopReason) = (LimitStage.Within, null);
-        (_hasEnded, _survivor) = (false, 0);
+        (_hasEnded, _hasSurvivor, _signalled) = (false, false, null);
     }
 
     // A process that has redirected its output can outlive the shell. It must not run beside the next attempt.
     private bool HasSurvivor()
     {
         bool isAwaited = IsPastLimit && _limitAtMilliseconds != long.MaxValue;
-        _survivor = isAwaited ? ProcessTable.FindInGroup(_process, _survivor, isSession: _rules.EndsSession) : 0;
-        return _survivor != 0;
+        _hasSurvivor = isAwaited && _signalled!.HasSurvivor();
+        return _hasSurvivor;
     }
 
     private void OnEnded()
@@ -147,13 +150,7 @@ internal sealed unsafe partial class HandlerProcess
     private void SendToGroup(params ReadOnlySpan<int> signals)
     {
         Invariant.Holds(_process > 0);
-        if (_rules.EndsSession)
-        {
-            ProcessTable.SignalSession(_process, signals);
-        }
-        else
-        {
-            ProcessTable.SignalGroup(_process, signals);
-        }
+        _signalled ??= new RunProcesses(_process, _rules.EndsSession);
+        _signalled.Signal(_rules.EndsSession ? _outputDescriptor : -1, signals);
     }
 }

@@ -66,7 +66,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
     public long EndedMilliseconds { get; private set; }
 
     /// <summary>Whether no descriptor reports the end of the process, so that it must be polled.</summary>
-    public bool NeedsPolling => _process != 0 && _exitDescriptor < 0 && (!_hasEnded || _survivor != 0);
+    public bool NeedsPolling => _process != 0 && _exitDescriptor < 0 && (!_hasEnded || _hasSurvivor);
 
     /// <summary>When to next call <see cref="ReportSlow"/>; <see cref="long.MaxValue"/> for none.</summary>
     public long SlowAtMilliseconds => _slowReported ? long.MaxValue : _startedMilliseconds + slowMilliseconds;

@@ -19,8 +19,9 @@ internal sealed class OrphanedHandler(int process, ulong start, long begin) : IO
     private long _signalAt;
     private int _signal;
     private bool _isReported;
-    private bool _leadsGroup;
-    private int _survivor;
+
+    // Null until the first signal, and if the process leads no group.
+    private RunProcesses? _group;
 
     public int Process { get; } = process;
 
@@ -89,10 +90,19 @@ internal sealed class OrphanedHandler(int process, ulong start, long begin) : IO
     // also be this agent's group.
     private void Send(int signal)
     {
-        _leadsGroup |= ProcessTable.LeadsGroup(Process);
-        if (IsRunning())
+        _group ??= ProcessTable.LeadsGroup(Process) ? new RunProcesses(Process, isSession: false) : null;
+        if (!IsRunning())
         {
-            _ = Libc.SendSignal(_leadsGroup ? -Process : Process, signal);
+            return;
+        }
+
+        if (_group is null)
+        {
+            _ = Libc.SendSignal(Process, signal);
+        }
+        else
+        {
+            _group.Signal(output: -1, signal);
         }
     }
 
@@ -100,7 +110,6 @@ internal sealed class OrphanedHandler(int process, ulong start, long begin) : IO
     private bool IsRunning()
     {
         ulong found = ProcessTable.StartOf(Process);
-        _survivor = found == 0 && _leadsGroup ? ProcessTable.FindInGroup(Process, _survivor) : 0;
-        return found == start || _survivor != 0;
+        return found == start || (found == 0 && _group?.HasSurvivor() == true);
     }
 }

@@ -62,32 +62,6 @@ internal static partial class ProcessTable
     /// <summary>Whether the process leads a process group.</summary>
     public static bool LeadsGroup(int process) => Libc.GroupOf(process) == process && StartOf(process) != 0;
 
-    /// <summary>Finds a process of a group. Zombies do not count, because their parent may never reap them.</summary>
-    /// <param name="last">The previous result or 0. It saves the search while that process runs.</param>
-    /// <param name="isSession">The group's leader also leads a session, whose other groups count too.</param>
-    /// <returns>0 if there is none, or if /proc is not mounted.</returns>
-    public static int FindInGroup(int group, int last, bool isSession = false)
-    {
-        bool IsMember(int process) =>
-            (isSession ? Libc.SessionOf(process) : Libc.GroupOf(process)) == group && StartOf(process) != 0;
-
-        return last != 0 && IsMember(last) ? last : All().Find(IsMember);
-    }
-
-    /// <summary>Signals the group of a session's leader, and the groups that programs such as timeout make.</summary>
-    public static void SignalSession(int leader, params ReadOnlySpan<int> signals)
-    {
-        SignalGroup(leader, signals);
-        HashSet<int> groups = [leader];
-        foreach (int process in All())
-        {
-            if (Libc.SessionOf(process) == leader && Libc.GroupOf(process) is > 1 and int group && groups.Add(group))
-            {
-                SignalGroup(group, signals);
-            }
-        }
-    }
-
     public static void SignalGroup(int group, params ReadOnlySpan<int> signals)
     {
         foreach (int signal in signals)
@@ -197,6 +171,14 @@ internal static partial class ProcessTable
             && All().Exists(process => TargetOf($"/proc/{process}/fd/1") == pipe);
     }
 
+    /// <summary>Whether a pipe of this process is the stdout or the stderr of another.</summary>
+    public static bool PrintsTo(int process, int descriptor)
+    {
+        string pipe = TargetOf($"/proc/self/fd/{descriptor}");
+        return pipe.Length > 0
+            && (TargetOf($"/proc/{process}/fd/1") == pipe || TargetOf($"/proc/{process}/fd/2") == pipe);
+    }
+
     /// <summary>The first 15 bytes of the name of a process's program; empty if it has ended.</summary>
     public static string NameOf(int process)
     {
@@ -266,7 +248,7 @@ internal static partial class ProcessTable
         return [.. ByteText.FromBytes(text[..size]).Split('\0')];
     }
 
-    private static List<int> All()
+    public static List<int> All()
     {
         List<string> names = [];
         _ = Libc.ListDirectory("/proc", names);
