@@ -124,6 +124,22 @@ public sealed class RecordTableTests
         Assert.Equal(0, (last with { State = RecordState.Ok }).RestartCountBefore(version));
     }
 
+    [Theory]
+    [InlineData("v1", 1)]
+    [InlineData("v2", 0)]
+    public void The_restarts_of_a_deploy_do_not_count_for_another_label(string label, int expected)
+    {
+        EventTarget target = EventTarget.Of([], []).With(new KeepMark(KeepStep.Batch, 1)).With(new RemoteCommand(60));
+        UserEvent Deploy(string version) => new(7, target.With(new KeptDetails { Label = version }).AddTo(Text("app")), [2], false);
+        RunMark mark = RunMark.Of(Deploy("v1")) with { Origin = RunOrigin.CatchUp };
+        RecordTable table = new();
+        table.Use(Text("app")).Run = new() { Event = Deploy("v1"), KnownMark = mark, State = RecordState.Failed };
+
+        RecordedRun stored = RecordTable.Decode(table.Encode()).Find(Text("app"))!.Run;
+
+        Assert.Equal(expected, stored.RestartCountBefore(Deploy(label)));
+    }
+
     private static ByteString Text(string text) => ByteString.FromText(text);
 
     private static UserEvent Batch(string name) =>

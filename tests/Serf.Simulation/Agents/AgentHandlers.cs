@@ -47,8 +47,8 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
 
     public HandlerMatcher Matcher { get; private set; } = new([], hasStore: false);
 
-    /// <summary>A run is in progress, or has left its directory behind.</summary>
-    public bool IsBusy => _scheduler.Count > 0 || _directoryCount != 0;
+    /// <summary>A run is in progress, or has left a directory behind that no check can need.</summary>
+    public bool IsBusy => _scheduler.Count > 0 || _directoryCount != _scheduler.Records.Directories.Count;
 
     public bool IsSyncingDisks => _syncCount > 0;
 

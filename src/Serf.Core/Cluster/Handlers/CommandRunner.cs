@@ -119,6 +119,11 @@ internal sealed class CommandRunner(
             return RunOutcome.Refused("cannot save the record of the deploy: " + error) with { IsFinal = true };
         }
 
+        if (skip is null && script.Event.IsDeploy)
+        {
+            Records.Directories.MakeRoomFor(script.Event);
+        }
+
         return skip;
     }
 

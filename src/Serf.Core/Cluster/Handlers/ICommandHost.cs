@@ -21,7 +21,7 @@ internal interface ICommandHost
     /// <summary>The command has ended, or will not start.</summary>
     void RemoveDirectory(string path);
 
-    /// <summary>The command has ended, and its check goes on in its directory.</summary>
+    /// <summary>The command or its check has ended, and the directory stays for a further check.</summary>
     void KeepDirectory(string path)
     {
     }

@@ -10,19 +10,16 @@ namespace Serf.Cluster.Handlers.Records;
 /// has new copies of the files. On the handler thread.
 /// </summary>
 internal sealed class CheckDirectory(
-    UserEvent userEvent, IHandlerObserver observer, IHandlerHost host, ICommandHost processes)
+    UserEvent userEvent, IHandlerObserver observer, IHandlerHost host, ICommandHost processes, DeployDirectories left)
 {
     private string? _path;
     private string? _filePath;
 
-    /// <param name="command">The run that has ended.</param>
-    public void TakeOver(HandlerInvocation command)
-    {
-        (_path, _filePath) = (command.Directory!, command.FilePath);
-        processes.KeepDirectory(_path);
-    }
+    // The command in whose directory the next try runs; null if the check has its own.
+    private HandlerInvocation? _command;
 
-    public HandlerInvocation Enter(HandlerInvocation check) => check with { Directory = _path, FilePath = _filePath };
+    public HandlerInvocation Enter(HandlerInvocation check) =>
+        check with { Directory = _command?.Directory ?? _path, FilePath = _command?.FilePath ?? _filePath };
 
     /// <param name="onEnded">Gets null or the error.</param>
     public void Prepare(Action<string?> onEnded)
@@ -32,7 +29,8 @@ internal sealed class CheckDirectory(
             Remove();
         }
 
-        if (_path is not null)
+        _command = left.Find(userEvent);
+        if (_command is not null || _path is not null)
         {
             onEnded(null);
         }
@@ -50,6 +48,7 @@ internal sealed class CheckDirectory(
         }
     }
 
+    /// <summary>Removes the directory that was made for this check, if any.</summary>
     public void Remove()
     {
         if (_path is { } path)

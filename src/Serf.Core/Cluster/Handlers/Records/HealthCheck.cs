@@ -31,8 +31,8 @@ internal sealed class HealthCheck(
     public RecordTable.Slot Slot => slot;
 
     /// <summary>Null if the host starts no commands.</summary>
-    public CheckDirectory? Directory { get; } =
-        processes is null ? null : new(slot.Run.Event!, observer, host, processes);
+    private CheckDirectory? Directory { get; } =
+        processes is null ? null : new(slot.Run.Event!, observer, host, processes, commands.Records.Directories);
 
     /// <returns>When to call this again; <see cref="long.MaxValue"/> if the end of a try comes first.</returns>
     public long Advance()
@@ -193,11 +193,20 @@ internal sealed class HealthCheck(
         slot.Run.Output = outcome.Output ?? slot.Run.Output;
         string state = $"{HealthWait.NotPassed} ({outcome.Failure})";
 
-        // After a failed check, the node goes on with the command. After a pause, it loses the version that it has run.
-        if (slot.Run.IsRecheck && outcome is { IsAttempt: true, Kind.IsRefusal: false })
+        bool hasRun = outcome is { IsAttempt: true, Kind.IsRefusal: false };
+
+        // The run before the pause has failed its check after all, so the node loses its tag.
+        if (hasRun && slot.Run.Kind == RunKind.CheckAfterPause)
         {
-            slot.Run.HasFailedCheck = !slot.Run.HasStarted;
-            slot.Run.HasStarted = true;
+            slot.Run.Kind = RunKind.Program;
+            slot.Run.HasFailedCheck = true;
+            End(state);
+            return;
+        }
+
+        // More than the check is wrong, so the node goes on with the command.
+        if (hasRun && slot.Run.Kind == RunKind.CheckAfterFailure)
+        {
             End(state);
             return;
         }

@@ -133,10 +133,8 @@ internal sealed class RecordTable
         long deadline = (long)fields.Number(long.MaxValue / 2);
         ByteString wireName = ByteString.Copy(fields.Text());
         byte[] payload = fields.Text().ToArray();
-        UserEvent? batch = wireName.IsEmpty ? null : new(record.Mark.Event.Time, wireName, payload, coalesce: false);
-
-        // No other catch-up of a kept event is stored with its event.
-        batch?.OwesReturn = batch.Role == EventRole.KeptCatchUp;
+        UserEvent? batch =
+            wireName.IsEmpty ? null : UserEvent.OfRecordedRun(record.Mark.Event.Time, wireName, payload);
         return new RecordedRun
         {
             Event = record.State == RecordState.Unchecked ? batch : null,
@@ -151,7 +149,7 @@ internal sealed class RecordTable
             HasMissedReturn = record.HasMissedReturn && record.State == RecordState.Failed,
             HasReturnedLate = record.HasReturnedLate,
             IsCutOff = record.IsCutOff,
-            HasStarted = !record.IsUnchanged,
+            Kind = record.IsUnchanged ? RunKind.Skipped : RunKind.Program,
             HasFailedCheck = record.HasFailedCheck,
             Deadline = deadline,
         };

@@ -40,14 +40,13 @@ internal struct RecordedRun
 
     public bool IsCutOff { get; set; }
 
-    /// <summary>A program was started. Otherwise the handlers had this version already.</summary>
-    public bool HasStarted { get; set; }
+    public RunKind Kind { get; set; }
+
+    /// <summary>A program was started, so the node has this version only if the run succeeds.</summary>
+    public readonly bool HasStarted => Kind is RunKind.Program or RunKind.CheckAfterFailure;
 
     /// <inheritdoc cref="RunRecord.HasFailedCheck"/>
     public bool HasFailedCheck { get; set; }
-
-    /// <summary>It only tries the check of the run before once more.</summary>
-    public bool IsRecheck { get; set; }
 
     /// <summary>One of the handlers has ended.</summary>
     public bool HasEnded { get; set; }
@@ -85,6 +84,11 @@ internal struct RecordedRun
         return Event == userEvent || (Event.LamportTime == userEvent.LamportTime && Event.Id == userEvent.Id);
     }
 
+    /// <summary>The mark has no label. Only a deploy has one, and its record includes its event.</summary>
+    public bool IsOfVersion(UserEvent version) => Batch is { } batch
+        ? ContentHash.OfVersion(batch) == ContentHash.OfVersion(version)
+        : Mark.Content == ContentHash.Of(version.Files, version.Payload);
+
     /// <summary>The <see cref="RestartCount"/> of a catch-up with this version, if that is the next run.</summary>
     public int RestartCountBefore(UserEvent version)
     {
@@ -93,7 +97,7 @@ internal struct RecordedRun
             return 0;
         }
 
-        if (Mark.Content != ContentHash.Of(version.Files, version.Payload))
+        if (!IsOfVersion(version))
         {
             return 0;
         }
@@ -104,7 +108,7 @@ internal struct RecordedRun
         }
 
         // The check and the command that follows it are one try.
-        return IsRecheck ? RestartCount : 0;
+        return Kind == RunKind.CheckAfterFailure ? RestartCount : 0;
     }
 
     public RunRecord ToRecord() => new(Mark, State, Failure ?? "")

@@ -40,6 +40,8 @@ internal sealed class RunRecorder(
     /// <summary>The node may have run events that no record shows.</summary>
     public bool MayLackRecords => _file is null || _table.HasUnrecordedPast;
 
+    public DeployDirectories Directories => field ??= new(processes, KeptRunOf);
+
     /// <summary>The names that have a record.</summary>
     public List<ByteString> Names => [.. _table.Slots.Select(static slot => slot.Key)];
 
@@ -170,7 +172,7 @@ internal sealed class RunRecorder(
         }
 
         slot.Run.State = RecordState.Running;
-        slot.Run.HasStarted = true;
+        slot.Run.Kind = RunKind.Program;
         if (isRepeat)
         {
             slot.Run.Failure = null;
@@ -207,9 +209,8 @@ internal sealed class RunRecorder(
         run.HasEnded = true;
 
         // Each handler has its own copy of the event, and the first has found out whether a restart is owed.
-        userEvent.OwesReturn |= run.Event is { OwesReturn: true };
-        HealthWait? health = userEvent.Health;
-        if (health is { AwaitsReturn: true } && FailureText.IsCutOff(outcome.Kind, outcome.Duration))
+        UserEvent recorded = run.Event ?? userEvent;
+        if (recorded.Health is { AwaitsReturn: true } && FailureText.IsCutOff(outcome.Kind, outcome.Duration))
         {
             run.IsCutOff = true;
         }
@@ -220,12 +221,12 @@ internal sealed class RunRecorder(
 
         if (isLast)
         {
-            Conclude(slot, userEvent);
+            Conclude(slot, recorded);
         }
     }
 
     /// <summary>Call this after <see cref="End"/>.</summary>
-    /// <returns>Whether the check of a deploy goes on in the command's directory, and removes that.</returns>
+    /// <returns>Whether <see cref="Directories"/> has taken over the directory, for the check of a deploy.</returns>
     public bool TryPassOnDirectory(HandlerInvocation command)
     {
         // The next agent copies the files anew.
@@ -234,9 +235,13 @@ internal sealed class RunRecorder(
             return false;
         }
 
-        CheckDirectory? directory = _checks.Find(check => check.Slot.Run.Event == deploy)?.Directory;
-        directory?.TakeOver(command);
-        return directory is not null;
+        if (!_checks.Exists(check => check.Slot.Run.Event == deploy))
+        {
+            return false;
+        }
+
+        Directories.TakeOver(command);
+        return true;
     }
 
     /// <summary>Runs the checks and the write that are due.</summary>
@@ -249,6 +254,7 @@ internal sealed class RunRecorder(
             next = Math.Min(next, _checks[index].Advance());
         }
 
+        Directories.RemoveUnneeded();
         if (_saveAt != long.MaxValue && _saveAt <= host.Now)
         {
             Save();
@@ -258,7 +264,11 @@ internal sealed class RunRecorder(
     }
 
     /// <summary>The agent ends, and the next one goes on with the checks.</summary>
-    public void StopChecks() => _checks.ForEach(static check => check.StopTry(FailureText.Interrupted));
+    public void StopChecks()
+    {
+        _checks.ForEach(static check => check.StopTry(FailureText.Interrupted));
+        Directories.RemoveAll();
+    }
 
     /// <summary>Writes what has changed. The agent calls this when its last run has ended.</summary>
     public void Flush()
@@ -331,8 +341,7 @@ internal sealed class RunRecorder(
 
         if (outcome.IsRecheck && Take(userEvent) is { } again)
         {
-            again.Run.IsRecheck = true;
-            again.Run.HasStarted = true;
+            again.Run.Kind = RunKind.CheckAfterFailure;
             return again;
         }
 
@@ -346,7 +355,7 @@ internal sealed class RunRecorder(
         bool isAfterPause = slot is { Run: { Exists: true, HasStarted: true, IsOfDeploy: true } }
             && slot.Run.Mark.Rollout == userEvent.Rollout;
         slot = Take(userEvent)!;
-        slot.Run.IsRecheck = isAfterPause;
+        slot.Run.Kind = isAfterPause ? RunKind.CheckAfterPause : RunKind.Skipped;
         return slot;
     }
 
@@ -363,7 +372,7 @@ internal sealed class RunRecorder(
 
         run.State = RecordState.Unchecked;
         run.Deadline = host.Now + (long)health.Timeout.TotalMilliseconds;
-        run.HasReturned = run is { IsRecheck: true, HasStarted: true };
+        run.HasReturned = run.Kind == RunKind.CheckAfterFailure;
         Watch(slot);
         SaveBeforeReport(userEvent.Id);
     }
@@ -402,6 +411,7 @@ internal sealed class RunRecorder(
     private void OnChecked(HealthCheck check)
     {
         _checks.Remove(check);
+        Directories.OnChecked(check.Slot.Run.Event!);
         check.Slot.Run.EndedAt = host.Now;
         RecordedRun run = check.Slot.Run;
         observer.Report(
