@@ -49,7 +49,11 @@ internal sealed class RunProcesses(int leader, bool isSession)
     {
         bool Survives(int process) => Includes(process) && ProcessTable.StartOf(process) != 0;
 
-        _survivor = Survives(_survivor) ? _survivor : ProcessTable.All().Find(Survives);
+        if (!Survives(_survivor))
+        {
+            _survivor = ProcessTable.All().Find(Survives);
+        }
+
         return _survivor != 0;
     }
 
