@@ -53,14 +53,14 @@ public sealed class LeftoverTests : DeployCluster
     }
 
     [Theory]
-    [InlineData("su root -s /bin/sh -c 'sh hook; true'", false)]
-    [InlineData("su root -s /bin/sh -c 'sh hook; true' >log 2>&1", false)]
+    [InlineData("./su -c 'setsid sh hook; true'", false)]
+    [InlineData("./su -c 'setsid sh hook; true' >log 2>&1", false)]
     [InlineData("setsid -w sh hook", false)]
-    [InlineData("su root -s /bin/sh -c 'sh hook; true' >log 2>&1", true)]
+    [InlineData("./su -c 'setsid sh hook; true' >log 2>&1", true)]
     public void A_command_ends_with_its_inner_sessions_but_without_its_daemon(string start, bool killsAgent)
     {
-        Require.Superuser();
-        Require.Tool("su");
+        // These agents are not root. A shell with this name begins a session and waits for it, as su does.
+        File.CreateSymbolicLink(PathOf("su"), "/bin/sh");
         Machine web = Server("web", Web);
         Write("hook", "trap '' TERM PIPE; echo $$ >hook.pid; while [ -e hook ]; do sleep 0.1; done");
         Write("daemon", "echo $$ >daemon.pid; while [ -e daemon ]; do sleep 0.1; done");
