@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Kept;
@@ -86,6 +87,33 @@ public sealed class CatchUpCheckerTests
         KeptClient rollback = Deploy(_subject, version: 1, change: static options => options with { Skip = ["n1"] });
 
         AssertFound("does not reach n1", rollback);
+    }
+
+    [Fact]
+    public void A_second_client_that_takes_another_server_for_a_failed_version_is_found()
+    {
+        Await(Deploy(_subject, version: 1));
+        (_clients.IsOutage, _runs.Failing) = (true, _cluster.Machines[1]);
+        Await(Deploy(_subject, version: 2, change: static options => OnlyFor("n1", options)));
+
+        KeptClient repeat = Deploy(_subject, version: 2, change: static options => OnlyFor("n2", options));
+
+        AssertFound("app v2 passes nowhere, and takes more than a batch", repeat);
+
+        static RolloutOptions OnlyFor(string node, RolloutOptions options) =>
+            options with { Target = options.Target.WithNodes([ByteString.FromText(node)]) };
+    }
+
+    [Fact]
+    public void A_rollout_that_idles_while_all_serve_is_found()
+    {
+        Await(Deploy(_subject, version: 1));
+        KeptClient slow = Deploy(_subject, version: 2, change: static options => options with { Pause = TimeSpan.FromSeconds(10) });
+
+        SimFailureException found = Assert.Throws<SimFailureException>(
+            () => ProgressChecker.Await(_cluster, _clients.Log, _subject.Name, () => slow.IsBusy ? "it has not ended" : null));
+
+        Assert.Contains("delays app", found.Message, StringComparison.Ordinal);
     }
 
     [Fact]

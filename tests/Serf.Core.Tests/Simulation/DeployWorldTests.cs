@@ -12,7 +12,10 @@ public sealed class DeployWorldTests
     [
         "turns: servers return together", "turns: server leaves a version to catch up", "rollback: passes a sick server",
         "rollback: node unchanged", "rollout: client vanished", "rollout: failure tolerated", "deploy: failed batch repeated",
-        "deploy: early failure reported", "kept: version before signed again",
+        "deploy: early failure reported", "kept: version before signed again", "deploy: versions differ only by label",
+        "outage: commands fail in a rollback", "outage: checks fail in a rollback", "outage: servers crash in a rollback",
+        "outage: begins after a success", "outage: another name has failed everywhere", "outage: a lost server fails its check",
+        "two servers: rollback beside a deploy", "turns: deploy takes the last server", "rollback: stopped by an earlier failure",
     ];
 
     [Fact]
@@ -22,7 +25,7 @@ public sealed class DeployWorldTests
         SortedDictionary<string, int> sights = [];
         ExcuseTally excuses = new();
 
-        for (ulong seed = 1; seed <= 9 || (seed <= 60 && Unseen().Any()); seed++)
+        for (ulong seed = 1; seed <= 9 || (seed <= 150 && Unseen().Any()); seed++)
         {
             Assert.Null(new DeployWorld(seed, sights, excuses).Run());
         }

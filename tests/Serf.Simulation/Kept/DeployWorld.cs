@@ -12,7 +12,8 @@ namespace Serf.Simulation.Kept;
 
 /// <summary>
 /// A world with only kept names. In calm, where no excuse applies to the turns, names are deployed together, servers
-/// return together, and a rollback meets sick servers. Then the clients compete under some kinds of faults.
+/// return together, a rollback meets sick servers, and people repeat their commands in an outage. Every fourth seed has
+/// two servers. Then the clients compete under some kinds of faults.
 /// </summary>
 internal sealed class DeployWorld(ulong seed, SortedDictionary<string, int> sights, ExcuseTally excuses, bool logs = false)
 {
@@ -24,14 +25,23 @@ internal sealed class DeployWorld(ulong seed, SortedDictionary<string, int> sigh
 
     private SimRandom Random => _cluster.Random;
 
+    private bool HasTwoServers => seed % 4 == 0;
+
     /// <returns>Null, or what went wrong.</returns>
     public string? Run() => Scenarios.Run("-deploys", seed, () =>
     {
         Form();
         DeployTogether();
         AwaitRest();
-        Action[] scenes = [ReturnTogether, RollBackBesideSick, RollBackAfterEarlyFailure];
-        scenes[seed % 3]();
+        OutageScenes outages = new(_cluster, _clients, app: _names[0], config: _names[1]);
+        _cluster.Observers.Add(outages);
+        Action outage = Random.Below(3) == 0 ? outages.PassLostServer : outages.RepeatInOutage;
+        outage();
+        AwaitRest();
+        Action[] scenes = HasTwoServers
+            ? [outages.RollBackBesideDeploy, outages.DeployToLastServer]
+            : [ReturnTogether, RollBackBesideSick, RollBackAfterEarlyFailure];
+        scenes[Random.Below(scenes.Length)]();
         AwaitRest();
         CompeteUnderFaults();
         _names.ForEach(static name => Scenarios.Require(name.Examine()));
@@ -52,7 +62,7 @@ internal sealed class DeployWorld(ulong seed, SortedDictionary<string, int> sigh
             _names.ForEach(name => name.Equip(machine));
         }
 
-        _cluster.Form(4 + Random.Below(2));
+        _cluster.Form(HasTwoServers ? 2 : 4 + Random.Below(2));
         _cluster.Run(2);
     }
 

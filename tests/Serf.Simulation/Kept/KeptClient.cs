@@ -286,7 +286,7 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
         {
             Agent.Note($"client of {subject} fails: {failure}");
             ExamineFailure();
-            Scenarios.Require(clients.IsCalm ? $"a client of {subject} fails without any fault: {failure}" : null);
+            Scenarios.Require(clients.MustSucceed ? $"a client of {subject} fails without any fault: {failure}" : null);
         }
     }
 }

@@ -134,7 +134,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         }
 
         SimRun? last = subject.RunsOf(agent.Machine, subject.InstallerOf(handler)).LastOrDefault();
-        bool hasIt = last is not null && last.Event.Payload.AsSpan().SequenceEqual(step.Payload)
+        bool hasIt = last is not null && SimVersion.Of(last.Event) == SimVersion.Of(step)
             && (last.IsSynced || (subject.IsDeploy && HasInstalled(last)));
         agent.Host.Require(hasIt ? null : $"it reports a success for {step.Id}, and its disk may have another version");
         if (outcome.IsUnchanged)

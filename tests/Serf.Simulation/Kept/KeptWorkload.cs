@@ -24,6 +24,9 @@ internal sealed class KeptWorkload : Workload
     private readonly KeptForger _forger;
     private readonly RolloutClients _rollouts;
     private readonly List<KeptClient> _clients = [];
+
+    // The script takes its release from the label, so all versions have the same command and no files.
+    private readonly bool _differsOnlyByLabel;
     private int _plainCount;
     private int _versionCount;
 
@@ -34,6 +37,8 @@ internal sealed class KeptWorkload : Workload
         (_subject, _rollouts) = (subject, rollouts);
         _checker = new KeptChecker(cluster, subject, runs);
         _forger = new KeptForger(cluster, subject);
+        _differsOnlyByLabel = subject.IsDeploy && Random.Below(2) == 0;
+        cluster.See("deploy: versions differ only by label", _differsOnlyByLabel);
         cluster.Observers.Add(runs);
     }
 
@@ -47,6 +52,9 @@ internal sealed class KeptWorkload : Workload
 
     /// <summary>Each run of the name fails on these machines.</summary>
     public HashSet<Machine> Failing { get; } = [];
+
+    /// <summary>Changes the flags that were drawn; null to leave them. No deploy has <c>-before</c> meanwhile.</summary>
+    public Func<RolloutOptions, RolloutOptions>? Flags { get; set; }
 
     private string Name => _subject.Name.ToString();
 
@@ -140,6 +148,13 @@ internal sealed class KeptWorkload : Workload
     });
 
     public void SendNew(SimAgent agent) => Start(agent, client => RollOut(client, NewVersion()));
+
+    /// <returns>The command that deploys one new version, for a user who repeats it.</returns>
+    public Action<SimAgent> NewDeploy()
+    {
+        Build build = NewVersion();
+        return agent => Start(agent, client => RollOut(client, build));
+    }
 
     public void RollBack(SimAgent agent) => Start(agent, client => RollBack(client, name: null));
 
@@ -255,7 +270,7 @@ internal sealed class KeptWorkload : Workload
         machine.Handlers.Add($"user:{Name}={Name}{machine.HandlersOf(Name).Count}");
 
     private Build NewVersion() =>
-        new(_versionCount++, Random.Below(2) == 0 ? new SentFiles(Random, 1 + Random.Below(9000)) : null);
+        new(_versionCount++, !_differsOnlyByLabel && Random.Below(2) == 0 ? new SentFiles(Random, 1 + Random.Below(9000)) : null);
 
     private void RollBackAfter(KeptClient failed, SimAgent agent) => Start(agent, client =>
     {
@@ -311,7 +326,8 @@ internal sealed class KeptWorkload : Workload
             target = target.With(new RemoteCommand(3600));
         }
 
-        byte[] payload = ByteString.FromText(_subject.IsDeploy ? $"install {Name} {label}" : label).Span.ToArray();
+        string command = _differsOnlyByLabel ? $"install {Name}" : $"install {Name} {label}";
+        byte[] payload = ByteString.FromText(_subject.IsDeploy ? command : label).Span.ToArray();
         RolloutOptions flags = DrawFlags(target, payload, tolerates: _rollouts.Sick.Count > 0);
         KeptDetails details = new()
         {
@@ -321,14 +337,15 @@ internal sealed class KeptWorkload : Workload
             Label = _subject.IsDeploy ? label : "",
             IsForced = isForced,
         };
-        string before = _subject.IsDeploy && _rollouts.Sick.Count == 0 && Random.Below(4) == 0 ? "migrate" : "";
+        string before = _subject.IsDeploy && Flags is null && _rollouts.Sick.Count == 0 && Random.Below(4) == 0 ? "migrate" : "";
         RollOut(client, new WantedVersion(payload, target, details) { Before = before }, build, flags);
     }
 
     // The version's own batch, pause and check apply.
     private void Repeat(KeptClient client, WantedVersion version)
     {
-        KeptRelease? earlier = _subject.Releases.Find(one => one.Payload.AsSpan().SequenceEqual(version.Payload));
+        SimVersion wanted = SimVersion.Of(_subject.Name, version.Payload, version.Details);
+        KeptRelease? earlier = _subject.Releases.Find(one => one.Rollout.Version == wanted);
         Scenarios.Require(earlier is null ? $"a client signs a version of {Name} that no user has rolled out" : null);
         RolloutOptions flags = DrawFlags(version.Target, version.Payload) with
         {
@@ -343,12 +360,13 @@ internal sealed class KeptWorkload : Workload
     {
         bool isCalm = _rollouts.IsCalm;
         Expectation? expected = tolerates || (!isCalm && Random.Below(3) == 0) ? new(1, IsShare: false) : null;
-        return _rollouts.DrawFlags(new(_subject.Name, target, payload, BatchSize: default)
+        RolloutOptions drawn = _rollouts.DrawFlags(new(_subject.Name, target, payload, BatchSize: default)
         {
             Expectation = expected ?? KeptPlanner.Expectation,
             KeptExpectation = KeptPlanner.GuardOf(hasBatchFlag: !_rollouts.IsStrict && Random.Below(2) == 0, expected),
             Overlaps = _subject.IsDeploy && !isCalm && Random.Below(6) == 0,
         });
+        return Flags?.Invoke(drawn) ?? drawn;
     }
 
     private void RollOut(KeptClient client, WantedVersion version, Build build, RolloutOptions flags) =>

@@ -8,9 +8,10 @@ namespace Serf.Simulation.Rollouts;
 
 /// <summary>
 /// A rollback reaches every healthy server and is kept, whatever the sick ones do (<c>docs/protocol/kept.md#rollbacks</c>).
-/// Only another rollout, the client's end, or a healthy server that fails in its batch may stop it.
+/// Only another rollout, the client's end, or a healthy server that fails in its batch may stop it. So may a server that
+/// the same version has left out of service before, and then the client names <c>-expect</c>.
 /// </summary>
-internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollouts) : AgentObserver
+internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollouts, ServiceLog log) : AgentObserver
 {
     // The machines that have failed or refused a step of a rollout.
     private readonly HashSet<(Machine, ulong Serial)> _unable = [];
@@ -43,6 +44,12 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
             return null;
         }
 
+        if (!planner.MayKeep && part.HasSaid("-expect") && lacking.Exists(machine => HasFailedBefore(machine, part)))
+        {
+            cluster.See("rollback: stopped by an earlier failure");
+            return null;
+        }
+
         cluster.See("rollback: passes a sick server", planner is { MayKeep: true, HasSucceeded: false });
         if (cluster.Machines.Find(machine => IsHealthy(machine, part) && !HasRun(machine, part)) is { } missed)
         {
@@ -61,6 +68,11 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
         SimRun? before = runs.FindLast(run => run.StartedAt < part.BegunAt);
         return runs.Exists(run => (run == before || run.StartedAt >= part.BegunAt) && part.Rollout.IsVersionOf(run));
     }
+
+    private bool HasFailedBefore(Machine machine, RolloutPart part) =>
+        (part.Sick.Contains(machine) || !log.Serves(machine, part.Rollout.Options.Name))
+        && machine.Runs.FindLast(run => part.Rollout.Concerns(run) && rollouts.PartOf(run) != part) is { } last
+        && part.Rollout.IsVersionOf(last);
 
     private bool IsHealthy(Machine machine, RolloutPart part) =>
         RolloutChecker.Counts(machine, part) && !part.Sick.Contains(machine) && machine.DiskFullUntil < part.BegunAt

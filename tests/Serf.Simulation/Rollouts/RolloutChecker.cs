@@ -19,15 +19,16 @@ namespace Serf.Simulation.Rollouts;
 /// has succeeded or was cut off by the expected restart, it has returned, and a check has passed after that.
 /// <list type="number">
 /// <item>Of the nodes that one client has begun on, at most a batch and the tolerated failures are out of service. At
-/// most a batch of them are not known to the client as failed or down. Nodes that were down when they got their batch
-/// do not count, because nothing can pace their return. Nor do the sick nodes of a rollback.</item>
+/// most a batch of them are not known to the client as failed or down. Nothing can pace the return of nodes that
+/// were down when they got a plain batch. A rollback, or a deploy that can spare them, need not wait for servers that
+/// were not serving when their batch began. <see cref="ServiceChecker"/> counts across clients.</item>
 /// <item>No handler or command begins an older rollout after a newer one. Kept events have their own order.</item>
 /// <item>At exit code 0, each node that counts has been in service with this version, and had begun no other when the
 /// client last asked.</item>
 /// <item>The only processes of a command's rollout are the command and the check that the user has typed.</item>
 /// </list>
 /// </summary>
-internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
+internal sealed class RolloutChecker(SimCluster cluster, ServiceLog log) : AgentObserver
 {
     public List<RolloutPart> Parts { get; } = [];
 
@@ -42,6 +43,18 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
 
     /// <returns>Null unless the process is for a batch.</returns>
     public RolloutPart? PartOf(SimRun run) => Parts.Find(part => part.Number == run.Event.Rollout.Hash);
+
+    /// <inheritdoc cref="RolloutExcuses.BatchOutlivesTurn"/>
+    public bool OutlivesTurn(SimRun run)
+    {
+        if (PartOf(run) is not { } part)
+        {
+            return false;
+        }
+
+        return part.EndedAt <= run.StartedAt || Parts.Exists(other => other.BegunAt <= run.StartedAt
+            && other.Rollout.Options.Name == run.Event.Name && other.Rollout.Options.Target.Keep?.Serial > run.Event.Keep!.Serial);
+    }
 
     public override void OnRunStarted(SimRun run)
     {
@@ -218,7 +231,7 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
 
     // A node that has failed only its check tries that again under a request of its own.
     private static bool IsRecheck(SimRun check, SimRun run) => check.Event.Role.IsCatchUp
-        && check.Event.Payload.AsSpan().SequenceEqual(run.Event.Payload)
+        && SimVersion.Of(check.Event) == SimVersion.Of(run.Event)
         && run == run.Machine.Runs.FindLast(
             one => one.StartedAt <= check.StartedAt && !one.Invocation.IsCheck && one.Event.Name == run.Event.Name);
 
@@ -230,21 +243,22 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
             runs.Add(starting);
         }
 
-        return !part.SentWhileDown.Any(machine.HasHad) && runs.GroupBy(static run => run.Handler)
+        bool isPaced = part.Rollout.Options.Keeps || !part.SentWhileDown.Any(machine.HasHad);
+        return isPaced && runs.GroupBy(static run => run.Handler)
             .Any(ofHandler => !ofHandler.Any(run => IsInService(run, part.Rollout.Options.Health)));
     }
 
     private string? ExamineBatch(SimRun run, RolloutPart part)
     {
-        List<Machine> away = cluster.Machines.FindAll(machine => !part.Sick.Contains(machine) && IsOutOfService(machine, part, run));
+        List<Machine> away = cluster.Machines.FindAll(machine => IsOutOfService(machine, part, run));
         cluster.See("rollout: goes on beside a failure", away.Count > part.Rollout.Options.BatchSize.Number);
-        if (IsWithinLimits(away, part))
+        if (IsWithinLimits(away, part, run))
         {
             return null;
         }
 
         away.RemoveAll(machine => machine.Lifetime == NodeLifetime.Ephemeral && part.Uncounted.Any(machine.HasHad));
-        if (!IsWithinLimits(away, part))
+        if (!IsWithinLimits(away, part, run))
         {
             return $"{part} has too many nodes out of service: {string.Join(", ", away)}";
         }
@@ -253,11 +267,18 @@ internal sealed class RolloutChecker(SimCluster cluster) : AgentObserver
         return null;
     }
 
-    private static bool IsWithinLimits(List<Machine> away, RolloutPart part)
+    private bool IsWithinLimits(List<Machine> away, RolloutPart part, SimRun starting)
     {
         RolloutOptions options = part.Rollout.Options;
-        int spare = options.Expectation.IsShare ? 0 : Math.Max(part.Members.Count - options.Expectation.Number, 0);
-        return away.Count <= options.BatchSize.Number + (options.FailureCountMax?.Number ?? spare)
-            && away.Count(machine => !part.GivenUp.Any(machine.HasHad)) <= options.BatchSize.Number;
+        List<Machine> counted = away.FindAll(machine => !options.IsRollback || IsTaken(machine));
+        return counted.Count <= part.OutageCountMax && counted.Count(IsAwaited) <= options.BatchSize.Number;
+
+        bool IsAwaited(Machine machine) =>
+            !part.GivenUp.Any(machine.HasHad) && (!options.Keeps || IsTaken(machine) || IsNew(machine));
+
+        bool IsTaken(Machine machine) =>
+            machine.Runs.Append(starting).Any(run => run.Machine == machine && log.HasTaken(run) && PartOf(run) == part);
+
+        bool IsNew(Machine machine) => !machine.Runs.Exists(run => part.Rollout.Concerns(run) && PartOf(run) != part);
     }
 }

@@ -68,9 +68,9 @@ internal sealed class RolloutClient : IRolloutReporter
         _part.EndedAt = Instant.Min(_part.EndedAt, Cluster.World.Now);
     }
 
-    void IProgressReporter.Progress(string text) => Note(text);
+    void IProgressReporter.Progress(string text) => Print(text);
 
-    void IProgressReporter.Hint(string text) => Note(text);
+    void IProgressReporter.Hint(string text) => Print(text);
 
     void IRolloutReporter.Missing(List<string> nodes, bool hasRemedy) => Note($"misses {string.Join(", ", nodes)}");
 
@@ -86,6 +86,12 @@ internal sealed class RolloutClient : IRolloutReporter
 
     private static string Describe(EventReport report) =>
         $"{report.State} {string.Join(", ", report.Results.Select(static one => $"[{one.Failure}]"))}";
+
+    private void Print(string text)
+    {
+        _part.Messages.Add(text);
+        Note(text);
+    }
 
     private void Note(string text) => Agent.Note($"client {_part.Number}: {text}");
 
@@ -288,6 +294,7 @@ internal sealed class RolloutClient : IRolloutReporter
         EventOutcome outcome = Planner!.Outcome;
         Cluster.See("rollout: stopped by another", Planner.HasConflict);
         string reports = string.Join("; ", outcome.Reports.Select(static one => $"{one.Key}: {Describe(one.Value)}"));
+        _part.Messages.Add(Planner.Stop?.Explanation ?? "");
         MayKeep = _options.Keeps && Planner.MayKeep;
         End(Planner.HasSucceeded ? null : $"{Planner.Stop} {outcome.Verdict}; {reports}");
     }

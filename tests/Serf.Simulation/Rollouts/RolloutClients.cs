@@ -14,22 +14,31 @@ internal sealed class RolloutClients
     private readonly RolloutChecker _checker;
     private readonly RollbackChecker _rollbacks;
     private readonly TurnChecker _turns;
+    private readonly ServiceChecker _service;
     private readonly List<RolloutPart> _open = [];
 
     public RolloutClients(SimCluster cluster)
     {
-        (_cluster, _checker) = (cluster, new RolloutChecker(cluster));
+        (_cluster, _checker) = (cluster, new RolloutChecker(cluster, Log));
         Programs = new RolloutPrograms(cluster, _checker);
-        _rollbacks = new RollbackChecker(cluster, _checker);
-        _turns = new TurnChecker(cluster, _checker);
-        cluster.Observers.AddRange([_checker, _rollbacks, _turns, new BeforeChecker(cluster, _checker), Programs]);
+        _rollbacks = new RollbackChecker(cluster, _checker, Log);
+        _turns = new TurnChecker(cluster, _checker, Log);
+        _service = new ServiceChecker(cluster, _checker, Log);
+        cluster.Observers.AddRange([Log, _service, _checker, _rollbacks, _turns, new BeforeChecker(cluster, _checker), Programs]);
     }
 
     /// <summary>The faults are over, and only one rollout of a name runs at a time. It must succeed.</summary>
     public bool IsCalm { get; set; }
 
     /// <summary>No new version restarts an agent, so all can take turns, and no excuse applies to that.</summary>
-    public bool IsStrict { get => _turns.IsStrict; set => _turns.IsStrict = value; }
+    public bool IsStrict { get => _turns.IsStrict; set => _turns.IsStrict = _service.IsStrict = value; }
+
+    /// <summary>In calm: a scene makes commands or checks fail, so rollouts may fail too.</summary>
+    public bool IsOutage { get; set; }
+
+    public bool MustSucceed => IsCalm && !IsOutage;
+
+    public ServiceLog Log { get; } = new();
 
     /// <summary>In calm: rollouts may fail on these machines.</summary>
     public HashSet<Machine> Sick { get; } = [];
@@ -105,7 +114,7 @@ internal sealed class RolloutClients
         {
             _cluster.See($"rollout failed: {part.Rollout.Kind}");
             bool passesSick = client.MayKeep && client.Planner!.Sick.TrueForAll(node => Sick.Any(one => one.HasHad(node)));
-            Scenarios.Require(IsCalm && !passesSick ? $"{part} fails without any fault: {failure}" : null);
+            Scenarios.Require(MustSucceed && !passesSick ? $"{part} fails without any fault: {failure}" : null);
             return;
         }
 

@@ -1,8 +1,10 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
+using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
 using static Serf.Rollouts.MemberSelection;
@@ -59,6 +61,22 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
 
     /// <summary>For a deploy: the machines that have shown neither a version nor a failure of an earlier name.</summary>
     public HashSet<Machine> Unprepared { get; } = [];
+
+    /// <summary>What the client has printed.</summary>
+    public List<string> Messages { get; } = [];
+
+    /// <summary>One batch, and the failures that the user has allowed.</summary>
+    public int OutageCountMax
+    {
+        get
+        {
+            RolloutOptions options = rollout.Options;
+            int spare = options.Expectation.IsShare ? 0 : Math.Max(Members.Count - options.Expectation.Number, 0);
+            return options.BatchSize.Number + (options.FailureCountMax?.Number ?? spare);
+        }
+    }
+
+    public bool HasSaid(string words) => Messages.Exists(text => text.Contains(words, StringComparison.Ordinal));
 
     public bool HasSentTo(Machine machine) => _sent.Any(machine.HasHad);
 

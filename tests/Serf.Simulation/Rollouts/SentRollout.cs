@@ -7,7 +7,7 @@ using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Rollouts;
 
-/// <summary>A rollout as its user has typed it, and what its programs do. Its payload is its version.</summary>
+/// <summary>A rollout as its user has typed it, and what its programs do.</summary>
 internal sealed class SentRollout(RolloutOptions options)
 {
     public RolloutOptions Options => options;
@@ -29,7 +29,9 @@ internal sealed class SentRollout(RolloutOptions options)
         _ => "event",
     };
 
-    public bool IsVersionOf(SimRun run) => run.Event.Payload.AsSpan().SequenceEqual(options.Payload);
+    public SimVersion Version { get; } = SimVersion.Of(options.Name, options.Payload, options.Target.Details);
+
+    public bool IsVersionOf(SimRun run) => SimVersion.Of(run.Event) == Version;
 
     /// <summary>Whether the process changes the version that this rollout is about.</summary>
     public bool Concerns(SimRun run) => run.Event.Name == options.Name && !run.Invocation.IsCheck
@@ -47,5 +49,5 @@ internal sealed class SentRollout(RolloutOptions options)
         return target.AddTo(SimSigner.Sign(content, wallTime, lifetime, SimSigner.Key).AddTo(options.Name));
     }
 
-    public override string ToString() => $"the rollout of the {Kind} '{new ByteString(options.Payload!)}'";
+    public override string ToString() => $"the rollout of the {Kind} '{Version}'";
 }

@@ -11,72 +11,38 @@ namespace Serf.Simulation.Rollouts;
 /// <summary>
 /// Servers that were in service leave it in no greater numbers than the batch allows (<c>docs/protocol/turns.md</c>).
 /// All deploys count together, with their catch-ups, and each kept event by itself. It reads runs and tags, not claims.
+/// A server that has failed holds no turn, but is still out of service: a deploy that takes the last one beside it must
+/// warn, and <see cref="ServiceChecker"/> counts it against its version.
 /// </summary>
-internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts) : AgentObserver
+internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts, ServiceLog log) : AgentObserver
 {
     // Under faults, the directory of a command takes this long after the turn.
     private static readonly TimeSpan _startDelayMax = TimeSpan.FromSeconds(10);
 
-    // The names that each machine has shown since its last run of them.
-    private readonly HashSet<(Machine Machine, ByteString Name)> _serving = [];
-
-    // The runs that have taken a server out of service, and have no verdict yet.
-    private readonly List<SimRun> _outages = [];
-
     /// <summary>No excuse applies.</summary>
     public bool IsStrict { get; set; }
 
-    public override void OnKeptTags(SimAgent agent)
-    {
-        foreach (ByteString name in agent.Host.Serf.Kept.Table.Entries.Select(static entry => entry.Name))
-        {
-            SimRun? last = agent.Machine.Runs.FindLast(run => run.Event.Name == name && !run.Invocation.IsCheck);
-            if (last is null || last.IsAlive)
-            {
-                continue;
-            }
-
-            if (agent.KeptTagOf(name).Length > 0)
-            {
-                _serving.Add((agent.Machine, name));
-            }
-            else if (agent.ShowsFailureOf(name) || IsDeleted(last))
-            {
-                _serving.Remove((agent.Machine, name));
-                _outages.Remove(last);
-            }
-        }
-    }
-
     public override void OnRunStarted(SimRun run)
     {
-        if (run.Invocation.IsCheck)
+        if (!log.HasTaken(run))
         {
             return;
         }
 
-        bool hasServed = _serving.Remove((run.Machine, run.Event.Name));
-        if (!hasServed || run.Event.Keep is null || IsOfNewHandler(run))
-        {
-            return;
-        }
-
-        _outages.RemoveAll(one => !IsOpen(one));
-        List<SimRun> others = _outages.FindAll(one => run.IsCommand ? one.IsCommand : one.Event.Name == run.Event.Name);
-        _outages.Add(run);
+        List<SimRun> others = log.Outages.FindAll(
+            one => one != run && (run.IsCommand ? one.IsCommand : one.Event.Name == run.Event.Name));
+        List<SimRun> open = others.FindAll(IsOpen);
         cluster.See("turns: server leaves a version to catch up", run.Event.Role.IsCatchUp);
+        if (!open.Exists(one => one.Machine == run.Machine))
+        {
+            Examine([.. open, run]);
+        }
+
         if (!others.Exists(one => one.Machine == run.Machine))
         {
-            Examine([.. others, run]);
+            ExamineLastServer(run, others);
         }
     }
-
-    // The node keeps its tag meanwhile.
-    private static bool IsOfNewHandler(SimRun run) =>
-        !run.IsCommand && !run.Machine.Runs.Exists(one => one.Handler == run.Handler && one.HasSucceeded);
-
-    private static bool IsDeleted(SimRun run) =>
-        run.Machine.LastAgent!.Host.Serf.Kept.Table.Find(run.Event.Name)?.Deletion?.Keep!.Serial > (run.Event.Keep?.Serial ?? 0);
 
     // Whoever has got its turn last has counted all the others.
     private static bool Fit(List<SimRun> outages) => outages.Count == 0 || outages.DistinctBy(static run => run.Machine).Count()
@@ -89,7 +55,7 @@ internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts) :
             return true;
         }
 
-        if (run != run.Machine.Runs.FindLast(one => one.Event.Name == run.Event.Name && !one.Invocation.IsCheck))
+        if (run != ServiceLog.LastRunOf(run.Machine, run.Event.Name) || log.FailedAt(run) != Instant.Never)
         {
             return false;
         }
@@ -104,11 +70,29 @@ internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts) :
             && !RolloutChecker.IsInService(run, health);
     }
 
+    // Only without faults is the client sure to know of the failures.
+    private void ExamineLastServer(SimRun run, List<SimRun> outages)
+    {
+        if (!IsStrict || rollouts.PartOf(run) is not { Rollout.Options: { IsCommand: true, IsRollback: false } } part)
+        {
+            return;
+        }
+
+        List<Machine> others = [.. cluster.Present.Where(machine => machine != run.Machine)];
+        if (others.Count > 0 && others.TrueForAll(HasFailed))
+        {
+            cluster.See("turns: deploy takes the last server");
+            Scenarios.Require(part.HasSaid("Warning") ? null : $"{part} takes the last server, {run.Machine}, without a warning");
+        }
+
+        bool HasFailed(Machine machine) => outages.Exists(one => one.Machine == machine && log.FailedAt(one) < part.BegunAt);
+    }
+
     private void Examine(List<SimRun> outages)
     {
         string text = string.Join(", ", outages.Select(static run => $"{run.Machine} for {run.Event.Name} {run.Event.Id}"));
         Pardon(RolloutExcuses.TurnNotAwaited, run => NeverWaits(run, outages));
-        Pardon(RolloutExcuses.BatchOutlivesTurn, OutlivesTurn);
+        Pardon(RolloutExcuses.BatchOutlivesTurn, rollouts.OutlivesTurn);
         Pardon(RolloutExcuses.TurnUnreachable, run => outages.Exists(other => other != run && WereApart(run, other)));
         Scenarios.Require(Fit(outages) ? null : $"more servers are out of service than the batch allows: {text}");
 
@@ -128,17 +112,6 @@ internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts) :
         { Overlaps: true } => outages.Exists(other => other.Event.Name != run.Event.Name),
         _ => false,
     };
-
-    private bool OutlivesTurn(SimRun run)
-    {
-        if (rollouts.PartOf(run) is not { } part)
-        {
-            return false;
-        }
-
-        return part.EndedAt <= run.StartedAt || rollouts.Parts.Exists(other => other.BegunAt <= run.StartedAt
-            && other.Rollout.Options.Name == run.Event.Name && other.Rollout.Options.Target.Keep?.Serial > run.Event.Keep!.Serial);
-    }
 
     // A server asks for itself, and the client's agent for a batch.
     private bool WereApart(SimRun one, SimRun other)
