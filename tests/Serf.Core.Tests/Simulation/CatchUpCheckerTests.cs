@@ -4,6 +4,7 @@ using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Files;
 using Serf.Simulation.Kept;
 using Serf.Simulation.Reports;
 using Serf.Simulation.Rollouts;
@@ -117,6 +118,20 @@ public sealed class CatchUpCheckerTests
     }
 
     [Fact]
+    public void A_deploy_still_has_its_files_after_a_long_wait_for_its_turn()
+    {
+        KeptSubject config = new("config", isDeploy: true);
+        _ = Deploy(_subject, version: 1, change: static options => options with { Pause = TimeSpan.FromMinutes(1) });
+        _cluster.Run(3);
+        Instant uploadedAt = _cluster.World.Now;
+
+        Await(Deploy(config, version: 1, files: new SentFiles(_cluster.Random, 1000)));
+
+        Assert.All(_cluster.Agents, agent => Assert.Equal("v1", config.TagOf(agent)));
+        Assert.All(_cluster.Machines, machine => Assert.True(machine.Runs[^1].StartedAt > uploadedAt + TimeSpan.FromMinutes(2)));
+    }
+
+    [Fact]
     public void A_server_that_cannot_record_a_deploy_keeps_its_version()
     {
         Machine full = _cluster.Machines[1];
@@ -139,10 +154,11 @@ public sealed class CatchUpCheckerTests
 
     // A version that was deployed before is a rollback.
     private KeptClient Deploy(
-        KeptSubject subject, byte version, int batchSize = 1, Func<RolloutOptions, RolloutOptions>? change = null)
+        KeptSubject subject, byte version, int batchSize = 1, Func<RolloutOptions, RolloutOptions>? change = null,
+        SentFiles? files = null)
     {
         EventTarget command = EventTarget.Of([], [KeptRelease.Tag]).With(new RemoteCommand(60));
-        WantedVersion wanted = new([version], command, new()
+        WantedVersion wanted = new([version], files is null ? command : command.With(new EventFiles(files.Id)), new()
         {
             Label = KeptRelease.LabelOf(version),
             Batch = $"{batchSize}",
@@ -152,7 +168,7 @@ public sealed class CatchUpCheckerTests
         client.Begin(_cluster.Machines[0].Agent!, _ => client.RollOut(wanted, target =>
         {
             RolloutOptions options = new(subject.Name, target, wanted.Payload, new NodeCount(batchSize));
-            return new KeptRelease(version, Files: null, new SentRollout(change?.Invoke(options) ?? options), _cluster.Machines[0]);
+            return new KeptRelease(version, files, new SentRollout(change?.Invoke(options) ?? options), _cluster.Machines[0]);
         }));
         return client;
     }

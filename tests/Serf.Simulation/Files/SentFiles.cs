@@ -55,10 +55,13 @@ internal sealed class SentFiles
 
     /// <summary>Gives the files to an agent, as <c>-file</c> does.</summary>
     /// <param name="ended">Gets null, or the error. It is not called if the agent ends first.</param>
-    public void Upload(SimAgent agent, bool isForCommand, Action<string?> ended)
+    public void Upload(SimAgent agent, bool isForCommand, Action<string?> ended) =>
+        Upload(agent, isForCommand ? new EventTarget([], Tags.Empty).With(new RemoteCommand(1)) : null, ended);
+
+    /// <param name="target">That of the event. It decides how long the agent keeps the files.</param>
+    public void Upload(SimAgent agent, EventTarget? target, Action<string?> ended)
     {
         agent.Machine.Files.Uploaded.Add(Id);
-        EventTarget? target = isForCommand ? new EventTarget([], Tags.Empty).With(new RemoteCommand(1)) : null;
         agent.Enter(node => node.Files.Uploads.Begin(Manifest.Bytes, target, (error, missing) =>
         {
             if (error is null && missing.Length > 0)
@@ -80,7 +83,7 @@ internal sealed class SentFiles
 
             if (number == missing.Length * 8)
             {
-                Upload(agent, isForCommand, ended);
+                Upload(agent, target, ended);
                 return;
             }
 

@@ -23,6 +23,7 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
     private AgentConnection _connection = null!;
     private KeptRelease? _release;
     private RolloutClient? _batches;
+    private SimAgent? _holder;
     private Instant _recordSentAt;
 
     public bool IsBusy { get; private set; }
@@ -107,6 +108,7 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
         if (!batches.MayKeep)
         {
             cluster.See("kept: rollout stopped");
+            ReleaseFiles();
             IsBusy = false;
             if (batches.Planner is { IsPlanned: true, Stop: not { Reason: StopReason.Abandoned } } && !Planner.IsRepair)
             {
@@ -224,9 +226,7 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
                 Publish(publish, done);
                 break;
             case UploadStep:
-                _release!.HasUpload = true;
-                _connection.Call((_, reply) =>
-                    _release.Files!.Upload(Agent, subject.IsDeploy, error => reply(() => done(error))));
+                Upload(done);
                 break;
             case SleepStep sleep:
                 cluster.World.Schedule(sleep.Time, () => done(null));
@@ -234,6 +234,20 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
             default:
                 throw new UnreachableException();
         }
+    }
+
+    // As in an RPC session, the agent holds the files until the client ends, however long that waits for its turn.
+    private void Upload(Action<string?> done) => _connection.Call((node, reply) =>
+    {
+        (_release!.HasUpload, _holder) = (true, Agent);
+        node.Files.Uploads.Hold(default, _release.Files!.Id);
+        _release.Files.Upload(Agent, Planner.Target, error => reply(() => done(error)));
+    });
+
+    private void ReleaseFiles()
+    {
+        _holder?.Enter(node => node.Files.Uploads.Hold(_release!.Files!.Id, default));
+        _holder = null;
     }
 
     private void Take(ReadStep read, string node, EventReport report)
@@ -282,6 +296,7 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
     {
         IsBusy = false;
         _batches?.Close();
+        ReleaseFiles();
         if (failure is not null)
         {
             Agent.Note($"client of {subject} fails: {failure}");
