@@ -78,8 +78,9 @@ internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts, S
             return;
         }
 
+        // A batch of all servers has no last one.
         List<Machine> others = [.. cluster.Present.Where(machine => machine != run.Machine)];
-        if (others.Count > 0 && others.TrueForAll(HasFailed))
+        if (others.Count >= part.Rollout.Options.BatchSize.Number && others.TrueForAll(HasFailed))
         {
             cluster.See("turns: deploy takes the last server");
             Scenarios.Require(part.HasSaid("Warning") ? null : $"{part} takes the last server, {run.Machine}, without a warning");
