@@ -95,14 +95,14 @@ public sealed class CatchUpCheckerTests
     {
         Await(Deploy(_subject, version: 1));
         (_clients.IsOutage, _runs.Failing) = (true, _cluster.Machines[1]);
-        Await(Deploy(_subject, version: 2, change: static options => OnlyFor("n1", options)));
+        Await(Deploy(_subject, version: 2));
+        SentRollout typed = _subject.Releases[^1].Rollout;
+        RolloutOptions done = typed.Options with { Target = typed.Options.Target.WithNodes([ByteString.FromText("n2")]) };
 
-        KeptClient repeat = Deploy(_subject, version: 2, change: static options => OnlyFor("n2", options));
+        _clients.Begin(_cluster.Machines[0].Agent!, typed, done, static _ => { });
 
-        AssertFound("app v2 passes nowhere, and takes more than a batch", repeat);
-
-        static RolloutOptions OnlyFor(string node, RolloutOptions options) =>
-            options with { Target = options.Target.WithNodes([ByteString.FromText(node)]) };
+        SimFailureException found = Assert.Throws<SimFailureException>(() => _cluster.RunUntil(_clients.Unfinished));
+        Assert.Contains("app v2 passes nowhere, and takes more than a batch", found.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Members;
+using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Reports;
 
@@ -26,7 +27,7 @@ internal sealed class ServiceChecker(SimCluster cluster, RolloutChecker rollouts
 
         SimVersion version = part.Rollout.Version;
         List<SimRun> taken = log.Outages.FindAll(one => rollouts.PartOf(one)?.Rollout.Version == version
-            && one.StartedAt >= log.PassedAt(version) && (one == run || !one.Machine.IsDismissed));
+            && one.StartedAt >= log.PassedAt(version) && (one == run || IsFor(part, one.Machine)));
         string text = string.Join(", ", taken.Select(one => $"{one.Machine} by client {rollouts.PartOf(one)!.Number}"));
         int limit = taken.Max(one => rollouts.PartOf(one)!.OutageCountMax);
         Pardon(RolloutExcuses.BatchOutlivesTurn, rollouts.OutlivesTurn);
@@ -44,4 +45,8 @@ internal sealed class ServiceChecker(SimCluster cluster, RolloutChecker rollouts
             }
         }
     }
+
+    // A command for other nodes is no repeat, and a server that was removed costs nothing.
+    private static bool IsFor(RolloutPart part, Machine machine) =>
+        !machine.IsDismissed && part.Rollout.Options.Target.Selects(ByteString.FromText(machine.Name), machine.Tags);
 }
