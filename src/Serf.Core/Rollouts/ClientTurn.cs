@@ -26,11 +26,12 @@ internal sealed class ClientTurn(
     private readonly TurnSurvey _turns = new();
     private TurnClaim _own = NewClaim(options, selection.Target, number);
     private List<TurnClaim> _others = [];
+    private TurnClaim? _displaced;
     private string _awaited = "";
     private Instant _agentSeenAt;
     private string? _readError;
 
-    /// <summary>The selected servers that are out of service for something else, or about to be.</summary>
+    /// <summary>The servers that are out of service for something else, or about to be.</summary>
     public List<TurnClaim> Busy => _others.FindAll(other => TurnRules.TakesPlace(_own, other, Waits));
 
     /// <summary>Null, or a rollout that must end before the next batch.</summary>
@@ -58,6 +59,7 @@ internal sealed class ClientTurn(
         yield return new NestedSteps(Read());
         if (_others.Find(other => TurnRules.IsDisplacedBy(_own, other)) is { } older)
         {
+            _displaced = older;
             reporter.Progress($"Warning: this takes over from {older.Title}");
         }
 
@@ -117,8 +119,8 @@ internal sealed class ClientTurn(
         _readError = probe.AgentError;
         _turns.EndRound(clock());
         List<RpcMember> selected = survey.Members.FindAll(selection.Matches);
-        _others = _turns.Claims.FindAll(
-            claim => !IsOwn(claim) && selected.Exists(member => claim.Covers(member.Name, member.Tags)));
+        _others = _turns.Claims.FindAll(claim => !IsOwn(claim)
+            && (IsInherited(claim) || selected.Exists(member => claim.Covers(member.Name, member.Tags))));
     }
 
     /// <summary>Says for what the rollout waits, unless it has said so before.</summary>
@@ -181,6 +183,10 @@ internal sealed class ClientTurn(
     }
 
     private bool IsOwn(TurnClaim claim) => !claim.IsOfServer && claim.HasNameOf(_own) && claim.Serial == _own.Serial;
+
+    // With the turn of a rollout comes its last batch, also on servers that this one does not select.
+    private bool IsInherited(TurnClaim claim) =>
+        claim.IsOfServer && claim.HasNameOf(_own) && claim.Serial == _displaced?.Serial;
 
     /// <returns>What the deploy must wait for, in words; null for nothing.</returns>
     private string? Ahead()

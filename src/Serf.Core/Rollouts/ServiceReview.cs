@@ -161,6 +161,12 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
             return (isSkipped ? Service.HasVersion : Service.Serving, 0);
         }
 
+        // A crash may lose the end of a plain event's record. The tag still shows its success.
+        if (last.Mark.Origin == RunOrigin.Sent && TagOf(server.Name).Length > 0)
+        {
+            return (Service.Serving, 0);
+        }
+
         return isOfVersion ? (Service.Taken, last.Mark.Event.Time) : (Service.OutOfService, 0);
     }
 

@@ -38,7 +38,11 @@ internal sealed class ExampleNode(string name)
     };
 
     public RecordAnswer Answer =>
-        new(_record) { Version = _batch?.Keep is null || Traits.Has("1.21") ? 0 : ContentHash.OfVersion(_batch) };
+        new(ShownRecord) { Version = _batch?.Keep is null || Traits.Has("1.21") ? 0 : ContentHash.OfVersion(_batch) };
+
+    private RunRecord? ShownRecord => HasTag && Traits.Has("lost-plain-result")
+        ? new(RunMark.Of(new UserEvent(1, ExampleFleet.Name, null, coalesce: false)), RecordState.Failed)
+        : _record;
 
     private bool HasTag => _record is { State: RecordState.Ok } or { IsUnchanged: true };
 
