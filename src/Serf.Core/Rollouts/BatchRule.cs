@@ -44,7 +44,7 @@ namespace Serf.Rollouts;
 /// </remarks>
 internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
 {
-    /// <summary>With the time to the next look, a server that costs nothing delays the others by 15 s at most.</summary>
+    /// <summary>With the time to the next look, a server that costs nothing delays others by 15 s at most.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(11.5);
 
     /// <summary>The servers in one batch.</summary>

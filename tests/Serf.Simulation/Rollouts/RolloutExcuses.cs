@@ -19,7 +19,7 @@ internal static class RolloutExcuses
     /// <summary>Without the batches of rollbacks and of <c>-overlap</c>, few enough servers are out of service.</summary>
     public static readonly Excuse TurnNotAwaited = new(
         nameof(TurnNotAwaited), "docs/protocol/turns.md",
-        "Those that never wait add their batch to that of a rollout under way.", Clients, 0.02);
+        "Rollbacks, and those that never wait, add their batch to that of a rollout under way.", Clients, 0.02);
 
     /// <summary>A batch has begun after its client had ended, or after a newer one of its name had started.</summary>
     public static readonly Excuse BatchOutlivesTurn = new(
