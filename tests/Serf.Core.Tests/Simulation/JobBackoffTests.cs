@@ -31,32 +31,45 @@ public sealed class JobBackoffTests
     }
 
     [Theory]
-    [InlineData(1, 1, 10)]
-    [InlineData(2, 2, 10)]
-    [InlineData(1, 0, 150)]
-    [InlineData(2, 0, 150)]
-    public void Good_jobs_run_wherever_they_stand_among_bad_ones(int workerCount, int retries, int seconds)
+    [InlineData(1, 1)]
+    [InlineData(2, 2)]
+    public void With_retries_good_jobs_run_wherever_they_stand_among_bad_ones(int workerCount, int retries)
     {
         JobScript script = Found(workerCount, retries);
         List<SimJob> jobs = Send(script, 200, fails: true);
         List<SimJob> good = [jobs[17], jobs[83], jobs[137], jobs[190]];
         good.ForEach(static job => job.Fails = false);
 
-        script.Run(seconds);
+        script.Run(180);
 
         Assert.All(good, static job => Assert.True(HasSucceeded(job)));
     }
 
     [Theory]
-    [InlineData(1, 0, 90)]
+    [InlineData(1, 1, 20)]
+    [InlineData(2, 1, 5)]
+    [InlineData(2, 1, 20)]
+    [InlineData(2, 2, 20)]
+    [InlineData(3, 1, 100)]
+    public void A_short_outage_fails_no_job_that_has_retries(int workerCount, int retries, int seconds)
+    {
+        JobScript script = Found(workerCount, retries);
+        List<SimJob> jobs = Send(script, 40, fails: true);
+        script.Run(seconds);
+
+        Assert.Equal(40, CountAfterOutage(script, jobs));
+    }
+
+    [Theory]
+    [InlineData(1, 0, 83)]
     [InlineData(1, 1, 90)]
-    [InlineData(2, 0, 80)]
-    [InlineData(2, 2, 95)]
-    public void An_outage_of_a_minute_spares_the_backlog(int workerCount, int retries, int sparedCountMin)
+    [InlineData(2, 0, 66)]
+    [InlineData(2, 2, 90)]
+    public void An_outage_of_five_minutes_spares_the_backlog(int workerCount, int retries, int sparedCountMin)
     {
         JobScript script = Found(workerCount, retries);
         List<SimJob> jobs = Send(script, 100, fails: true);
-        script.Run(60);
+        script.Run(300);
 
         Assert.InRange(CountAfterOutage(script, jobs), sparedCountMin, 100);
     }
@@ -80,7 +93,7 @@ public sealed class JobBackoffTests
     {
         JobScript script = Found(workerCount: 1, retries: 1);
         List<SimJob> jobs = Send(script, 100, fails: true);
-        script.Run(10);
+        script.Run(130);
         script.Agent(1).Terminate(leaves: false, () => script.Start(1));
         script.Run(30);
 
@@ -98,7 +111,7 @@ public sealed class JobBackoffTests
         jobs.ForEach(static job => job.Fails = true);
         script.Run(20);
 
-        Assert.InRange(CountAfterOutage(script, jobs), 70, 100);
+        Assert.InRange(CountAfterOutage(script, jobs), 90, 100);
     }
 
     [Fact]
@@ -131,9 +144,9 @@ public sealed class JobBackoffTests
     {
         JobScript script = Found(workerCount: 2, retries: 1, lastRelease: new ProgramRelease(1, 21, 0));
         List<SimJob> jobs = Send(script, 100, fails: true);
-        script.Run(20);
+        script.Run(160);
 
-        Assert.InRange(jobs.Count(static job => job.Turns is [{ Agent.Slot: 1 }, ..]), 3, 10);
+        Assert.InRange(jobs.Count(static job => job.Turns is [{ Agent.Slot: 1 }, ..]), 3, 15);
     }
 
     private static JobScript Found(int workerCount, int retries, ProgramRelease? lastRelease = null)

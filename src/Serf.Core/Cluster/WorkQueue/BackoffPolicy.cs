@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -18,6 +19,11 @@ internal sealed class BackoffPolicy(NodeContext node, WorkerRegistry registry, J
 
     // The newest job may be on its last attempt, so an outage must not fail each one that arrives.
     private static readonly TimeSpan _newestInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>The jobs for the run after a pause. Retries are kept for the time after an outage.</summary>
+    /// <param name="point">See <see cref="WorkerBackoff.Probe"/>.</param>
+    public static IEnumerable<Job> ProbeJobs(JobQueue queue, double point) =>
+        queue.OpenBackwardsFrom(point).Union(queue.Open).Take(SearchCountMax).Where(IsUntried);
 
     /// <summary>A run has ended. The job still has the state of that run.</summary>
     /// <param name="isOver">The job gets no further attempt.</param>
@@ -60,11 +66,18 @@ internal sealed class BackoffPolicy(NodeContext node, WorkerRegistry registry, J
     {
         List<QueuePeer> others = registry.WorkersOf(queue.Name);
         Job newest = queue.Open.Max!;
-        bool triesNewest = newest.Id.Time > queue.Backoff.NewestFailedTime
+        bool triesNewest = IsUntried(newest)
+            && newest.Id.Time > queue.Backoff.NewestFailedTime
             && queue.Backoff.NewestFailedAt + _newestInterval <= now;
         if (triesNewest && attempts.IsBestWorker(newest, others, now))
         {
             yield return newest;
+        }
+
+        // A long outage would fail the whole backlog.
+        if (queue.Backoff.LacksRetries)
+        {
+            yield break;
         }
 
         // Such a worker would use up the remaining attempts of all jobs that have failed once.
@@ -82,35 +95,16 @@ internal sealed class BackoffPolicy(NodeContext node, WorkerRegistry registry, J
                 yield break;
             }
 
-            if (MayLoseAttempt(job) && attempts.IsBestWorker(job, others, now))
+            // During a short outage, the untried jobs are needed as probes.
+            bool isOverdue = job.AddedAt < queue.Backoff.OverdueAt;
+            if (isOverdue && IsUntried(job) && attempts.IsBestWorker(job, others, now))
             {
                 yield return job;
             }
         }
     }
 
-    private static bool MayLoseAttempt(Job job)
-    {
-        // Its retries are kept for the time after an outage.
-        if (job.State.FailedOn.Length > 0)
-        {
-            return false;
-        }
-
-        // A failure leaves it another attempt.
-        if (!job.Queue.Backoff.LacksRetries)
-        {
-            return true;
-        }
-
-        // A queue drops its oldest failed jobs, which nobody could then retry.
-        if (job.Queue.Failed.Count >= Limits.FailedJobCountMax / 2)
-        {
-            return false;
-        }
-
-        return job.AddedAt < job.Queue.Backoff.OverdueAt;
-    }
+    private static bool IsUntried(Job job) => job.State.FailedOn.Length == 0;
 
     private int ShareOf(JobQueue queue) => queue.Open.Count / (registry.WorkersOf(queue.Name).Count + 1);
 }
