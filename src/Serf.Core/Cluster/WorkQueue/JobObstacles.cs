@@ -11,6 +11,9 @@ namespace Serf.Cluster.WorkQueue;
 /// </summary>
 internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegistry registry)
 {
+    /// <summary>Clients recognise such a job by this beginning of its reason.</summary>
+    public const string NeedsRenewal = "its signature has expired, and a signed retry renews it";
+
     private const string SendAgain = "send it again, or cancel it";
 
     private Signers OwnSigners => node.Effects.Gate?.Signers ?? Signers.None;
@@ -28,7 +31,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
 
         if (HasExpiredSignature(job) && SignatureLimit.IsRenewable(job.Event))
         {
-            return "its signature has expired, and a signed retry renews it";
+            return NeedsRenewal;
         }
 
         if (HasExpiredSignature(job) || job.ExpiresAt < node.WallTime)

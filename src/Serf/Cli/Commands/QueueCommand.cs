@@ -49,7 +49,9 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
           -id=ID                    Show this job, even if it has ended. Default: none.
           -retry=ID                 Retry this failed job, or renew its expired
                                     signature. Default: none.
-          -retry-failed             Retry all failed jobs of NAME. Default: false.
+          -retry-failed             Retry all failed jobs of NAME, and renew the
+                                    waiting ones whose signature has expired.
+                                    Default: false.
         {{SignFlag.AutomaticHelp}}
           -cancel=ID                Cancel this job on all nodes. A running script
                                     continues, but is not retried. Default: none.

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Threading;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
@@ -27,8 +28,11 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
     public int RetryFailed(ByteString name, SignFlag sign)
     {
         _ = QueueViews.Select(client, name);
+
+        // A job that fails between the two requests is in both lists.
+        JobList waiting = client.Jobs(new JobsRequest(name, JobPhase.Waiting.Label(), 0, "", IsBrief: true));
         JobList failed = client.Jobs(new JobsRequest(name, JobPhase.Failed.Label(), 0, "", IsBrief: true));
-        List<RpcJob> jobs = [.. failed.Jobs];
+        List<RpcJob> jobs = [.. failed.Jobs.UnionBy(waiting.Jobs.Where(NeedsRenewal), static job => job.Id)];
         string notReadyReason = failed.NotReadyReason.Length > 0 ? RpcNames.NotJoined + failed.NotReadyReason : "";
         QueueChange total = new(0, Unconfirmed: notReadyReason);
         string? firstError = null;
@@ -47,6 +51,8 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
         string? rest = firstError is not null
             ? $"{QueueText.Count(jobs.Count - total.Count)} not retried: {Rejection(firstError).Message}"
             : failed.HasMore ? "further jobs have failed; repeat the command"
+            : waiting.HasMore && waiting.Jobs.Any(NeedsRenewal)
+                ? "further jobs may have expired; repeat the command when these have run"
             : null;
         return Report($"Retried {QueueText.Count(total.Count)} of '{name}'", total, rest);
     }
@@ -87,6 +93,9 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
             : null;
         return ReportNode(change, list, error);
     }
+
+    private static bool NeedsRenewal(RpcJob job) =>
+        job.Reason.ToString().StartsWith(JobObstacles.NeedsRenewal, StringComparison.Ordinal);
 
     private static RpcClientException Rejection(string error) => new(
         RpcErrors.KindOf(error) == RpcErrorKind.UnsignedRetry ? error + "; use -sign" : error);

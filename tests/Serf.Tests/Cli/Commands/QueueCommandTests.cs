@@ -75,6 +75,18 @@ public sealed class QueueCommandTests : IDisposable
     }
 
     [Fact]
+    public void A_retry_of_all_includes_the_waiting_jobs_that_need_a_renewal()
+    {
+        AddFailed(3, []);
+        JobState expired = JobState.New with { Reason = Name(JobObstacles.NeedsRenewal) };
+        Queues.Open[0] = Queues.Open[0] with { Phase = JobPhase.Waiting, State = expired };
+        Queues.Open[1] = Queues.Open[1] with { Phase = JobPhase.Waiting };
+
+        Assert.Equal(new CliRun(0, "Retried 2 jobs of 'job'\n", ""), Run("queue -retry-failed job"));
+        Assert.Equal([$"retry {Queues.Open[2].Id}", $"retry {Id}"], _server.Calls);
+    }
+
+    [Fact]
     public void Large_payloads_cut_a_list_but_not_a_retry_of_all()
     {
         AddFailed(1100, new byte[9000]);
