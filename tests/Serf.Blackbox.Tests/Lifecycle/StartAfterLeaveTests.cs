@@ -86,5 +86,21 @@ public sealed class StartAfterLeaveTests : BlackboxTest
         Assert.Matches(" run .*: ok after ", Launch(agent.Address, Store).Started().Run("history"));
     }
 
+    [Theory]
+    [InlineData("-event-handler=one:retire=LEAVE")]
+    [InlineData("-event-worker=one:retire=while read -r _; do LEAVE; echo ok; done")]
+    public void A_job_that_calls_leave_ends_and_is_not_left_for_another_worker(string flag)
+    {
+        string leave = $"'{Binaries.Ours}' leave >>{PathOf("left")}";
+        Agent worker = Start("n1", Store, flag.Replace("LEAVE", leave, StringComparison.Ordinal));
+        Agent other = Start("n2", $"-event-store={PathOf("other")}", $"-join={worker.Gossip}");
+
+        worker.Run("event", "-coalesce=false", "retire");
+
+        Assert.Equal(0, worker.Process.WaitForExit());
+        Assert.Equal(["Graceful leave complete"], Recorded("left"));
+        Assert.Matches("retire +0 +0 +0 ", other.Run("queue"));
+    }
+
     private Agent Launch(string address, params string[] flags) => Keep(new Agent(Binaries.Ours, "n1", address, flags));
 }

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Linux.Processes;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
 
@@ -18,6 +19,9 @@ internal sealed partial class HandlerLoop
     // How long workers have to exit at shutdown, and how often they are checked.
     private const int WorkerEndMilliseconds = 2000;
     private const int WorkerPollMilliseconds = 10;
+
+    // The jobs that wait for the answer to their own leave.
+    private readonly HashSet<JobLease> _leavingJobs = [];
 
     private volatile IReadOnlyList<HandlerState> _states = [];
     private volatile bool _isStopping;
@@ -100,21 +104,45 @@ internal sealed partial class HandlerLoop
         _drainsToTheEnd = toTheEnd;
     }
 
+    /// <inheritdoc cref="HandlerRunner.CompleteLeavingJobs"/>
+    public void CompleteLeavingJobs()
+    {
+        foreach (HandlerQueue queue in Table.Queues)
+        {
+            if (queue.RunningInvocation?.Lease is { } lease && RunsLeave(queue) && _leavingJobs.Add(lease))
+            {
+                _observer.Report(LogLevel.Info, $"agent: The job of '{queue.Command}' leaves, and counts as done");
+                _observer.RunOnWorkQueue((jobs, now) => jobs.Finish(lease, RunOutcome.Success, isOver: true, now));
+            }
+        }
+    }
+
     /// <inheritdoc cref="HandlerRunner.EndJobs"/>
     public void EndJobs()
     {
         Scheduler.EndsJobs = true;
         Clients.CancelAll();
-        _running.FindAll(static process => process.Script is HandlerQueue { TakesJobs: true })
+        _running.FindAll(process => process.Script is HandlerQueue { TakesJobs: true } queue && !IsLeaving(queue))
             .ForEach(static process => process.Expire(Environment.TickCount64));
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue is { TakesJobs: true, Running: not null })
+            if (queue is { TakesJobs: true, Running: not null } && !IsLeaving(queue))
             {
                 WorkerOf(queue)?.Close();
             }
         }
     }
+
+    private bool RunsLeave(HandlerQueue queue)
+    {
+        int leader = WorkerOf(queue)?.Process
+            ?? _running.Find(process => process.Script == queue && process.Process > 0)?.Process
+            ?? 0;
+        return leader > 0 && ProcessTable.FindInSession(leader, AgentWaiters.IsLeave).Count > 0;
+    }
+
+    private bool IsLeaving(HandlerQueue queue) =>
+        queue.RunningInvocation?.Lease is { } lease && _leavingJobs.Contains(lease);
 
     private void ReportDrained()
     {

@@ -143,6 +143,12 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
     /// <param name="isLeaving">Receives each command that is such a client, on the handler thread.</param>
     public void CloseCommands(Action<EventId> isLeaving) => _inbox.Post(() => Loop.CloseCommands(isLeaving));
 
+    /// <summary>
+    /// A client has asked for a leave. A job that is such a client counts as done, and its program goes on. It ends
+    /// too late to tell the members, and the next worker would run it and leave too. Any thread.
+    /// </summary>
+    public void CompleteLeavingJobs() => _inbox.Post(Loop.CompleteLeavingJobs);
+
     /// <summary>Ends the programs with which commands wait for the stopping agent. Any thread.</summary>
     public void UnblockCommands() => _inbox.Post(Loop.UnblockCommands);
 

@@ -54,6 +54,7 @@ internal sealed class GracefulLeave(
             notices.Post(new AgentNotice(AgentNoticeKind.Retiring));
         }
 
+        handlers.CompleteLeavingJobs();
         handlers.CloseCommands(id => loop.Post(_ => node.Commands.Exempt(id)));
         if (node.Commands.Awaited(now) is { } awaited)
         {

@@ -144,7 +144,7 @@ internal static partial class ProcessTable
         return null;
     }
 
-    /// <summary>The processes of a session, and their descendants, that have such arguments.</summary>
+    /// <summary>Searches a process, the session that it may lead, and their descendants for such arguments.</summary>
     public static List<int> FindInSession(int leader, Predicate<List<string>> isMeant)
     {
         bool Belongs(int process)
@@ -152,7 +152,7 @@ internal static partial class ProcessTable
             // A program such as sudo may begin another session.
             for (int depth = 0; process > 1 && depth < AncestorCountMax; depth++, process = ParentOf(process))
             {
-                if (Libc.SessionOf(process) == leader)
+                if (process == leader || Libc.SessionOf(process) == leader)
                 {
                     return true;
                 }
