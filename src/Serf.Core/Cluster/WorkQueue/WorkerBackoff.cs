@@ -12,6 +12,9 @@ internal sealed class WorkerBackoff
     private const int ToleranceMin = 3;
     private const int ToleranceMax = 32;
 
+    // The runs that the pauses allow in a short outage. So many jobs have had their pauses with their first runs.
+    private const int OutageRunCount = 10;
+
     private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
 
     // A node that has had no job for this long after its pause counts as healthy again. A raised tolerance
@@ -108,7 +111,7 @@ internal sealed class WorkerBackoff
     /// <param name="share">The open jobs for each worker.</param>
     public void RecordFailedRetry(TimeSpan duration, int share, Instant now)
     {
-        if (ToleranceMin + _failedRetryCount < share)
+        if (OutageRunCount + _failedRetryCount < share)
         {
             _failedRetryCount++;
             Count(duration, now);
