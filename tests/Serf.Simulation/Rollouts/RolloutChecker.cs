@@ -21,7 +21,7 @@ namespace Serf.Simulation.Rollouts;
 /// <item>Of the nodes that one client has begun on, at most a batch and the tolerated failures are out of service. At
 /// most a batch of them are not known to the client as failed or down. Nothing can pace the return of nodes that
 /// were down when they got a plain batch. A rollback, or a deploy that can spare them, need not wait for servers that
-/// were not serving when their batch began. <see cref="ServiceChecker"/> counts across clients.</item>
+/// were not serving when their batch was sent, or when it began. <see cref="ServiceChecker"/> counts across clients.</item>
 /// <item>No handler or command begins an older rollout after a newer one. Kept events have their own order.</item>
 /// <item>At exit code 0, each node that counts has been in service with this version, and had begun no other when the
 /// client last asked.</item>
@@ -37,7 +37,7 @@ internal sealed class RolloutChecker(SimCluster cluster, ServiceLog log) : Agent
     public RolloutPart Begin(SentRollout rollout, Machine entry)
     {
         Excuses.Count(RolloutExcuses.Clients);
-        Parts.Add(new RolloutPart(rollout, (ulong)Parts.Count + 1, entry));
+        Parts.Add(new RolloutPart(rollout, (ulong)Parts.Count + 1, entry, log));
         return Parts[^1];
     }
 
@@ -276,8 +276,8 @@ internal sealed class RolloutChecker(SimCluster cluster, ServiceLog log) : Agent
         bool IsAwaited(Machine machine) =>
             !part.GivenUp.Any(machine.HasHad) && (!options.Keeps || IsTaken(machine) || IsNew(machine));
 
-        bool IsTaken(Machine machine) =>
-            machine.Runs.Append(starting).Any(run => run.Machine == machine && log.HasTaken(run) && PartOf(run) == part);
+        bool IsTaken(Machine machine) => !part.SentWhileOut.Contains(machine)
+            && machine.Runs.Append(starting).Any(run => run.Machine == machine && log.HasTaken(run) && PartOf(run) == part);
 
         bool IsNew(Machine machine) => !machine.Runs.Exists(run => part.Rollout.Concerns(run) && PartOf(run) != part);
     }

@@ -13,7 +13,7 @@ namespace Serf.Simulation.Rollouts;
 
 /// <summary>What one client of a rollout has seen and sent. A resumed rollout has several parts.</summary>
 /// <param name="number">In the marks of its batches. No other part has it.</param>
-internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine entry)
+internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine entry, ServiceLog log)
 {
     private readonly HashSet<string> _sent = [];
 
@@ -36,6 +36,9 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
 
     /// <summary>The nodes that were listed as down when they got their batch.</summary>
     public HashSet<string> SentWhileDown { get; } = [];
+
+    /// <summary>The machines that a run had taken out of service when their batch was sent.</summary>
+    public HashSet<Machine> SentWhileOut { get; } = [];
 
     /// <summary>The nodes that had failed their batch, or were listed as down, when a later batch was sent.</summary>
     public HashSet<string> GivenUp { get; } = [];
@@ -122,9 +125,14 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
         HadFailed.UnionWith(Sick.Where(machine => batch.Exists(one => NameOf(one) == machine.Name)
             && Surveyed.Contains(machine.Name) && machine.Runs.FindLast(rollout.Concerns) is { Failure: SimRun.ExitFailure } last
             && last.SeenAt < SurveyedAt));
+        SentWhileOut.RemoveWhere(IsInBatch);
+        SentWhileOut.UnionWith(
+            log.Outages.Where(run => run.Event.Name == rollout.Options.Name).Select(static run => run.Machine).Where(IsInBatch));
         MembersAtBatch = Members;
         _sent.UnionWith(batch.Select(NameOf));
         SentWhileDown.UnionWith(batch.Where(static one => !IsAlive(one)).Select(NameOf));
+
+        bool IsInBatch(Machine machine) => batch.Exists(one => machine.HasHad(NameOf(one)));
     }
 
     public override string ToString() => $"client {number} of {rollout}";
