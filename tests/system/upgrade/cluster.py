@@ -31,6 +31,7 @@ class Program:
         self.keeps_events = number >= [1, 19]
         self.records_rollouts = number >= [1, 20]
         self.runs_deploys = number >= [1, 20]
+        self.limits_spare_copies = number >= [1, 21]
 
 
 class Node(Agent):

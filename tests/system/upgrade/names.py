@@ -43,8 +43,9 @@ class Scenario:
         expect(second, last_two, count=2)
         expect(earlier, last_two, count=2)
 
-        # The earlier release runs a deploy without spare copies, but would hold one for other nodes.
-        expect_refusal(first, "needs release 1.21", *self.deploy_app("v4", "-spare-copies=false", "-tag=self=n1"))
+        # Release 1.20 runs a deploy without spare copies, but would hold one for other nodes.
+        if not self.old.limits_spare_copies:
+            expect_refusal(first, "needs release 1.21", *self.deploy_app("v4", "-spare-copies=false", "-tag=self=n1"))
         first.run(*self.deploy_app("v4", "-spare-copies=false"))
         self.expect_installed("v4")
         earlier.run("rollback", f"-sign={self.key}", "app")
