@@ -125,9 +125,9 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
         bool canSpare = CanSpare;
 
         // A batch ends with its verdicts, and the exit code needs all of them.
-        if (pending.Exists(one => rest.Count == 0 || !canSpare || !MayGoOnWithout(one, now)))
+        if (pending.FindAll(one => rest.Count == 0 || !canSpare || !MayGoOnWithout(one, now)) is [_, ..] awaited)
         {
-            return new(NextAction.AwaitVerdicts, pending);
+            return new(NextAction.AwaitVerdicts, awaited);
         }
 
         if (rest.Count == 0)

@@ -69,11 +69,12 @@ internal sealed partial class RolloutPlanner
 
     private IEnumerable<RolloutStep> FollowRunning()
     {
-        List<ServerProgress> all = _servers.Where(static one => one.IsRunning);
+        // Each look takes time, so a server that the rollout has passed would delay every later batch.
+        List<ServerProgress> all = _rule.Decide(_now).Servers.FindAll(static one => one.IsRunning);
         foreach (EventId id in all.ConvertAll(static one => one.Batch!.Id).Distinct())
         {
             // An agent that has restarted may have nothing to report.
-            List<ServerProgress> running = all.FindAll(one => one.Batch?.Id == id);
+            List<ServerProgress> running = _servers.Where(one => one.IsRunning && one.Batch!.Id == id);
             running.ForEach(one => one.IsRunning = MayStillRun(one, one.Report!));
             yield return new ReadStep(id, ReadPurpose.Batch, waits: true, TakeIfOpen) { TimeLimit = _followTime };
 
