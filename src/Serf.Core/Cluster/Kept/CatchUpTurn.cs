@@ -82,14 +82,10 @@ internal sealed class CatchUpTurn(
             int askedCount = watched?.Count ?? members.Count;
             DueAt = now + _pollInterval + TimeSpan.FromMilliseconds(askedCount * (ahead.Count / batchSize));
         }
-        else if (wait.Survey.Scope is not null)
-        {
-            // Only the answers of all members can show that there is room.
-            wait.Survey.Scope = null;
-            DueAt = now;
-        }
         else if (wait.Claim.Stage == TurnStage.Waiting)
         {
+            // Only the answers of all members to an active claim can show that there is room.
+            wait.Survey.Scope = null;
             wait.Claim = wait.Claim with { Stage = TurnStage.Active, WaitsFor = "" };
             DueAt = now;
         }
