@@ -42,12 +42,9 @@ internal sealed class JobScanner(
         _liveEnd = end;
         ulong inheritedEnd = Journal.Progress.InheritedEnd;
         List<JobQueue> known = table.Queues.FindAll(static queue => queue.IsDeclared);
-        Scan(Math.Max(Journal.Progress.Position, inheritedEnd), end, static _ => true, Recover, _ =>
-        {
-            _isRecovering = false;
-            Journal.Progress.Position = _liveEnd;
-            Journal.OnChanged();
-        });
+        Scan(
+            Math.Max(Journal.Progress.Position, inheritedEnd), end, static _ => true, Recover, EndRecovery,
+            awaitsRepairs: true);
         unhandled.Refresh(start);
         foreach (JobQueue queue in table.Queues.FindAll(static one => one.HasWaiting))
         {
@@ -59,6 +56,14 @@ internal sealed class JobScanner(
         if (table.Completions.Count > 0 && inheritedEnd > 0)
         {
             FindQueues(inheritedEnd);
+        }
+
+        // The journal has seen every event before its position, so that must not pass a file that awaits its repair.
+        void EndRecovery(Instant _)
+        {
+            _isRecovering = false;
+            Journal.Progress.Position = _liveEnd;
+            Journal.OnChanged();
         }
 
         // A queue that is declared during the scan must not get expired events.
@@ -359,36 +364,43 @@ internal sealed class JobScanner(
 
     /// <param name="isWanted">Runs on the thread of the store.</param>
     /// <param name="take">Receives each wanted event, under the time at which other nodes know it.</param>
+    /// <param name="awaitsRepairs">The events of a damaged file are taken last, when it has been repaired.</param>
     private void Scan(
         ulong from, ulong to, Predicate<UserEvent> isWanted, Action<UserEvent, Instant> take,
-        Action<Instant> onCompleted)
+        Action<Instant> onCompleted, bool awaitsRepairs = false)
     {
         long sizeBefore = table.JobSize;
+        int openCount = 1;
         _scanCount++;
-        Read(from);
+        Read(from, to);
 
         // One chunk at a time, so that new events need not wait.
-        void Read(ulong position) => writer.Run((store, _) =>
+        void Read(ulong first, ulong end) => writer.Run((store, _) =>
         {
             List<UserEvent> events = [];
-            bool isOver = position >= Math.Min(to, store.End);
+            ulong next = first;
+            bool isOver = first >= Math.Min(end, store.End);
+            bool isPostponed = false;
             if (!isOver)
             {
-                store.Read(ref position, events);
-                events.RemoveAll(userEvent => userEvent.Position >= to || !isWanted(userEvent));
+                store.Read(ref next, events);
+                isPostponed = awaitsRepairs && events.Count == 0
+                    && store.WaitFor(first, () => Read(first, Math.Min(next, end)));
+                events.RemoveAll(userEvent => userEvent.Position >= end || !isWanted(userEvent));
             }
 
             List<JobCompletion> completions = OpenCompletionsOf(events, store);
             return now =>
             {
                 AddScanned(events, completions, take, now);
-                if (isOver)
+                if (!isOver)
+                {
+                    openCount += isPostponed ? 1 : 0;
+                    Read(next, end);
+                }
+                else if (--openCount == 0)
                 {
                     End(onCompleted, sizeBefore, now);
-                }
-                else
-                {
-                    Read(position);
                 }
             };
         });

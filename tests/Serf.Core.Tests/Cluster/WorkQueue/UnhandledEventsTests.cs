@@ -664,6 +664,27 @@ public sealed class UnhandledEventsTests
         Assert.Equal(2, WaitingCount(other));
     }
 
+    [Fact]
+    public void An_event_that_a_power_failure_has_torn_waits_again_when_its_file_is_repaired()
+    {
+        (SerfHost other, MemoryDirectory folder) = AddMember();
+        Send(1);
+        _world.Run(10);
+        byte[] journal = [.. folder.Files["jobs"]];
+        Send("torn");
+        Send("whole");
+        _world.Run(5);
+        _world.Kill(other);
+        folder.Files["jobs"] = journal;
+        byte[] log = folder.Files.Single(static file => file.Key.EndsWith(".log", StringComparison.Ordinal)).Value;
+        log[log.AsSpan().IndexOf("torn"u8)] ^= 1;
+
+        SerfHost back = Return(other, folder);
+
+        Assert.Contains(back.Lines, static line => line.Contains("has been repaired", StringComparison.Ordinal));
+        Assert.Equal(3, WaitingCount(back));
+    }
+
     private static MemoryDirectory Folder() =>
         new() { Limits = new StoreOptions { Node = default, AgeMax = TimeSpan.FromSeconds(Age) } };
 
