@@ -36,4 +36,8 @@ internal enum NextAction : byte
 /// <summary>The result of <see cref="BatchRule.Decide"/>.</summary>
 /// <param name="Servers">Those that may go, in their order, or those that are the reason to wait or to stop.</param>
 /// <param name="Room">How many live servers the next batch may have.</param>
-internal sealed record BatchDecision(NextAction Action, List<ServerProgress> Servers, int Room = 0);
+internal sealed record BatchDecision(NextAction Action, List<ServerProgress> Servers, int Room = 0)
+{
+    /// <summary>The rollout waits only because it would otherwise take the last server that serves.</summary>
+    public bool SparesLastServer { get; init; }
+}

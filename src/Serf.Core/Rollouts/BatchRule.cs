@@ -33,13 +33,19 @@ namespace Serf.Rollouts;
 /// <c>-expect</c>, so it goes on like that only if it could do without all such servers.
 /// </para>
 /// <para>
-/// <b>The last server.</b> A server that is at work may only be slow. So as long as one may come back, the rollout
+/// <b>The last server.</b> A server that is at work may only be slow. So until its verdict or timeout, the rollout
 /// leaves one other serving. For the batch of another name, a rollback waits no longer than its patience.
 /// </para>
 /// <para>
 /// <b>Doubt.</b> A record shows only the last run. A server that was broken before, and has then failed this version
 /// too, looks like one that the version has taken. Safety wins: the rollout stops, and names the <c>-expect</c> with
-/// which the user, who knows more, lets it go on.
+/// which the user, who knows more, lets it go on. The rule cannot see a version that dies after its last check, and it
+/// forgets a server that an operator has removed.
+/// </para>
+/// <para>
+/// <b>Stops.</b> So a rollout stops for one of three reasons: this try has had more failures than allowed, timed-out
+/// servers fill the batch, or all tries together have taken a batch. <see cref="ServiceReview"/> reads from the
+/// cluster's records who serves, and <see cref="ServerRank"/> is the order.
 /// </para>
 /// </remarks>
 internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
@@ -173,7 +179,7 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
         // Only serving servers remain, and none may go. A success that is still to come would change that.
         if (pending.Count > 0)
         {
-            return new(NextAction.AwaitVerdicts, pending);
+            return new(NextAction.AwaitVerdicts, pending) { SparesLastServer = takeCountMax > 0 };
         }
 
         return takeCountMax > 0 ? new(NextAction.AwaitOthers, returning) : new(NextAction.StopForTaken, taken);

@@ -37,8 +37,17 @@ internal sealed partial class RolloutPlanner
     private IEnumerable<RolloutStep> AwaitVerdicts()
     {
         _awaitsVerdicts = true;
+        bool hasExplained = false;
         for (int round = 0; MustAwaitVerdicts(); round++)
         {
+            if (!hasExplained && _rule.Decide(_now) is { SparesLastServer: true } decision)
+            {
+                hasExplained = true;
+                _reporter.Hint(
+                    $"the last server in service waits for the result of {NameList.Of(NamesOf(decision.Servers))}. "
+                    + "To take it now, interrupt this command, and repeat it with -batch=100%");
+            }
+
             if (round > 0)
             {
                 yield return new SleepStep(PollDelay(_held is { WatchesEarlierRelease: true } ? 1 : round - 1));

@@ -27,7 +27,7 @@ internal enum Service : byte
     /// <summary>It is out of service, and not through this version.</summary>
     OutOfService,
 
-    /// <summary>It is out of service, and its last run was of this version, or may have been.</summary>
+    /// <summary>It is out of service, and this version may be the cause.</summary>
     Taken,
 }
 
@@ -36,8 +36,8 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
 {
     private readonly UserEvent _version = options.Version;
 
-    // The Lamport times of the batches that earlier rollouts of this version have sent; null until they are needed.
-    private Dictionary<string, ulong>? _earlierBatches;
+    // By node, the last batch that an earlier rollout of this version has sent; null until they are needed.
+    private Dictionary<string, UnkeptBatch>? _earlierBatches;
 
     /// <summary>Brings the records up to date with the last survey.</summary>
     public IEnumerable<RolloutStep> Update(ServerTable servers)
@@ -45,7 +45,7 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
         if (options.Keeps && survey.Error is null)
         {
             List<RpcMember> selected = survey.Members.FindAll(selection.Matches);
-            if (_earlierBatches is null && survey.Records.Count > 0 && !selected.TrueForAll(HasAnswered))
+            if (_earlierBatches is null && survey.Records.Count > 0 && selected.Exists(MayBeTaken))
             {
                 yield return AskForEarlierBatches();
             }
@@ -95,17 +95,25 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
 
     private bool HasAnswered(RpcMember member) => survey.Records.ContainsKey(MemberSelection.NameOf(member));
 
+    private bool MayBeTaken(RpcMember member) =>
+        !HasAnswered(member) || survey.LastOf(MemberSelection.NameOf(member)) is { State: not RecordState.Ok };
+
     private string TagOf(string node) =>
         survey.Find(node)?.Tags[ByteString.FromText(KeptEntry.TagPrefix + options.Name).Span].ToString() ?? "";
 
     private ReadStep AskForEarlierBatches()
     {
-        Dictionary<string, ulong> times = _earlierBatches = [];
+        Dictionary<string, UnkeptBatch> batches = _earlierBatches = [];
         return new ReadStep(RecordProbe.BatchesOf(_version), ReadPurpose.Internal, waits: false, (_, report) =>
         {
-            foreach ((string node, ulong time) in UnkeptBatches.In(report.Results))
+            foreach (UnkeptBatch batch in UnkeptBatches.In(report.Results))
             {
-                times[node] = Math.Max(times.GetValueOrDefault(node), time);
+                // A member may have missed a batch, of this version or of a later one.
+                if (!batches.TryGetValue(batch.Node, out UnkeptBatch? known) || known.Time < batch.Time
+                    || (known.Time == batch.Time && !batch.IsLast))
+                {
+                    batches[batch.Node] = batch;
+                }
             }
 
             return false;
@@ -167,7 +175,15 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
             return (Service.Serving, 0);
         }
 
-        return isOfVersion ? (Service.Taken, last.Mark.Event.Time) : (Service.OutOfService, 0);
+        if (isOfVersion)
+        {
+            return (Service.Taken, last.Mark.Event.Time);
+        }
+
+        // Another version has failed there since this one, so it may not have served in between.
+        return _earlierBatches?.GetValueOrDefault(server.Name) is { } earlier && earlier.Time < last.Mark.Event.Time
+            ? (Service.Taken, earlier.Time)
+            : (Service.OutOfService, 0);
     }
 
     private (Service Service, ulong TakenAt) JudgeWithoutRecord(ServerProgress server, RpcMember member)
@@ -184,12 +200,18 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
             return (server.IsUnhealthy ? Service.OutOfService : Service.Serving, 0);
         }
 
-        // It may have crashed in that batch. Ephemeral servers vanish all the time, so any success clears the version.
-        if (_earlierBatches?.GetValueOrDefault(server.Name) is > 0 and ulong time && !ShowsTag(server.Name))
+        if (_earlierBatches?.GetValueOrDefault(server.Name) is not { } earlier)
         {
-            return (Service.Taken, selection.MayVanish(member) ? 0 : time);
+            return (Service.Silent, 0);
         }
 
-        return (Service.Silent, 0);
+        // It has served since. After its last batch, an older tag proves nothing: a crash may leave that standing.
+        if (earlier.IsLast ? ShowsTag(server.Name) : TagOf(server.Name).Length > 0)
+        {
+            return (Service.Silent, 0);
+        }
+
+        // Ephemeral servers vanish all the time, so any success clears the version.
+        return (Service.Taken, selection.MayVanish(member) ? 0 : earlier.Time);
     }
 }

@@ -11,7 +11,8 @@ namespace Serf.Core.Tests.Rollouts;
 public sealed class UnkeptBatchesTests
 {
     // Release 1.22 has written it after a batch of app v2 for web1 and web2, at the Lamport time 7.
-    private const string FileOfVersion1 = "0103617070E2A4BCB4E0E2D0A25204776562310703617070E2A4BCB4E0E2D0A25204776562320753E68314";
+    private const string FileOfVersion1 =
+        "0103617070E2A4BCB4E0E2D0A2520477656231070103617070E2A4BCB4E0E2D0A25204776562320701CF056CB2";
 
     private readonly UnkeptBatches _batches = new();
 
@@ -23,21 +24,21 @@ public sealed class UnkeptBatchesTests
 
         _batches.Load(UnkeptBatches.Format.Unwrap(Convert.FromHexString(FileOfVersion1)).Body);
 
-        Assert.Equal([("web2", 7UL), ("web1", 7UL)], NodesOf("v2"));
+        Assert.Equal([new("web2", 7, IsLast: true), new("web1", 7, IsLast: true)], NodesOf("v2"));
         Assert.Equal(FileOfVersion1, Convert.ToHexString(UnkeptBatches.Format.Wrap(saved)));
     }
 
     [Fact]
-    public void A_batch_is_remembered_until_its_version_is_kept_or_its_node_gets_another()
+    public void A_batch_is_remembered_until_its_version_is_kept()
     {
         _batches.Take(Step(KeepStep.Batch, "v2", 7, "web1", "web2"));
         _batches.Take(Step(KeepStep.Batch, "v1", 8, "web1"));
-        Assert.Equal([("web1", 8UL)], NodesOf("v1"));
+        Assert.Equal([new("web1", 8, IsLast: true)], NodesOf("v1"));
 
         _batches.Take(Step(KeepStep.Record, "v1", 9));
 
         Assert.Empty(NodesOf("v1"));
-        Assert.Equal([("web2", 7UL)], NodesOf("v2"));
+        Assert.Equal([new("web2", 7, IsLast: true), new("web1", 7, IsLast: false)], NodesOf("v2"));
     }
 
     private static UserEvent Step(KeepStep step, string label, ulong time, params string[] nodes)
@@ -47,6 +48,6 @@ public sealed class UnkeptBatchesTests
         return new UserEvent(time, target.AddTo(ExampleFleet.Name), "install"u8.ToArray(), coalesce: false);
     }
 
-    private List<(string Node, ulong Time)> NodesOf(string label) =>
+    private List<UnkeptBatch> NodesOf(string label) =>
         _batches.Answer(RecordProbe.BatchesOf(Step(KeepStep.Batch, label, 10))) is { } answer ? UnkeptBatches.In([answer]) : [];
 }

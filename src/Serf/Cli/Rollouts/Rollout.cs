@@ -310,7 +310,9 @@ internal sealed class Rollout(
         sender.AwaitStops(_planner);
         if (canAsk && !_planner.HasSucceeded)
         {
-            ExpectFlag.ExplainMissing(context, client, Outcome);
+            // A plain repeat would count a server that has gone down in its batch as taken.
+            string? remedy = _options.Keeps && !HasExpectFlag ? "run this again with -expect=alive" : null;
+            ExpectFlag.ExplainMissing(context, client, Outcome, remedy: remedy);
         }
 
         PrintSummary();

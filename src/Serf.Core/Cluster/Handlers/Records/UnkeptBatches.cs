@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
@@ -7,9 +8,25 @@ using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Handlers.Records;
 
+/// <summary>A batch of a version that has not been kept since.</summary>
+/// <param name="Time">Its Lamport time.</param>
+/// <param name="IsLast">The node has been sent no other version of the name since.</param>
+internal sealed record UnkeptBatch(string Node, ulong Time, bool IsLast)
+{
+    public static UnkeptBatch Read(ref VarintReader fields) =>
+        new(ByteText.FromBytes(fields.Text()), fields.Number(), fields.Number() != 0);
+
+    public void Write(ByteBuffer output)
+    {
+        Varint.WriteText(ByteText.ToBytes(Node), output);
+        Varint.Write(Time, output);
+        Varint.Write(IsLast ? 1UL : 0, output);
+    }
+}
+
 /// <summary>
-/// Remembers which nodes were last sent a version that has not been kept since. A node that has crashed in its batch
-/// cannot show its record, so a repeated rollout asks the others (<c>docs/protocol/rollouts.md#asking-for-records</c>).
+/// Remembers which nodes were sent a version that has not been kept since. A node that has crashed shows no record,
+/// and another run replaces it, so a repeated rollout asks here (<c>docs/protocol/rollouts.md#unkept-batches</c>).
 /// </summary>
 internal sealed class UnkeptBatches
 {
@@ -34,8 +51,8 @@ internal sealed class UnkeptBatches
     /// <summary>Replaces the body of the file; null without a file.</summary>
     public Action<byte[]>? Save { get; set; }
 
-    /// <returns>The nodes in an answer, each with the Lamport time of its batch.</returns>
-    public static List<(string Node, ulong Time)> In(IReadOnlyList<HandlerResult> results)
+    /// <returns>The batches in a node's answer.</returns>
+    public static List<UnkeptBatch> In(IReadOnlyList<HandlerResult> results)
     {
         if (results is not [{ Command: ResultName, IsShortened: false } result])
         {
@@ -43,7 +60,7 @@ internal sealed class UnkeptBatches
         }
 
         VarintReader fields = new(result.Output);
-        return fields.Items(static (ref entry) => (ByteText.FromBytes(entry.Text()), entry.Number()), EntryCountMax);
+        return fields.Items(UnkeptBatch.Read, EntryCountMax);
     }
 
     public void Load(ReadOnlySpan<byte> body)
@@ -70,7 +87,7 @@ internal sealed class UnkeptBatches
         else if (step is { Role: EventRole.TableStep, Keep.Step: KeepStep.Record })
         {
             EventId probe = RecordProbe.BatchesOf(step);
-            _entries.RemoveAll(entry => entry.Probe == probe && entry.Time < step.LamportTime);
+            _entries.RemoveAll(entry => entry.Probe == probe && entry.Batch.Time < step.LamportTime);
             Save?.Invoke(Encode());
         }
     }
@@ -83,8 +100,7 @@ internal sealed class UnkeptBatches
         {
             if (_entries[index].Probe == probe)
             {
-                Varint.WriteText(_entries[index].Node.Span, output);
-                Varint.Write(_entries[index].Time, output);
+                _entries[index].Batch.Write(output);
             }
         }
 
@@ -93,35 +109,41 @@ internal sealed class UnkeptBatches
 
     private void Add(UserEvent batch)
     {
-        HashSet<ByteString> named = new(batch.Target!.Nodes, ByteString.Comparer);
-        _entries.RemoveAll(
-            entry => entry.Name == batch.Name && entry.Time <= batch.LamportTime && named.Contains(entry.Node));
         EventId probe = RecordProbe.BatchesOf(batch);
-        foreach (ByteString node in batch.Target.Nodes)
-        {
-            if (batch.Name.Length + node.Length <= NamesSizeMax)
-            {
-                _entries.Add(new Entry(batch.Name, probe, node, batch.LamportTime));
-            }
-        }
+        List<string> nodes =
+        [
+            .. batch.Target!.Nodes.Where(node => batch.Name.Length + node.Length <= NamesSizeMax)
+                .Select(static node => node.ToString()),
+        ];
+        HashSet<string> named = [.. nodes];
+        bool IsEarlier(Entry entry) =>
+            entry.Name == batch.Name && entry.Batch.Time <= batch.LamportTime && named.Contains(entry.Batch.Node);
 
+        _entries.RemoveAll(entry => entry.Probe == probe && IsEarlier(entry));
+        _entries.FindAll(IsEarlier).ForEach(static entry => entry.Batch = entry.Batch with { IsLast = false });
+        nodes.ForEach(node => _entries.Add(new Entry(batch.Name, probe, new(node, batch.LamportTime, IsLast: true))));
         if (_entries.Count > EntryCountMax)
         {
             _entries.RemoveRange(0, _entries.Count - EntryCountMax);
         }
     }
 
-    private sealed record Entry(ByteString Name, EventId Probe, ByteString Node, ulong Time)
+    private sealed class Entry(ByteString name, EventId probe, UnkeptBatch batch)
     {
-        public static Entry Read(ref VarintReader fields) => new(
-            ByteString.Copy(fields.Text()), new(0, fields.Number()), ByteString.Copy(fields.Text()), fields.Number());
+        public ByteString Name => name;
+
+        public EventId Probe => probe;
+
+        public UnkeptBatch Batch { get; set; } = batch;
+
+        public static Entry Read(ref VarintReader fields) =>
+            new(ByteString.Copy(fields.Text()), new(0, fields.Number()), UnkeptBatch.Read(ref fields));
 
         public void Write(ByteBuffer output)
         {
-            Varint.WriteText(Name.Span, output);
-            Varint.Write(Probe.Hash, output);
-            Varint.WriteText(Node.Span, output);
-            Varint.Write(Time, output);
+            Varint.WriteText(name.Span, output);
+            Varint.Write(probe.Hash, output);
+            Batch.Write(output);
         }
     }
 }
