@@ -26,7 +26,6 @@ internal sealed class ClientTurn(
     private readonly TurnSurvey _turns = new();
     private TurnClaim _own = NewClaim(options, selection.Target, number);
     private List<TurnClaim> _others = [];
-    private TurnClaim? _displaced;
     private string _awaited = "";
     private Instant _agentSeenAt;
     private string? _readError;
@@ -59,7 +58,6 @@ internal sealed class ClientTurn(
         yield return new NestedSteps(Read());
         if (_others.Find(other => TurnRules.IsDisplacedBy(_own, other)) is { } older)
         {
-            _displaced = older;
             reporter.Progress($"Warning: this takes over from {older.Title}");
         }
 
@@ -119,8 +117,8 @@ internal sealed class ClientTurn(
         _readError = probe.AgentError;
         _turns.EndRound(clock());
         List<RpcMember> selected = survey.Members.FindAll(selection.Matches);
-        _others = _turns.Claims.FindAll(claim => !IsOwn(claim)
-            && (IsInherited(claim) || selected.Exists(member => claim.Covers(member.Name, member.Tags))));
+        List<RpcMember> pool = survey.Members.FindAll(member => selection.Target.FiltersMatch(member.Tags));
+        _others = _turns.Claims.FindAll(claim => !IsOwn(claim) && Counts(claim, selected, pool));
     }
 
     /// <summary>Says for what the rollout waits, unless it has said so before.</summary>
@@ -184,9 +182,25 @@ internal sealed class ClientTurn(
 
     private bool IsOwn(TurnClaim claim) => !claim.IsOfServer && claim.HasNameOf(_own) && claim.Serial == _own.Serial;
 
-    // With the turn of a rollout comes its last batch, also on servers that this one does not select.
-    private bool IsInherited(TurnClaim claim) =>
-        claim.IsOfServer && claim.HasNameOf(_own) && claim.Serial == _displaced?.Serial;
+    /// <param name="pool">The members that the rollout would select without <c>-node</c>.</param>
+    private bool Counts(TurnClaim claim, List<RpcMember> selected, List<RpcMember> pool)
+    {
+        if (selected.Exists(IsCovered))
+        {
+            return true;
+        }
+
+        // Any server of this name is missing from its service. But clients with different servers displace nobody.
+        if (claim.HasNameOf(_own))
+        {
+            return claim.IsOfServer;
+        }
+
+        // The servers that -node leaves out must serve meanwhile.
+        return Waits && claim.Kind == TurnKind.Deploy && pool.Exists(IsCovered);
+
+        bool IsCovered(RpcMember member) => claim.Covers(member.Name, member.Tags);
+    }
 
     /// <returns>What the deploy must wait for, in words; null for nothing.</returns>
     private string? Ahead()
