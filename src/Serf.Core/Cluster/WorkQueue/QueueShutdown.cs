@@ -63,6 +63,7 @@ internal sealed class QueueShutdown(
 
         registry.Traits |= HelloTraits.Stopping;
         registry.OnChanged(now);
+        replicator.MakeUrgent(now);
         _onCompleted += onCompleted;
         _endAt = Instant.Min(_endAt, now + limit);
         DueAt = now;
