@@ -157,7 +157,7 @@ internal sealed class JobAntiEntropy(
 
         transfers.Complete(transfer.Fetch!);
         piece.Queues.ForEach(entry => classifier.Merge(entry, now));
-        Add(piece.Records, transfer.IsHandover, now);
+        Add(piece.Records, transfer, now);
         if (piece.Next is { } next && EventId.Compare(next, transfer.From) > 0)
         {
             Ask(transfer with { From = next }, now);
@@ -169,11 +169,20 @@ internal sealed class JobAntiEntropy(
         else if (transfer.Section == TableSection.Jobs && (transfer.IsHandover || transfer.CopiedHello is not null)
             && handover is not null && peer.Member.Release.SharesWaitingEvents)
         {
-            Ask(transfer with { Section = TableSection.Waiting, From = default }, now);
+            handover.FindWanted(peer.Hello?.Waiting ?? default, AskForWaiting, now);
         }
         else
         {
             Finish(transfer, now);
+        }
+
+        // The member may have failed while this node read its store.
+        void AskForWaiting(WaitingEventHandover.Wanted wanted, Instant at)
+        {
+            if (_transfer == transfer)
+            {
+                Ask(transfer with { Section = TableSection.Waiting, From = default, Wanted = wanted }, at);
+            }
         }
     }
 
@@ -290,7 +299,7 @@ internal sealed class JobAntiEntropy(
         List<QueueEntry> queues = transfer.Section == TableSection.Tombstones ? Entries() : [];
         JobTableRequest request = new(transfer.Token, transfer.Section, transfer.From, queues, sums)
         {
-            Until = handover?.StoredFrom ?? 0,
+            Until = transfer.Wanted?.Until ?? 0,
         };
         transfers.Begin(fetch, request, now);
     }
@@ -378,7 +387,7 @@ internal sealed class JobAntiEntropy(
         .JobsOf(block, static queue => queue.IsDeclared)
         .FindAll(job => EventId.Compare(job.Id, from) >= 0);
 
-    private void Add(ReadOnlySpan<byte> records, bool isHandover, Instant now)
+    private void Add(ReadOnlySpan<byte> records, Transfer transfer, Instant now)
     {
         UserEvent? before = null;
         List<JobRecord> copies = [];
@@ -411,13 +420,19 @@ internal sealed class JobAntiEntropy(
             }
         }
 
-        handover?.Add(copies, isHandover, now);
+        if (transfer.Wanted is { } wanted)
+        {
+            handover!.Add(copies, wanted, transfer.IsHandover, now);
+        }
     }
 
     private sealed record Transfer(QueuePeer Peer, TableSection Section, EventId From, bool IsHandover)
     {
         /// <summary>The hello whose waiting events are the reason for this transfer; null if it has another.</summary>
         public JobHello? CopiedHello { get; init; }
+
+        /// <summary>Null before the section of the waiting events.</summary>
+        public WaitingEventHandover.Wanted? Wanted { get; init; }
 
         public ulong Token { get; init; }
 

@@ -53,7 +53,7 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, StoreWri
         queue.Withdrawn?.Contains(userEvent) == true
         || (table.Completions.Count > 0 && table.Completions.Contains(userEvent.Id));
 
-    /// <summary>Remembers where a stored event is, unless a range has it already.</summary>
+    /// <summary>Remembers where a stored event is, unless it is in a range or among the copies already.</summary>
     /// <param name="acceptedAt">When its wait began.</param>
     public void Add(JobQueue queue, UserEvent stored, long acceptedAt, Instant now)
     {
@@ -63,7 +63,7 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, StoreWri
             return;
         }
 
-        if (IsOver(queue, stored))
+        if (IsOver(queue, stored) || waiting.HasCopy(JobClassifier.OriginalOf(stored).Id))
         {
             Interrupt(queue);
             return;

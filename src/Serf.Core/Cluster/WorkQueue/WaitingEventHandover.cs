@@ -32,11 +32,14 @@ internal sealed class WaitingEventHandover(
     private int _fruitlessCount;
     private bool _hasGained;
 
-    /// <summary>This node's store has no earlier event, or does not know whether it waits.</summary>
-    public ulong StoredFrom => Math.Max(JoinedAt, table.Journal!.Progress.ClassesFrom ?? 0);
+    // This node's store has no earlier event, or does not know whether it waits.
+    private ulong StoredFrom => Math.Max(JoinedAt, table.Journal!.Progress.ClassesFrom ?? 0);
 
     // A node that joins through a member without a store gets its lineage only at a later state exchange.
     private ulong JoinedAt => writer.Lineages.Count == 0 ? eventState.TimeMin : writer.Since;
+
+    // Of earlier times, a store whose cluster has merged with another has only the events of its own side.
+    private ulong CompleteFrom => writer.Lineages.Select(static one => one.Since).Append(StoredFrom).Max();
 
     private long Room => Math.Min(table.Room / 2, 16 * 1024 * 1024);
 
@@ -53,7 +56,32 @@ internal sealed class WaitingEventHandover(
         return sources.Count == 0 ? null : sources[node.Random.Next(sources.Count)];
 
         bool HasMore(WaitingSummary other) =>
-            other.FirstTime < StoredFrom && (other.FirstTime < own.FirstTime || other.Count > own.Count);
+            other.FirstTime < CompleteFrom && (other.FirstTime < own.FirstTime || other.Count > own.Count);
+    }
+
+    /// <summary>Finds out which waiting events this node needs from a member.</summary>
+    /// <param name="other">From the member's hello.</param>
+    public void FindWanted(WaitingSummary other, Action<Wanted, Instant> onFound, Instant now)
+    {
+        ulong until = CompleteFrom;
+        bool differs = other.Count > 0 && other.FirstTime < until && other != WaitingSummary.Of(table, node.WallTime);
+        if (until == StoredFrom || !differs)
+        {
+            onFound(new Wanted(StoredFrom, []), now);
+            return;
+        }
+
+        Wanted wanted = new(until, []);
+        unhandled.Refresh(now);
+        scanner.ReadWaiting([.. unhandled.Names], static _ => true, Exclude, (_, at) => onFound(wanted, at));
+
+        void Exclude(JobQueue queue, WaitingEvent stored, Instant _)
+        {
+            if (IdOf(stored).Time < until)
+            {
+                wanted.Except.Add(IdOf(stored));
+            }
+        }
     }
 
     /// <summary>The last piece has come from a member that <see cref="ChooseSource"/> has named.</summary>
@@ -92,8 +120,10 @@ internal sealed class WaitingEventHandover(
 
     /// <summary>Keeps the events of a piece.</summary>
     /// <param name="isHandover">The member stops, so events without room may be lost.</param>
-    public void Add(List<JobRecord> records, bool isHandover, Instant now)
+    public void Add(List<JobRecord> records, Wanted wanted, bool isHandover, Instant now)
     {
+        // The newest events may have arrived after the store was read.
+        wanted.Except.UnionWith(unhandled.Names.SelectMany(static queue => queue.Waiting!.Listed).Select(IdOf));
         long size = table.CopySize;
         int lostCount = 0;
         foreach (JobRecord record in records)
@@ -104,7 +134,7 @@ internal sealed class WaitingEventHandover(
                 continue;
             }
 
-            if (queue.Waiting?.HasCopy(record.Event.Id) == true)
+            if (wanted.Except.Contains(record.Event.Id) || queue.Waiting?.HasCopy(record.Event.Id) == true)
             {
                 continue;
             }
@@ -131,6 +161,8 @@ internal sealed class WaitingEventHandover(
             Report(lostCount, "this node has no room to take them over from a member that stops");
         }
     }
+
+    private static EventId IdOf(WaitingEvent waiting) => JobClassifier.OriginalOf(waiting.Event).Id;
 
     // A name with many events leaves some room to those with few.
     private bool HasRoom(long size, long sizeOfName) => size < (sizeOfName < Room / 16 ? Room * 3 / 2 : Room);
@@ -242,6 +274,9 @@ internal sealed class WaitingEventHandover(
                 $"serf: Work queue: {count} events without a handler may not become jobs, because {reason}");
         }
     }
+
+    /// <summary>The waiting events before a Lamport time, except those that this node's store has.</summary>
+    public sealed record Wanted(ulong Until, HashSet<EventId> Except);
 
     /// <summary>The waiting events before a Lamport time, in the order of their IDs.</summary>
     private sealed record Offer(ulong Until, List<WaitingEvent> Events);

@@ -685,6 +685,35 @@ public sealed class UnhandledEventsTests
         Assert.Equal(3, WaitingCount(back));
     }
 
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(true, 2)]
+    [InlineData(true, 150)]
+    [InlineData(false, 150)]
+    public void Stores_that_have_met_each_other_first_get_those_of_the_cluster(bool expectsPeers, int ownCount)
+    {
+        _ = AddMember();
+        Send(3);
+        SerfOptions options = ClusterWorld.Plain with { ExpectsPeers = expectsPeers };
+        SerfHost first = _world.Add("n2", options, store: Folder());
+        _world.Add("n3", options, store: Folder()).Join([first]);
+        _world.Run(6);
+        first.BeginEvent("noise", "");
+        for (int number = 0; number < ownCount; number++)
+        {
+            first.BeginEvent("item", $"own {number}");
+        }
+
+        _world.Run(2);
+        first.Join([_host]);
+        _world.Run(70);
+
+        Assert.All(_world.Hosts, host => Assert.Equal(3 + ownCount, WaitingCount(host)));
+        Create(first);
+        _world.Run(5);
+        Assert.Equal(3 + ownCount, JobCount(first));
+    }
+
     private static MemoryDirectory Folder() =>
         new() { Limits = new StoreOptions { Node = default, AgeMax = TimeSpan.FromSeconds(Age) } };
 
