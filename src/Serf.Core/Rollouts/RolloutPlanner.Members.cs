@@ -38,13 +38,13 @@ internal sealed partial class RolloutPlanner
         Drop(dropped);
     }
 
-    // Such a server will never have a verdict. One that has crashed, or is meant to restart, may still come back.
+    // Autoscaling removes servers at any time. One that has crashed, or is meant to restart, may still come back.
     private void DropRemovedDuringCheck()
     {
         if (_options is { Keeps: true, Health.AwaitsReturn: false } && _survey.Error is null)
         {
-            Drop(_servers.Where(one =>
-                one.Check is { Earlier: null } && IsGone(one) && _survey.Find(one.Name)?.Status is null or "left"));
+            Drop(_servers.Where(one => one is { MayVanish: true, Check: { Earlier: null } }
+                && IsGone(one) && _survey.Find(one.Name)?.Status is null or "left"));
         }
     }
 

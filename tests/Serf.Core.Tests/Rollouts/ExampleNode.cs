@@ -33,7 +33,7 @@ internal sealed class ExampleNode(string name)
     public MemberInfo Info => new(ByteString.FromText(name), default, Tags, Status, default)
     {
         Release = Traits.Has("1.19") ? new(1, 19, 0) : ProgramRelease.Current,
-        Lifetime = NodeLifetime.Lasting,
+        Lifetime = Traits.Has("ephemeral") ? NodeLifetime.Ephemeral : NodeLifetime.Lasting,
         IsExpected = Traits.Has("down"),
     };
 
@@ -171,7 +171,7 @@ internal sealed class ExampleNode(string name)
         }
         else if (Traits.Has("then-leaves"))
         {
-            Traits = new(["left"]);
+            Traits = new([.. Traits.Words, "left"]);
         }
     }
 }
