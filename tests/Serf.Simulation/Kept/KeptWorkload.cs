@@ -196,6 +196,10 @@ internal sealed class KeptWorkload : Workload
         _rollouts.IsCalm = false;
         Start(entry.Agent!, client => RollOut(client, NewVersion() with { IsBroken = true }));
         finish();
+
+        // The last batch of a client that has died may still be on its way, and reboot servers. That is no calm.
+        Cluster.Run(1);
+        finish();
         _rollouts.IsCalm = true;
         KeptRelease? target = _subject.UndoTargetOn(entry.Agent!);
         Scenarios.Require(target == kept ? null : $"after a failure, a rollback leads to '{target}', and not to {kept}");
