@@ -22,7 +22,8 @@ for project in docs/samples/Cache docs/samples/Proxy tests/Serf.Library.Examples
 done
 
 output=$(timeout 60 dotnet Serf.Library.Examples/Serf.Library.Examples.dll)
-[ "$output" = 'web deploys v1.2.3' ]
+expected=$(sed -n '/^```text$/{n;p;q;}' old/docs/library.md)
+[ "$output" = "$expected" ] || { echo "The first example prints '$output', and its page shows '$expected'" >&2; exit 1; }
 echo 'The examples build, and the first prints what its page shows'
 
 # start SAMPLE N: runs an instance at 127.12.0.N
