@@ -176,6 +176,9 @@ internal sealed class LinkWorld : AgentObserver, IResultSink
                 _cluster.RunUntil(() => HasAllEvents() ? null : $"{this}: events are missing", seconds: 200);
                 _cluster.Run(5);
                 StopDistant();
+
+                // The simulator lets the other machines join again if they miss a member. That is no cost of a restart.
+                _cluster.RunPastJoins();
                 Measure(LimitFor(0) with { Size = 100_000 }, () => _cluster.Start(Distant), static () => true);
                 break;
             case LinkWork.Jobs:
