@@ -112,7 +112,7 @@ internal sealed class UnkeptBatches
         EventId probe = RecordProbe.BatchesOf(batch);
         List<string> nodes =
         [
-            .. batch.Target!.Nodes.Where(node => batch.Name.Length + node.Length <= NamesSizeMax)
+            .. (batch.Target?.Nodes ?? []).Where(node => batch.Name.Length + node.Length <= NamesSizeMax)
                 .Select(static node => node.ToString()),
         ];
         HashSet<string> named = [.. nodes];
