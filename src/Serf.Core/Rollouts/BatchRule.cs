@@ -33,6 +33,11 @@ namespace Serf.Rollouts;
 /// <c>-expect</c>, so it goes on like that only if it could do without all such servers.
 /// </para>
 /// <para>
+/// <b>A server that stays down</b> cannot pass, so it would stop every repeat. Every release has gone on without it,
+/// and CI jobs that retry rely on that. So a repeat only warns of <see cref="TakenAndAbsent"/>. A command with
+/// <c>-batch</c> is refused once more than a batch of them are down, so a version that kills machines costs it two.
+/// </para>
+/// <para>
 /// <b>The last server.</b> A server that is at work may only be slow. So until its verdict or timeout, the rollout
 /// leaves one other serving. For the batch of another name, a rollback waits no longer than its patience.
 /// </para>
@@ -92,6 +97,9 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
                 && one.Report?.State is RunState.Waiting or RunState.Taken or RunState.Silent);
         }
     }
+
+    /// <summary>The servers that an earlier try has taken, and that get no batch now, as after a crash.</summary>
+    public List<ServerProgress> TakenAndAbsent => Taken().FindAll(static one => !one.TakesPart);
 
     public static bool IsOutOfService(Service service) => service is Service.OutOfService or Service.Taken;
 
@@ -168,7 +176,7 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
             return new(NextAction.AwaitOthers, busy);
         }
 
-        List<ServerProgress> taken = Taken();
+        List<ServerProgress> taken = Taken().FindAll(static one => one.TakesPart);
         List<ServerProgress> returning = servers.Where(one => MayComeBack(one, canSpare, now));
         int takeCountMax = Size + FailureCountMax - taken.Count;
         if (Choose(rest, takeCountMax, leavesOne: returning.Count > 0) is [_, ..] chosen)
@@ -214,17 +222,7 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
     private List<ServerProgress> Taken()
     {
         ulong passedAt = servers.All.Max(static one => one.PassedAt);
-        List<ServerProgress> taken = servers.Where(one => options.Keeps && TakenAt(one) >= passedAt);
-
-        // The allowed failures are of the live servers. An -expect that these can meet also allows for the dead.
-        int count = servers.Where(static one => one.TakesPart).Count;
-        int deadCount = options.Expectation.IsOfLiving ? 0 : taken.Count(static one => !one.TakesPart);
-        if (options.HasExpectFlag && count >= options.Expectation.NeededOf(count + deadCount))
-        {
-            taken.RemoveAll(static one => !one.TakesPart);
-        }
-
-        return taken;
+        return servers.Where(one => options.Keeps && TakenAt(one) >= passedAt);
     }
 
     /// <param name="takeCountMax">How many more servers the version may take.</param>

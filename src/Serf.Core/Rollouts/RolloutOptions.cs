@@ -17,9 +17,6 @@ internal sealed record RolloutOptions(ByteString Name, EventTarget Target, byte[
 
     public Expectation Expectation { get; init; } = Expectation.All;
 
-    /// <summary>The user has chosen <see cref="Expectation"/>.</summary>
-    public bool HasExpectFlag { get; init; }
-
     /// <summary>A kept rollout starts only if this allows for the nodes that are down; null to start anyway.</summary>
     public Expectation? KeptExpectation { get; init; }
 

@@ -98,6 +98,13 @@ internal sealed partial class RolloutPlanner
         Warn(
             "not waiting for these members, which were out of service before",
             NamesOf(_servers.Where(one => one.IsPending && one.Batch!.Id == Batches[^1])));
+        if (_rule.TakenAndAbsent is [_, ..] absent)
+        {
+            _reporter.Progress(
+                $"Warning: an earlier try of this version may have taken down {NameList.Of(NamesOf(absent))}, "
+                + "and it has passed nowhere since");
+        }
+
         if (_options.Keeps && TakesLastServing(batch))
         {
             _reporter.Progress(

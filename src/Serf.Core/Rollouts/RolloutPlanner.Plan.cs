@@ -112,10 +112,16 @@ internal sealed partial class RolloutPlanner
         int spare = CheckDown(missing, aliveCount, _options.Expectation);
         _rule.FailureCountMax = _options.FailureCountMax?.Of(aliveCount) ?? Math.Max(spare, 0);
 
-        // A server that is down must not keep the others on a bad version.
-        if (_options is { KeptExpectation: { } expectation, IsRollback: false })
+        if (_options.KeptExpectation is { } expectation)
         {
             missing = selected.FindAll(one => !IsAlive(one) && _selection.IsRequired(one)).ConvertAll(NameOf);
+
+            // A server that is down for another reason must not keep the others on a bad version.
+            if (_options.IsRollback)
+            {
+                missing = missing.FindAll(NamesOf(_rule.TakenAndAbsent).Contains);
+            }
+
             _ = CheckDown(missing, aliveCount, expectation);
         }
 

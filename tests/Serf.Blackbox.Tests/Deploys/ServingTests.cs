@@ -28,7 +28,7 @@ public sealed class ServingTests : DeployCluster
     }
 
     [Fact]
-    public void A_server_that_has_crashed_in_its_batch_counts_also_after_the_others_have_restarted()
+    public void A_repeat_warns_of_a_server_that_has_crashed_in_its_batch_also_after_the_others_have_restarted()
     {
         Machine web2 = Server("web2", Web);
         Machine web1 = Server("web1", Web);
@@ -42,10 +42,9 @@ public sealed class ServingTests : DeployCluster
         web2.Process.WaitForExit(Patience);
         web2.Start();
 
-        AssertEnds(1, "may have taken web1 out of service", Try(web2, "v2", "-batch=1"));
+        AssertEnds(0, "Warning: an earlier try of this version may have taken down web1", Try(web2, "v2", "-batch=1"));
 
-        Assert.Equal("v1", Runs("web2"));
-        Ship(web2, "v2", "-batch=1", "-expect=1");
+        Assert.Equal("v1 v2", Runs("web2"));
     }
 
     [Theory]

@@ -35,6 +35,11 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         {
             fleet.Output.Add("warn of the last server");
         }
+
+        if (text.StartsWith("Warning: an earlier try", StringComparison.Ordinal))
+        {
+            fleet.Output.Add("warn of a crash");
+        }
     }
 
     void IProgressReporter.Hint(string text)
@@ -160,7 +165,6 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         new(ExampleFleet.Name, target, version.Payload, NodeCount.Parse(version.Details.Batch)!.Value)
         {
             Expectation = Expected ?? byDefault,
-            HasExpectFlag = Expected is not null,
             FailureCountMax = NodeCount.Parse(line.Value("-failures") ?? ""),
             Pause = version.Details.Pause,
             Health = version.Details.Health,

@@ -12,6 +12,7 @@ namespace Serf.Simulation.Rollouts;
 /// A version that passes nowhere takes at most one batch of serving servers, unless <c>-expect</c> or <c>-failures</c>
 /// allows more. All clients of the version count together, whether they deploy it or roll back to it. A server that has
 /// crashed in its batch counts until it is removed, and a success from before the first failure proves nothing.
+/// While it stays down, a repeat may go on as in every release, but only after a warning that names it.
 /// </summary>
 internal sealed class ServiceChecker(SimCluster cluster, RolloutChecker rollouts, ServiceLog log) : AgentObserver
 {
@@ -28,6 +29,7 @@ internal sealed class ServiceChecker(SimCluster cluster, RolloutChecker rollouts
         SimVersion version = part.Rollout.Version;
         List<SimRun> taken = log.Outages.FindAll(one => rollouts.PartOf(one)?.Rollout.Version == version
             && one.StartedAt >= log.PassedAt(version) && (one == run || IsFor(part, one.Machine)));
+        taken.RemoveAll(one => rollouts.PartOf(one) != part && one.Agent.Host.IsStopped && HasWarned(part, one.Machine));
         string text = string.Join(", ", taken.Select(one => $"{one.Machine} by client {rollouts.PartOf(one)!.Number}"));
         int limit = taken.Max(one => rollouts.PartOf(one)!.OutageCountMax);
         Pardon(RolloutExcuses.BatchOutlivesTurn, rollouts.OutlivesTurn);
@@ -45,6 +47,10 @@ internal sealed class ServiceChecker(SimCluster cluster, RolloutChecker rollouts
             }
         }
     }
+
+    private static bool HasWarned(RolloutPart part, Machine machine) => part.Messages.Exists(
+        text => text.Contains("may have taken down", StringComparison.Ordinal)
+            && Array.Exists(text.Split(' ', ','), machine.HasHad));
 
     // A command for other nodes is no repeat, and a server that was removed costs nothing.
     private static bool IsFor(RolloutPart part, Machine machine) =>

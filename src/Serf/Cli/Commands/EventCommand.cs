@@ -392,7 +392,6 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             Health = _health.Wait,
             Connect = () => Connect(context, Failure),
             IsJson = IsJson(_format),
-            HasExpectFlag = ExpectFlag.Parse(_expect) is not null,
             KeptExpectation = _keep.Value ? KeptRollout.GuardOf(_rollout, _expect) : null,
         };
 

@@ -144,7 +144,6 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         Connect = Connect,
         IsJson = IsJson,
         Overlaps = Overlaps,
-        HasExpectFlag = ExpectFlag.Parse(flags.Expect) is not null,
         KeptExpectation = KeptRollout.GuardOf(flags.Rollout, flags.Expect),
     };
 }

@@ -46,15 +46,14 @@ internal static class ExpectFlag
 
     /// <summary>Explains the counted nodes that have failed because they are missing, or have a wrong clock.</summary>
     /// <param name="hasFlag">The command has <c>-expect</c>.</param>
-    /// <param name="remedy">Null for that of the outcome's expectation.</param>
     public static void ExplainMissing(
-        CliContext context, RpcClient client, EventOutcome outcome, bool hasFlag = true, string? remedy = null)
+        CliContext context, RpcClient client, EventOutcome outcome, bool hasFlag = true)
     {
         MissingHints.Write(
             context,
             client,
             outcome.Nodes(static one => one is NodeOutcome.Down or NodeOutcome.Unknown),
-            hasFlag ? remedy ?? RemedyOf(outcome.Expectation) : null);
+            hasFlag ? RemedyOf(outcome.Expectation) : null);
         ClockHints.Write(context, client, outcome);
     }
 

@@ -45,9 +45,6 @@ internal sealed class Rollout(
     /// <inheritdoc cref="RolloutOptions.KeptExpectation"/>
     public Expectation? KeptExpectation { get; init; }
 
-    /// <inheritdoc cref="RolloutOptions.HasExpectFlag"/>
-    public bool HasExpectFlag { get; init; }
-
     public List<string> Succeeded => _planner.Succeeded;
 
     public List<string> Failed => Outcome.Nodes(static outcome => outcome == NodeOutcome.Failed);
@@ -198,7 +195,6 @@ internal sealed class Rollout(
         _options = flags.AddTo(_options, members) with
         {
             Expectation = expectation,
-            HasExpectFlag = HasExpectFlag,
             KeptExpectation = KeptExpectation,
             Health = Health,
             EntryNode = _options.IsQuery ? "" : client.OwnName() ?? "",
@@ -310,9 +306,7 @@ internal sealed class Rollout(
         sender.AwaitStops(_planner);
         if (canAsk && !_planner.HasSucceeded)
         {
-            // A plain repeat would count a server that has gone down in its batch as taken.
-            string? remedy = _options.Keeps && !HasExpectFlag ? "run this again with -expect=alive" : null;
-            ExpectFlag.ExplainMissing(context, client, Outcome, remedy: remedy);
+            ExpectFlag.ExplainMissing(context, client, Outcome);
         }
 
         PrintSummary();
