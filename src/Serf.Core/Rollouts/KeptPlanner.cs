@@ -65,6 +65,9 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
     /// <summary>The time since the command's start, in words; null if the host does not tell it.</summary>
     public Func<string>? Elapsed { get; init; }
 
+    /// <summary>The record may have left the client, so a lost connection does not mean a failure.</summary>
+    public bool MayHaveKept { get; private set; }
+
     /// <summary>The record of this rollout is confirmed.</summary>
     public bool HasKept { get; private set; }
 
@@ -221,15 +224,24 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
             yield break;
         }
 
+        MayHaveKept = true;
         yield return new NestedSteps(Confirm(RecordOf(batches), nodes));
-        if (Stop is not null)
+        if (Stop is null)
         {
-            yield break;
+            yield return new NestedSteps(Finish(batches));
         }
+    }
 
+    /// <summary>Whether the agent has the record of this rollout on its disk.</summary>
+    public bool IsConfirmedBy(KeptStatus seen) =>
+        seen.Name == name && seen.IsSynced && seen.Record?.Keep == TargetOf(KeepStep.Record).Keep;
+
+    /// <summary>The part of <see cref="Keep"/> that follows the confirmation of the record.</summary>
+    public IEnumerable<RolloutStep> Finish(RolloutPlanner batches)
+    {
         HasKept = true;
         HasSucceeded = batches.HasSucceeded;
-        yield return new NestedSteps(AwaitTags(nodes, static node => node.State == KeptNode.Current));
+        yield return new NestedSteps(AwaitTags(batches.Succeeded, static node => node.State == KeptNode.Current));
         yield return new NestedSteps(ListMembers());
         if (_wanted!.AlsoSigns is { } before)
         {

@@ -53,9 +53,9 @@ internal sealed class KeptAftermath(KeptStatus? status, NextCommands next)
 
     /// <summary>For a status from before the rollout, when the agent can no longer be asked.</summary>
     /// <returns>Who runs what, by the results that have arrived.</returns>
-    public string LastKnownOf(UserEvent version, Rollout rollout)
+    public string LastKnownOf(KeptPlanner kept, Rollout rollout)
     {
-        string label = KeptEntry.LabelOf(version);
+        string label = KeptEntry.LabelOf(kept.Version);
         List<KeptNode> reached =
         [
             .. rollout.Succeeded.ConvertAll(node => new KeptNode(node, KeptNode.Differs, label)),
@@ -63,7 +63,8 @@ internal sealed class KeptAftermath(KeptStatus? status, NextCommands next)
             .. rollout.Open.ConvertAll(node => new KeptNode(node, Open, label)),
         ];
         List<KeptNode> others = Nodes.FindAll(node => !reached.Exists(one => one.Name == node.Name));
-        return $"{version.Name} {label} has stopped. Last known: {Describe([.. reached, .. others])}.";
+        string state = kept.MayHaveKept ? "may be kept; 'serf kept' tells whether it is" : "has stopped";
+        return $"{kept.Name} {label} {state}. Last known: {Describe([.. reached, .. others])}.";
     }
 
     /// <returns>Where a trial stands, and both ways on.</returns>

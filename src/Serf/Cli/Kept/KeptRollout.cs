@@ -24,6 +24,9 @@ namespace Serf.Cli.Kept;
 /// <remarks>The methods throw <see cref="CommandException"/> if the planner refuses or stops.</remarks>
 internal sealed class KeptRollout : IProgressReporter
 {
+    // Enough for a service manager to restart an agent, and for that to fetch the tables of the others.
+    private static readonly TimeSpan _returnTime = TimeSpan.FromSeconds(30);
+
     private readonly CliContext _context;
     private readonly RpcClient _client;
     private readonly SignFlag _sign;
@@ -107,7 +110,7 @@ internal sealed class KeptRollout : IProgressReporter
         try
         {
             string note = Planner.IsTrial ? "a trial, so the version is not kept" : "";
-            status = rollout.Run(() => DoSteps(Planner.Keep(rollout.Planner), follow), note);
+            status = rollout.Run(() => Keep(rollout, follow), note);
         }
         catch (RpcClientException exception) when (Planner.HasSucceeded)
         {
@@ -183,6 +186,25 @@ internal sealed class KeptRollout : IProgressReporter
 
     private ClientFacts Facts() => new(
         _client.OwnName() ?? "", _cluster, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), (ulong)Random.Shared.Next());
+
+    private void Keep(Rollout rollout, FollowRunsRequest follow)
+    {
+        try
+        {
+            DoSteps(Planner.Keep(rollout.Planner), follow);
+        }
+        catch (RpcClientException exception)
+            when (exception.IsAway && !_client.IsInterrupted && Planner is { MayHaveKept: true, HasKept: false })
+        {
+            Print($"Lost the agent. Waiting up to {GoDuration.ToText(_returnTime)} for it to confirm the version");
+            if (!rollout.AwaitAgent(_returnTime, () => _client.Kept().Exists(Planner.IsConfirmedBy)))
+            {
+                throw;
+            }
+
+            DoSteps(Planner.Finish(rollout.Planner));
+        }
+    }
 
     private void DoSteps(IEnumerable<RolloutStep> steps, FollowRunsRequest follow = default, FileUpload? upload = null)
     {
@@ -325,7 +347,7 @@ internal sealed class KeptRollout : IProgressReporter
         }
 
         KeptAftermath aftermath = new(Status, next);
-        List<string> lines = [aftermath.LastKnownOf(version, rollout), .. aftermath.AdviceOn(version)];
+        List<string> lines = [aftermath.LastKnownOf(Planner, rollout), .. aftermath.AdviceOn(version)];
         lines.ForEach(LastLines is null ? Print : LastLines.Add);
     }
 

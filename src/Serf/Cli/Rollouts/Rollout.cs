@@ -9,6 +9,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Host;
 using Serf.Linux.Runtime;
+using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
 using Serf.Rpc.Protocol;
@@ -26,6 +27,8 @@ internal sealed class Rollout(
     ClusterSelection selection, IBatchSender sender)
     : IRolloutReporter
 {
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(250);
+
     private RolloutOptions _options = sender.Options;
     private RolloutPlanner _planner = null!;
     private bool _isConnected = true;
@@ -60,6 +63,8 @@ internal sealed class Rollout(
 
     public RolloutPlanner Planner => _planner;
 
+    private static MembersFilteredRequest AllMembers => new(Tags.Empty, default, default, Release: true, Unseen: true);
+
     private EventOutcome Outcome => _planner.Outcome;
 
     /// <param name="keep">The last step of a kept rollout whose batches have succeeded.</param>
@@ -90,6 +95,38 @@ internal sealed class Rollout(
 
             throw;
         }
+    }
+
+    /// <summary>After a lost connection: waits until the agent is back and ready, and gives an answer.</summary>
+    /// <param name="ask">Uses the client, and returns whether the answer is the awaited one.</param>
+    /// <returns>False after the time limit or a signal.</returns>
+    public bool AwaitAgent(TimeSpan limit, Func<bool> ask)
+    {
+        _isConnected = false;
+        Instant end = MonotonicClock.Now + limit;
+        while (MonotonicClock.Now < end && !client.IsInterrupted)
+        {
+            try
+            {
+                client.Sleep(_pollInterval);
+                if (!_isConnected)
+                {
+                    Reconnect();
+                }
+
+                _ = client.FilterMembers(AllMembers, out string? notReadyReason);
+                if (notReadyReason is null && ask())
+                {
+                    return true;
+                }
+            }
+            catch (RpcClientException)
+            {
+                _isConnected = false;
+            }
+        }
+
+        return false;
     }
 
     private void Close(bool isSuccess, string reason)
@@ -255,8 +292,7 @@ internal sealed class Rollout(
 
         if (step is ListMembersStep list)
         {
-            MembersFilteredRequest all = new(Tags.Empty, default, default, Release: true, Unseen: true);
-            list.Members = client.FilterMembers(all, out string? notReadyReason);
+            list.Members = client.FilterMembers(AllMembers, out string? notReadyReason);
             list.NotReadyReason = _planner.MayLoseAgent ? notReadyReason : null;
             return;
         }
