@@ -375,7 +375,8 @@ internal static class Settings
     public static readonly DurationSetting EventStoreAge = new("event_store_age", Events)
     {
         Default = TimeSpan.FromDays(7),
-        Help = "How long the event store keeps an event after this node receives it.",
+        Help = "The event store keeps an event for at least this long after this node receives it, unless the store "
+            + "is full. A quiet cluster can keep events for months; to skip old ones, set `handler_max_age`.",
     };
 
     public static readonly SizeSetting FileStoreSize = new("file_store_size", Events)
