@@ -29,6 +29,94 @@ public sealed partial class RecipeTests : BlackboxTest
         Run($"PATH={Folder}/usr/local/bin:$PATH; export no_proxy='*'");
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_event_deploys_a_commit_also_on_returning_and_new_servers(bool isSigned)
+    {
+        Require.Isolation("git");
+        const string Handler = "/etc/serf/handlers/deploy";
+        Install(Handler, _page[Handler].Replace("/srv/site", "/srv/$SERF_SELF_NAME", StringComparison.Ordinal));
+        Install("/usr/local/bin/systemctl", "#!/bin/sh\ncp version running\n");
+        string flags = $"-tag=role=web -config-file={Install("/etc/serf/deploy-commit.json")} {SignerFlag(isSigned)}";
+        Run("git init -q . && git config user.name me && git config user.email me@example.com");
+        Commit("v0");
+        Run("for n in 1 2 3; do git clone -q . srv/web$n; done");
+        Start(1);
+        Start(2);
+        AwaitMembers(2);
+
+        Commit("v1");
+        Run(_page["deploy-commit"]);
+        Assert.Equal("v1\nv1\n", Run("cat srv/*/running"));
+        Assert.Contains("invalid commit", Run("! serf event -wait deploy origin/HEAD"), StringComparison.Ordinal);
+        Run("! serf event -wait deploy 0123456789abcdef");
+
+        Run("kill -KILL $agent2");
+        Await("serf members -status=failed | cut -d' ' -f1", "web2");
+        Commit("v2");
+        Run("! " + _page["deploy-commit"]);
+        Start(2);
+        Await("cat srv/*/running", "v2", "v2");
+
+        AwaitMembers(2);
+        Commit("v3");
+        Run(_page["keep-commit"]);
+        Start(3);
+        Await("cat srv/*/running", "v3", "v3", "v3");
+
+        void Start(int node) => StartAgent(node, $"web{node}", $"-event-store=events{node} {flags}");
+
+        void Commit(string version) => Run($"echo {version} > version && git add version && git commit -qm {version}");
+    }
+
+    [Fact]
+    public void The_list_of_peers_follows_joins_leaves_and_failures()
+    {
+        Require.Isolation();
+        const string List = "cat srv/peers/list";
+        Install("/etc/serf/handlers/add-peers");
+        Install("/etc/serf/handlers/remove-peers");
+        Run(@"mkdir -p srv/peers; printf 'web\t127.0.0.9\n' > srv/peers/list");
+        StartAgent(1, "web", $"-config-file={Install("/etc/serf/peers.json")}");
+        StartAgent(2, "'web 2'");
+        StartAgent(3, "w.b");
+        Await(List, "web\t127.0.0.1", "web 2\t127.0.0.2", "w.b\t127.0.0.3");
+
+        Run("serf leave -rpc-addr=127.0.0.2:7373");
+        Await(List, "web\t127.0.0.1", "w.b\t127.0.0.3");
+
+        Run("kill -KILL $agent3");
+        Await(List, "web\t127.0.0.1");
+
+        StartAgent(3, "w.b");
+        Await(List, "web\t127.0.0.1", "w.b\t127.0.0.3");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_sidecar_passes_events_and_jobs_and_waits_for_its_application(bool isSigned)
+    {
+        Require.Isolation("curl", "python3");
+        Install("/etc/serf/handlers/call-app");
+        string flags = $"-config-file={Install("/etc/serf/sidecar.json")} {SignerFlag(isSigned)}";
+        StartAgent(1, "n1", $"-event-store=events1 {flags}");
+        StartAgent(2, "n2", $"-event-store=events2 {flags}");
+        AwaitMembers(2);
+        Run("serf event -coalesce=false purge /early");
+        Await("grep -l 'exit status 7' agent?.log", "agent1.log", "agent2.log");
+
+        // Both agents call this one instance.
+        Run($"python3 {Write("app.py", _page["app.py"])} > requests 2> app.log &");
+        string output = Run(_page["call-sidecar"]);
+
+        Assert.Equal(3, output.Split('\n').Count(line => line.EndsWith(": done", StringComparison.Ordinal)));
+        Await(
+            "sort requests | uniq -c | awk '{ print $1, $3, $4 }'",
+            "2 /purge /early", "2 /purge /prices", "1 /mail anna@example.com");
+    }
+
     [Fact]
     public void HAProxy_follows_the_members()
     {
@@ -135,6 +223,9 @@ public sealed partial class RecipeTests : BlackboxTest
         Await("serf history -name=compress | grep 'by n.: ok' | grep -vc 'done twice'", $"{JobCount}");
         Await("zcat srv/jobs/*.gz", [.. Enumerable.Range(1, JobCount).Select(number => $"{number}")]);
         Assert.Equal("invalid file name\nstatus 1\n", _shell.Run($"echo ../1.log | {handler}"));
+
+        Run("echo one > srv/jobs/access.log\n" + _page["submit-one"]);
+        Assert.Equal("one\n", Run("zcat srv/jobs/access.log.gz"));
     }
 
     [Fact]
@@ -142,6 +233,7 @@ public sealed partial class RecipeTests : BlackboxTest
     {
         Require.Isolation();
         Install("/usr/local/bin/backup", "#!/bin/sh\necho done >> backups\n");
+        Install("/usr/local/bin/systemd-cat", "#!/bin/sh\nshift 2\nexec \"$@\"\n");
         string line = Relocated(_guide["backup.cron"]).TrimEnd().Split('\n')[^1];
         string command = string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[6..]);
         for (int node = 1; node <= 3; node++)
@@ -333,6 +425,18 @@ public sealed partial class RecipeTests : BlackboxTest
         Run("mkdir srv build; touch build/myapp.service; export SERF_SIGN=$PWD/me.key");
         string key = Run("serf keygen -sign=me.key").Trim();
         return Write("signers.json", $$"""{ "run_signers": ["me:{{key}}"] }""");
+    }
+
+    /// <returns>The flag that makes an agent demand this shell's signature for all events, as <c>-root</c> does.</returns>
+    private string SignerFlag(bool isSigned)
+    {
+        if (!isSigned)
+        {
+            return "";
+        }
+
+        string key = Run("export SERF_SIGN=$PWD/me.key; serf keygen -sign=me.key").Trim();
+        return "-config-file=" + Write("signers.json", $$"""{ "signers": { "*": ["me:{{key}}"] } }""");
     }
 
     private void AwaitMembers(int count) => Run($"serf wait -alive={count}");

@@ -72,34 +72,25 @@ is_shut_out() {
 . "$parts/shop/steps.sh"
 
 start_over
-begin_database
-
-say "Deploy and roll back"
-printf '[Service]\nEnvironmentFile=-/etc/myapp.env\n' >>"$home/build/myapp.service"
-echo v2 >"$home/build/version"
-step release
-serves v2 $members
-sed -n 's/^| [^|]* | `\(serf [^`]*\)` |$/\1/p' "$parts/../../../docs/guide.md" >"$directory/table"
-[ "$(wc -l <"$directory/table")" = 3 ] || fail 'the table has changed'
-rm -r "$directory/web2/srv/myapp"
-locally 'web2 is repaired' "$(sed -n 1p "$directory/table")"
-[ -e "$directory/web2/srv/myapp/app.py" ] || fail 'web2 lacks the application'
-locally 'the deploy is undone' "$(sed -n 2p "$directory/table")"
-serves v1 $members
-locally 'a certain version returns' "$(sed -n 3p "$directory/table")"
-serves v2 $members
+add_database
+add_shop
+migrate_shop
+crash_shop
+try_version
+remove_database
 
 say "When a deploy goes wrong"
 echo bad >"$home/build/version"
 touch "$directory/web2/etc/breaks-bad"
 exits_with_1 'a deploy fails on web2' "sed s/-check-timeout=1m/-check-timeout=15s/ release.sh >hasty.sh; sh hasty.sh bad"
 said 'web2.*error: 500'
-serves v2 $members
+serves v4 $members
 locally 'the old version is kept everywhere' 'serf kept'
 
 say "Put a load balancer in front"
 save write-nginx
 save serf-nginx.service
+sed -i 's/-tag=kept.app=.+/& -tag=kept.config=.+/' "$home/serf-nginx.service"
 add_server lb1
 step balancer
 balancer=lb1
@@ -109,10 +100,10 @@ say "Add, replace or remove a server"
 add_server web5
 step add
 members="$members web5"
-check 'it serves at once' '[ "$(curl -fsS localhost:8080)" = v2 ]'
+check 'it serves at once' '[ "$(curl -fsS localhost:8080)" = v4 ]'
 step remove
 forget web2
-serves v2 web2
+serves v4 web2
 end_load
 [ "$failures" = 0 ] || fail "$failures requests have failed"
 
@@ -145,11 +136,11 @@ locally 'bob has a key' 'ssh-keygen -q -t ed25519 -N "" -C bob@laptop -f bob
     ssh-agent -a bob.sock >/dev/null; SSH_AUTH_SOCK=bob.sock ssh-add bob'
 step person
 locally 'bob signs the application, and may use web5' 'export SSH_AUTH_SOCK=bob.sock
-    serf deploy app v2
+    serf deploy app v4
     serf run -node=web5 -- id'
 go_down web5
 step leaver
-said '^Warning: bob has signed app v2'
+said '^Warning: bob has signed app v4'
 step removal
 said '^v2  *kept .*web5: down'
 ! grep 'has signed' "$directory/out" || fail 'the removal has warned'
@@ -167,20 +158,20 @@ block docs/guide.md authorized_keys | sed "s|ssh-ed25519 .*|$(cat "$home/ci.pub"
     >"$directory/web1/home/admin/.ssh/authorized_keys"
 turn_to ci-job
 block docs/guide.md ci-job >"$home/job.sh"
-echo v3 >"$home/build/version"
+echo v5 >"$home/build/version"
 begin_load lb1:80
 host=laptop
 check 'the job deploys, as a user who has only its variables' 'useradd -m runner && cd ~runner &&
-    cp -r ~anna/job.sh ~anna/release.sh ~anna/deploy.sh ~anna/build ~anna/out . &&
-    runuser -u runner -- env -i PATH="$PWD/out:/usr/bin" HOME="$PWD" VERSION=v3 DEPLOY_KEY="$(cat ~anna/ci)" \
+    cp -r ~anna/job.sh ~anna/release.sh ~anna/deploy.sh ~anna/check.sh ~anna/migrate.sh ~anna/build ~anna/out . &&
+    runuser -u runner -- env -i PATH="$PWD/out:/usr/bin" HOME="$PWD" VERSION=v5 DEPLOY_KEY="$(cat ~anna/ci)" \
         HOST_KEY="web1 $(ssh-keyscan -t ed25519 web1 | cut -d" " -f2-)" sh job.sh </dev/null'
-serves v3 $members
+serves v5 $members
 end_load
 [ "$failures" = 0 ] || fail "$failures requests have failed"
 
 say "Run a cron job on one server"
 save backup.cron
-printf '#!/bin/sh\necho ran >>/var/log/backups\n' >"$home/backup"
+printf '#!/bin/sh\necho ran >>/var/log/backups\necho saved >&2\n' >"$home/backup"
 step cron
 
 # These systems have no cron, so the test starts the installed line.
@@ -189,26 +180,23 @@ for host in $members; do
         sh -c "$(sed -n "s/.*  root  //p" /etc/cron.d/backup)" || [ $? = 3 ]'
 done
 [ "$(cat "$directory"/web?/var/log/backups)" = ran ] || fail 'the job has not run exactly once'
+step cron-log
+said 'backup.*: saved'
+step cron-repeat
+[ "$(cat "$directory"/web?/var/log/backups | wc -l)" = 2 ] || fail 'the job has not run again'
 
-say "Deploy configuration and secrets"
+# GuideTests runs this line.
+turn_to monthly.cron
+
+say "A changed secret restarts the application"
 secret=$(cat /proc/sys/kernel/random/uuid)
-echo "SECRET=$secret" >"$home/myapp.env"
-step config
+echo "SECRET=$secret" >>"$home/myapp.env"
+begin_load lb1:80
+locally 'it is deployed' 'sh configure.sh v2 myapp.env'
 has_secret="grep -z SECRET=$secret /proc/\$(systemctl show -P MainPID myapp)/environ"
-for host in $members; do
-    check 'the application has the secret' "$has_secret"
-    check 'it has a value of its own' "grep -x HOST=$host /etc/myapp.env"
-done
-sed -i 's/-tag=kept.app=.+/& -tag=kept.config=.+/' "$home/serf-nginx.service"
-locally 'the filter is deployed' "$(block docs/guide.md balancer | sed '1d; s/balancer v1/balancer v2/')"
-host=lb1
-await 'it is in effect' 'pgrep -f "[s]erf watch.*kept.config"'
-
-finish_database
-add_shop
-migrate_shop
-try_shop
-crash_shop
+for host in $members; do check 'the application has the secret' "$has_secret"; done
+end_load
+[ "$failures" = 0 ] || fail "$failures requests have failed"
 
 say "Only selected servers have the secrets"
 host=web3
@@ -216,16 +204,30 @@ check 'the search finds them in the store' "grep -rlF $secret /var/lib/serf && g
 host=lb1
 check 'it has neither' "! grep -rlF -D skip -e $secret -e $password /etc /home /root /run /srv /tmp /var /usr/local | grep ."
 
-change_role
-remove_shop
+say "Read the logs of all servers"
+step logs
+for server in $members; do said "^$server *| .*Started"; done
+
+say "Change a server's role"
+begin_load lb1:80
+step role
+said 'app was installed on web5, which it no longer selects'
+host=web5
+check 'the application has stopped' '! systemctl is-active myapp'
+step role-back
+serves v5 web5
+await 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/backup ]"
+end_load
+[ "$failures" = 0 ] || fail "$failures requests have failed"
 
 say "Set up staging"
 add_server stage1
-echo v4 >"$home/build/version"
+echo v6 >"$home/build/version"
+locally 'it has its own settings' 'mkdir staging && echo SECRET=staging >staging/myapp.env'
 step staging
-serves v4 stage1
-serves v3 $members
-locally 'production knows nothing of it' 'serf members >seen; serf kept app >>seen; ! grep -w "stage1\|v4" seen'
+serves v6 stage1
+serves v5 $members
+locally 'production knows nothing of it' 'serf members >seen; serf kept app >>seen; ! grep -w "stage1\|v6" seen'
 power_off stage1
 
 say "Add or change a handler"
@@ -259,14 +261,21 @@ step upgrade
 for host in $members lb1; do
     check 'the new program runs' "[ \$(wc -c </proc/\$(systemctl show -P MainPID serf)/exe) = $(wc -c <"$home/out/serf") ]"
 done
-[ -z "$unread" ] || fail "these blocks of the guide have not run: $unread"
 
 say "A new server gets the whole year"
 join_bare web6
 for name in app cron config; do all_have $name $members; done
 all_have team $members lb1
-serves v3 web6
+serves v5 web6
 check 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/backup ]"
-check 'it lacks the removed application' '[ ! -e /etc/shop.env ] && [ ! -e /srv/shop ]'
 refuses_bob web6
-version=3
+
+say "Remove an application"
+step app-removal
+for host in $members; do check 'the application is gone' '! systemctl is-active myapp && [ ! -e /etc/myapp.env ]'; done
+await 'its tags are gone' '! serf members | grep -e kept.app -e kept.config'
+
+# run.sh ends with this block.
+turn_to undo
+[ -z "$unread" ] || fail "these blocks of the guide have not run: $unread"
+version=6

@@ -10,7 +10,7 @@ put() {
 start_balancers() {
     balancer=web6
     add_server "$balancer"
-    locally "$balancer joins" "$(block README.md join | sed "s/web4/$balancer/g; s/ -tag=role=web//")"
+    locally "$balancer joins" "$(join_command "$balancer" | sed 's/ -tag=role=web//')"
     host=$balancer
     units=$directory/$host/etc/systemd/system
     put /usr/local/bin/write-haproxy

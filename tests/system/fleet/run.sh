@@ -45,8 +45,8 @@ for part; do
     is_untouched=false
 done
 
-say "The README's last step"
-follow README.md undo
+say "Remove Serf"
+follow docs/guide.md undo
 host=web3
 check 'nothing of Serf runs or can start' '! pgrep -x serf && ! systemctl cat serf && [ ! -e /usr/local/bin/serf ]'
 check 'the key is gone' '[ ! -e /var/lib/serf/keyring.json ] && [ ! -e /etc/serf/00-cluster.json ]'

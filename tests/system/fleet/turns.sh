@@ -12,7 +12,7 @@ add_desktop() {
 # config VERSION: prints the guide's deploy of the configuration.
 config() {
     echo "echo CONFIG=$1 >myapp.env"
-    block docs/guide.md config | sed "s/config v1/config $1/"
+    block docs/guide.md config | sed "s/configure.sh v1/configure.sh $1/"
 }
 
 load_both() {

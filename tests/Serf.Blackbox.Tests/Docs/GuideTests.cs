@@ -1,0 +1,155 @@
+using System;
+using System.IO;
+using System.Text.RegularExpressions;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Docs;
+
+/// <summary>
+/// Runs blocks of docs/guide.md with stand-ins for systemd and the application. Each server has a directory for its
+/// /etc and /srv. <c>make fleet-test</c> runs the whole page on real systems.
+/// </summary>
+public sealed class GuideTests : BlackboxTest
+{
+    private readonly Runbook _readme = new(Path.Combine(Binaries.RepositoryRoot(), "README.md"));
+    private readonly Runbook _guide = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "guide.md"));
+    private readonly PageShell _shell;
+
+    public GuideTests()
+    {
+        Require.Isolation();
+        _shell = Keep(new PageShell(Folder));
+        _shell.Run("mkdir bin build; export PATH=$PWD/bin:$PATH SERF_SIGN=$PWD/me.key");
+        string key = Run("serf keygen -sign=me.key").Trim();
+        Write("signers.json", $$"""{ "run_signers": ["me:{{key}}"] }""");
+    }
+
+    [Fact]
+    public void A_changed_password_restarts_the_application_and_a_new_server_gets_it_first()
+    {
+        DeployApplication();
+
+        Run("printf \"PGPASSWORD='new one'\" > myapp.env; sh configure.sh v2 myapp.env");
+        Assert.Equal("v2 new one web1\nv2 new one web3\n", Run("tail -qn 1 web?/srv/starts"));
+
+        StartServer(5);
+        Run(_guide["add"].Split('\n')[1]);
+        Assert.Equal("v2 new one web5\n", Run("cat web5/srv/starts"));
+        Assert.Equal(["v2"], Recorded("migrations"));
+    }
+
+    [Fact]
+    public void A_release_from_a_fresh_checkout_is_the_same_version()
+    {
+        DeployApplication();
+        Run("echo v3 > build/version\n" + _guide["migration"]);
+
+        Run("touch -d yesterday build build/*\n" + _guide["migration"]);
+        Run(_readme["rollback"]);
+
+        Assert.Equal("v2\nv2\n", Versions());
+        Run("[ web1/srv/myapp/version -nt build/version ]");
+    }
+
+    [Fact]
+    public void A_failed_migration_is_repeated_and_a_trial_is_undone_or_finished()
+    {
+        DeployApplication();
+        Run("echo v3 > build/version; touch build/bad-migration; ! " + _guide["migration"]);
+        Assert.Equal("v2\nv2\n", Versions());
+        Run("rm build/bad-migration\n" + _guide["migration"] + "serf rollback app");
+        Assert.Equal("v2\nv2\n", Versions());
+
+        Run("serf rollback app v3; echo v4 > build/version\n" + _guide["trial"]);
+        Assert.Equal("v3\nv4\n", Versions());
+        Run(_guide["trial-undo"]);
+        Assert.Equal("v3\nv3\n", Versions());
+        Run(_guide["trial"] + _guide["trial-finish"]);
+        Assert.Equal("v4\nv4\n", Versions());
+        Assert.Equal(["v2", "v3", "v3", "v4", "v4"], Recorded("migrations"));
+    }
+
+    [Fact]
+    public void A_removed_application_is_gone_and_reaches_no_new_server()
+    {
+        DeployApplication();
+
+        // The command would be too long with the test's absolute paths.
+        Run(Regex.Replace(_guide["app-removal"], "/(etc|srv)/", "$1/")
+            .Replace("rm -rf", $"cd {Folder}/$SERF_SELF_NAME && rm -rf", StringComparison.Ordinal));
+        Run("serf deploy later v1 -- true");
+        StartServer(5);
+        Run("serf wait -node=web5 -tag=kept.later=v1");
+
+        Assert.Equal("", Run("find web? -name 'myapp*'"));
+    }
+
+    [Fact]
+    public void Cron_jobs_log_their_errors_and_can_be_repeated_by_hand()
+    {
+        WriteTool("systemd-cat", """name=$2; shift 2; exec "$@" >> "$name.journal" 2>&1""");
+        WriteTool("backup", "echo no room >&2; exit 1");
+        WriteTool("invoices", "echo sent");
+        StartServer(1);
+
+        Run("! " + CommandAfter("root", "backup.cron"));
+        Assert.Contains("no room", Recorded("backup.journal"));
+
+        WriteTool("backup", "echo saved");
+        Assert.Equal("saved\n", Run(CommandAfter("sudo", "cron-repeat")));
+
+        Run(CommandAfter("root", "monthly.cron"));
+        Assert.Equal(["sent"], Recorded("invoices.journal"));
+
+        string CommandAfter(string word, string block) =>
+            _guide[block].Split($" {word} ")[1].Replace("/usr/local/bin/", "", StringComparison.Ordinal);
+    }
+
+    /// <summary>Follows the README's deploy, and the guide up to the release of v2, on web1 and web3.</summary>
+    private void DeployApplication()
+    {
+        WriteTool("systemctl", """
+            [ "$1" = restart ] || exit 0
+            [ ! -e /etc/myapp.env ] || . /etc/myapp.env
+            echo "$(cat /srv/myapp/version) $PGPASSWORD $HOST" >> /srv/starts
+            """);
+        WriteTool("curl", "[ -e /srv/starts ]");
+        WriteTool("runuser", $"""cat version >> '{Folder}/migrations'; [ "$PGPASSWORD" ] && [ ! -e bad-migration ]""");
+        WriteTool("useradd", "");
+        WriteTool("chown", "");
+        Write("check.sh", _guide["check.sh"]);
+        Write("migrate.sh", Adapted(_guide["migrate.sh"]));
+        Write("myapp.env", "PGPASSWORD='old'\n");
+        StartServer(1);
+        StartServer(3);
+        Run("serf wait -alive=2; touch build/myapp.service; echo v1 > build/version\n" + Adapted(_readme["deploy"]));
+        Run("echo v2 > build/version\n" + Adapted(_guide["forget"] + _guide["config"] + _guide["release"]));
+    }
+
+    private void StartServer(int number) => Run($"""
+        mkdir -p web{number}/srv web{number}/etc/systemd/system
+        serf agent -node=web{number} -bind=127.0.0.{number} -rpc-addr=127.0.0.{number}:7373 -tag=role=web \
+            -config-file=signers.json -event-store=events{number} {(number == 1 ? "" : "-join=127.0.0.1")} > web{number}.log 2>&1 &
+        serf wait -rpc-addr=127.0.0.{number}:7373
+        """);
+
+    /// <summary>Moves the paths into the server's directory, and shortens the waits.</summary>
+    private string Adapted(string text)
+    {
+        string moved = Regex.Replace(text, "/(etc|srv)/", path => $"{Folder}/$SERF_SELF_NAME{path.Value}");
+        return Regex.Replace(moved, @"-pause=\w+", "-pause=10ms").Replace("sleep 5", "sleep 0", StringComparison.Ordinal);
+    }
+
+    private void WriteTool(string name, string script) => WriteProgram($"bin/{name}", $"#!/bin/sh\n{Adapted(script)}\n");
+
+    private string Versions() => Run("cat web?/srv/myapp/version");
+
+    /// <summary>Runs commands that must all succeed, and returns their output.</summary>
+    private string Run(string commands)
+    {
+        string output = _shell.Run($"(set -e\n{commands}\n)");
+        Assert.False(output.TrimEnd().Split('\n')[^1].StartsWith("status ", StringComparison.Ordinal), $"{commands}\n{output}");
+        return output;
+    }
+}
