@@ -174,7 +174,8 @@ internal sealed partial class RolloutPlanner
         {
             _rivals.RecordSent(id);
             Batches.Add(id);
-            batch.ForEach(one => one.Batch = new SentBatch(id, _now, one.Member, one.Service));
+            batch.ForEach(one => one.Batch =
+                new SentBatch(id, _now, one.Member, one.Service) { Behind = _service.RunningEventOf(one) });
         }
 
         foreach (ServerProgress server in batch)

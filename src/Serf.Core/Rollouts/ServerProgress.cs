@@ -56,7 +56,11 @@ internal enum ServerRank : byte
 /// <summary>A batch that a server has been sent.</summary>
 /// <param name="Member">The server as it was listed then.</param>
 /// <param name="Before">Its service then.</param>
-internal sealed record SentBatch(EventId Id, Instant At, RpcMember Member, Service Before);
+internal sealed record SentBatch(EventId Id, Instant At, RpcMember Member, Service Before)
+{
+    /// <summary>The event whose handler was running there, and which the batch waits for; null for none.</summary>
+    public EventId? Behind { get; init; }
+}
 
 /// <summary>All that a rollout knows of one server. <see cref="BatchRule"/> decides from these records.</summary>
 internal sealed class ServerProgress(string name, EventOutcome outcome)

@@ -3,7 +3,9 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
@@ -52,6 +54,10 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
 
             selected.ForEach(member => servers.Of(member));
             servers.All.ForEach(Update);
+            foreach (ServerProgress server in servers.Where(HasFailedBehindOther))
+            {
+                yield return AskForRunBefore(server);
+            }
         }
 
         servers.All.ForEach(server => server.IsAlive = survey.IsAlive(server.Name));
@@ -86,12 +92,42 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
         return survey.Records[node].Accepted is not { } next || next.Event.Time <= last.Mark.Event.Time;
     }
 
+    /// <summary>See <see cref="SentBatch.Behind"/>. A command does not wait like that, but is refused.</summary>
+    public EventId? RunningEventOf(ServerProgress server)
+    {
+        if (options.IsCommand || server.Service != Service.OutOfService)
+        {
+            return null;
+        }
+
+        return survey.LastOf(server.Name) is { State: RecordState.Running } last ? last.Mark.Event : null;
+    }
+
     public bool ShowsTag(string node) =>
         ShortLabel.LabelsOf(_version).Any(label => ShortLabel.Means(TagOf(node), label));
 
     public bool FailsOtherName(RpcMember member) => Array.Exists(
         member.Tags[ByteString.FromText(KeptEntry.FailedTag).Span].ToString().Split(','),
         name => name.Length > 0 && name != options.Name.ToString());
+
+    private static bool HasFailedBehindOther(ServerProgress server) =>
+        server is { Batch.Behind: not null, Report.State: RunState.Ended, HasSucceeded: false };
+
+    // If that run has succeeded, the server was back in service when its batch began, and the batch has taken it.
+    private static ReadStep AskForRunBefore(ServerProgress server)
+    {
+        EventId before = server.Batch!.Behind!.Value;
+        server.Batch = server.Batch with { Behind = null };
+        return new ReadStep(before, ReadPurpose.Internal, waits: false, (node, report) =>
+        {
+            if (node == server.Name && report.IsSuccess)
+            {
+                server.Batch = server.Batch with { Before = Service.Serving };
+            }
+
+            return false;
+        });
+    }
 
     private bool HasAnswered(RpcMember member) => survey.Records.ContainsKey(MemberSelection.NameOf(member));
 
@@ -169,8 +205,9 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
             return (isSkipped ? Service.HasVersion : Service.Serving, 0);
         }
 
-        // A crash may lose the end of a plain event's record. The tag still shows its success.
-        if (last.Mark.Origin == RunOrigin.Sent && TagOf(server.Name).Length > 0)
+        // A crash may lose the end of a plain event's record. The tag shows its success, but may not have spread yet.
+        bool mayHaveSucceeded = last.Failure == FailureText.Interrupted || TagOf(server.Name).Length > 0;
+        if (last.Mark.Origin == RunOrigin.Sent && mayHaveSucceeded)
         {
             return (Service.Serving, 0);
         }

@@ -104,7 +104,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         };
         WantedVersion? version = line.Command switch
         {
-            "deploy" => NewVersion() with { Before = line.Has("-before") ? "migrate" : "" },
+            "deploy" or "keep" => NewVersion() with { Before = line.Has("-before") ? "migrate" : "" },
             "sign" => choice.ToRepeat(line.Words[1], EventTarget.Of([], [])),
             _ => choice.ToRollBack(line.Value("to"), fleet.Members),
         };
@@ -140,7 +140,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         EventTarget target = EventTarget.Of(
             line.Value("-node") is { } node ? [ByteString.FromText(node)] : [],
             line.Value("-tag") is { } role ? [ExampleFleet.Tag("role", role)] : []);
-        if (line.Command != "event")
+        if (line.Command is not ("event" or "keep"))
         {
             target = target.With(new RemoteCommand(60));
         }

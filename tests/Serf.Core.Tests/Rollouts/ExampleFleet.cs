@@ -159,6 +159,10 @@ internal sealed class ExampleFleet
             {
                 _ = read.Take(name, new(RunState.Ended, [_unkept.Answer(read.Id) ?? node.Answer.ToResult()]));
             }
+            else if (read.Id == PlainEvent.Id && node.PlainReport is { } plain)
+            {
+                _ = read.Take(name, plain);
+            }
             else if (_reports.GetValueOrDefault(read.Id)?.GetValueOrDefault(name) is { } report)
             {
                 _ = read.Take(name, report);

@@ -18,6 +18,12 @@ internal sealed class ExampleNode(string name)
     private UserEvent? _batch;
     private RunRecord? _record;
 
+    public static UserEvent PlainEvent { get; } = new(1, ExampleFleet.Name, null, coalesce: false);
+
+    /// <summary>How <see cref="PlainEvent"/> ends; null unless that runs until the node's batch.</summary>
+    public EventReport? PlainReport =>
+        Traits.Value("runs-plain") is { } end ? Ended(end == "ok" ? "" : FailureText.Exit(1)) : null;
+
     public ExampleLine Traits { get; set; } = new([]);
 
     /// <summary>The label of its last batch.</summary>
@@ -40,9 +46,18 @@ internal sealed class ExampleNode(string name)
     public RecordAnswer Answer =>
         new(ShownRecord) { Version = _batch?.Keep is null || Traits.Has("1.21") ? 0 : ContentHash.OfVersion(_batch) };
 
-    private RunRecord? ShownRecord => HasTag && Traits.Has("lost-plain-result")
-        ? new(RunMark.Of(new UserEvent(1, ExampleFleet.Name, null, coalesce: false)), RecordState.Failed)
-        : _record;
+    private RunRecord? ShownRecord
+    {
+        get
+        {
+            if (HasTag && Traits.Has("lost-plain-result"))
+            {
+                return new(RunMark.Of(PlainEvent), RecordState.Failed) { Failure = FailureText.Interrupted };
+            }
+
+            return HasTag && PlainReport is not null ? new(RunMark.Of(PlainEvent), RecordState.Running) : _record;
+        }
+    }
 
     private bool HasTag => _record is { State: RecordState.Ok } or { IsUnchanged: true };
 
@@ -53,7 +68,7 @@ internal sealed class ExampleNode(string name)
         get
         {
             List<KeyValuePair<ByteString, ByteString>> tags = [ExampleFleet.Tag("role", Traits.Value("role") ?? "web")];
-            if (HasTag)
+            if (HasTag && !Traits.Has("no-tag"))
             {
                 tags.Add(ExampleFleet.Tag(KeptEntry.TagPrefix + ExampleFleet.Name, Version));
             }
