@@ -23,7 +23,8 @@ namespace Serf.Rollouts;
 /// The count comes from what the cluster has recorded, not from this client's memory, so a repeat of the command, by
 /// anybody, begins with the servers that the last try has taken. They stop counting when the version passes somewhere
 /// <i>after</i> their failure: then it works, and they are broken. An earlier success proves nothing, because an
-/// outage may have begun since. So without a new success, no number of repeats takes more than a batch.
+/// outage may have begun since. So without a new success, no number of repeats takes more than a batch, with the one
+/// exception below for servers that stay down.
 /// </para>
 /// <para>
 /// <b>Progress.</b> A batch costs nothing on a server that is out of service already, so such a server may always go,
@@ -34,18 +35,22 @@ namespace Serf.Rollouts;
 /// </para>
 /// <para>
 /// <b>A server that stays down</b> cannot pass, so it would stop every repeat. Every release has gone on without it,
-/// and CI jobs that retry rely on that. So a repeat only warns of <see cref="TakenAndAbsent"/>. A command with
-/// <c>-batch</c> is refused once more than a batch of them are down, so a version that kills machines costs it two.
+/// and CI jobs that retry rely on that. So a repeat only warns of <see cref="TakenAndAbsent"/>. The planner
+/// refuses it only as released: if the user has typed <c>-batch</c>, and more than a batch of them are down.
 /// </para>
 /// <para>
 /// <b>The last server.</b> A server that is at work may only be slow. So until its verdict or timeout, the rollout
 /// leaves one other serving. For the batch of another name, a rollback waits no longer than its patience.
 /// </para>
 /// <para>
+/// <b>An older command.</b> A server refuses its batch while one still runs there, and is then <i>blocked</i>. If
+/// others can go meanwhile, it is <i>postponed</i> after the patience, and goes last.
+/// </para>
+/// <para>
 /// <b>Doubt.</b> A record shows only the last run. A server that was broken before, and has then failed this version
 /// too, looks like one that the version has taken. Safety wins: the rollout stops, and names the <c>-expect</c> with
 /// which the user, who knows more, lets it go on. The rule cannot see a version that dies after its last check, and it
-/// forgets a server that an operator has removed.
+/// forgets a server that an operator has removed between two tries.
 /// </para>
 /// <para>
 /// <b>Stops.</b> So a rollout stops for one of three reasons: this try has had more failures than allowed, timed-out
@@ -63,6 +68,9 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
 
     /// <summary>What <c>-failures</c> or <c>-expect</c> allows.</summary>
     public int FailureCountMax { get; set; }
+
+    /// <summary>The live servers that <c>-expect</c> can do without, whatever <c>-failures</c> says.</summary>
+    public int SpareCount { get; set; }
 
     /// <summary>A server without a verdict counts until it has succeeded.</summary>
     public int FailureCount => servers.Where(CountsAsFailure).Count;
@@ -178,7 +186,10 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
 
         List<ServerProgress> taken = Taken().FindAll(static one => one.TakesPart);
         List<ServerProgress> returning = servers.Where(one => MayComeBack(one, canSpare, now));
-        int takeCountMax = Size + FailureCountMax - taken.Count;
+
+        // A lower -failures limits only this try. For the earlier ones, -expect still speaks.
+        int sparedCount = Math.Clamp(SpareCount - FailureCountMax, 0, taken.Count(IsFree));
+        int takeCountMax = Size + FailureCountMax + sparedCount - taken.Count;
         if (Choose(rest, takeCountMax, leavesOne: returning.Count > 0) is [_, ..] chosen)
         {
             return new(NextAction.Send, chosen, room);

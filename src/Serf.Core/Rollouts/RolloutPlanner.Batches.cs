@@ -119,10 +119,17 @@ internal sealed partial class RolloutPlanner
     // A failure of another name may also have taken a server out of its load balancer.
     private bool TakesLastServing(List<ServerProgress> batch)
     {
+        // A trial does not survey the other servers, so their tags must tell.
+        if (_selection.Target.Nodes.Count > 0)
+        {
+            List<RpcMember> others = _survey.Members.FindAll(one => !NamesOf(batch).Contains(NameOf(one)));
+            return batch.Exists(static one => one.Service == Service.Serving) && _service.AreAllOutOfService(others);
+        }
+
         List<RpcMember> selected = _survey.Members.FindAll(_selection.Matches).FindAll(_selection.IsRequired);
         List<ServerProgress> serving = selected.FindAll(one => !_service.FailsOtherName(one))
             .ConvertAll(_servers.Of).FindAll(BatchRule.Serves);
-        return _selection.Target.Nodes.Count == 0 && selected.Count > _rule.Size && serving.Count > 0
+        return selected.Count > _rule.Size && serving.Count > 0
             && serving.TrueForAll(one => one.Service == Service.Serving && batch.Contains(one));
     }
 

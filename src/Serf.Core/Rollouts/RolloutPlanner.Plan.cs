@@ -110,7 +110,8 @@ internal sealed partial class RolloutPlanner
         int aliveCount = RestMembers.Count(CanRun);
         List<string> missing = down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf);
         int spare = CheckDown(missing, aliveCount, _options.Expectation);
-        _rule.FailureCountMax = _options.FailureCountMax?.Of(aliveCount) ?? Math.Max(spare, 0);
+        _rule.SpareCount = Math.Max(spare, 0);
+        _rule.FailureCountMax = _options.FailureCountMax?.Of(aliveCount) ?? _rule.SpareCount;
 
         if (_options.KeptExpectation is { } expectation)
         {

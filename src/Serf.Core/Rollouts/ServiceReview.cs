@@ -106,9 +106,24 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
     public bool ShowsTag(string node) =>
         ShortLabel.LabelsOf(_version).Any(label => ShortLabel.Means(TagOf(node), label));
 
-    public bool FailsOtherName(RpcMember member) => Array.Exists(
-        member.Tags[ByteString.FromText(KeptEntry.FailedTag).Span].ToString().Split(','),
-        name => name.Length > 0 && name != options.Name.ToString());
+    public bool FailsOtherName(RpcMember member) =>
+        Array.Exists(FailedNamesOf(member), name => name != options.Name.ToString());
+
+    /// <summary>By their tags, some of these members are meant to serve the name, and none does.</summary>
+    public bool AreAllOutOfService(List<RpcMember> members)
+    {
+        List<RpcMember> tagged = members.FindAll(one => TagOf(MemberSelection.NameOf(one)).Length > 0);
+        if (tagged.Exists(MemberSelection.IsAlive))
+        {
+            return false;
+        }
+
+        return tagged.Count > 0 || members.Exists(one => FailedNamesOf(one).Contains(options.Name.ToString()));
+    }
+
+    private static string[] FailedNamesOf(RpcMember member) =>
+        member.Tags[ByteString.FromText(KeptEntry.FailedTag).Span].ToString()
+            .Split(',', StringSplitOptions.RemoveEmptyEntries);
 
     private static bool HasFailedBehindOther(ServerProgress server) =>
         server is { Batch.Behind: not null, Report.State: RunState.Ended, HasSucceeded: false };

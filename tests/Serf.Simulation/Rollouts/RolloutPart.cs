@@ -69,15 +69,13 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
     public List<string> Messages { get; } = [];
 
     /// <summary>One batch, and the failures that the user has allowed.</summary>
-    public int OutageCountMax
-    {
-        get
-        {
-            RolloutOptions options = rollout.Options;
-            int spare = options.Expectation.IsShare ? 0 : Math.Max(Members.Count - options.Expectation.Number, 0);
-            return options.BatchSize.Number + (options.FailureCountMax?.Number ?? spare);
-        }
-    }
+    public int OutageCountMax => rollout.Options.BatchSize.Number + (rollout.Options.FailureCountMax?.Number ?? SpareCount);
+
+    /// <summary>The same for all tries together, where <c>-expect</c> also counts beside a lower <c>-failures</c>.</summary>
+    public int TotalOutageCountMax => Math.Max(OutageCountMax, rollout.Options.BatchSize.Number + SpareCount);
+
+    private int SpareCount =>
+        rollout.Options.Expectation.IsShare ? 0 : Math.Max(Members.Count - rollout.Options.Expectation.Number, 0);
 
     public bool HasSaid(string words) => Messages.Exists(text => text.Contains(words, StringComparison.Ordinal));
 

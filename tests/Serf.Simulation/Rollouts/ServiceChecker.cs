@@ -31,7 +31,7 @@ internal sealed class ServiceChecker(SimCluster cluster, RolloutChecker rollouts
             && one.StartedAt >= log.PassedAt(version) && (one == run || IsFor(part, one.Machine)));
         taken.RemoveAll(one => rollouts.PartOf(one) != part && one.Agent.Host.IsStopped && HasWarned(part, one.Machine));
         string text = string.Join(", ", taken.Select(one => $"{one.Machine} by client {rollouts.PartOf(one)!.Number}"));
-        int limit = taken.Max(one => rollouts.PartOf(one)!.OutageCountMax);
+        int limit = taken.Max(one => rollouts.PartOf(one)!.TotalOutageCountMax);
         Pardon(RolloutExcuses.BatchOutlivesTurn, rollouts.OutlivesTurn);
         Pardon(RolloutExcuses.ShortLivedNodeNotCounted, static one => one.Machine.Lifetime == NodeLifetime.Ephemeral
             && one.Agent.Host.IsStopped);
