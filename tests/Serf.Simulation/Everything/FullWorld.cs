@@ -225,6 +225,7 @@ internal sealed class FullWorld(
         }
 
         waiting.AddWorker();
+        new AlarmChecker(cluster, kept).Examine();
         excuses.Add(cluster.World.Report.Excuses);
         Trace = cluster.World.Trace;
 

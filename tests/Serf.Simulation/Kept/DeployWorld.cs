@@ -45,6 +45,7 @@ internal sealed class DeployWorld(ulong seed, SortedDictionary<string, int> sigh
         AwaitRest();
         CompeteUnderFaults();
         _names.ForEach(static name => Scenarios.Require(name.Examine()));
+        new AlarmChecker(_cluster, _names).Examine(outlastsDelay: true);
         excuses.Add(_cluster.World.Report.Excuses);
     });
 

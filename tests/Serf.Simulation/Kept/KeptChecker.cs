@@ -71,6 +71,24 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
         return complaint ?? ExamineFiles(kept) ?? ExamineCopies(machines);
     }
 
+    /// <returns>Null if the machines have what their users want; otherwise one that has not.</returns>
+    public string? Difference()
+    {
+        ulong serial = cluster.Present.Select(subject.SerialOn).DefaultIfEmpty().Max();
+        if (subject.Find(serial) is not { } kept)
+        {
+            Machine? changed = cluster.Present.FirstOrDefault(machine => runs.LastBatchOn(machine)?.Serial > serial);
+            return changed is null ? null : $"{changed} has a part of {subject}, which is not kept";
+        }
+
+        Machine? other = cluster.Present.FirstOrDefault(machine => KeptRelease.Selects(machine.Tags) && !Has(machine));
+        return other is null ? null : $"{other} is without {kept}";
+
+        // A batch can fail before it has a process, and a machine without its tag is out of service.
+        bool Has(Machine machine) => LastRunsOn(machine) is [_, ..] last && last.TrueForAll(run => IsOf(run, kept) && HasVersion(run!))
+            && subject.TagOf(machine.Agent!).Length > 0 && !machine.Agent!.ShowsFailureOf(subject.Name);
+    }
+
     private List<SimRun?> LastRunsOn(Machine machine) =>
         subject.InstallersOn(machine).ConvertAll(installer => subject.RunsOf(machine, installer).LastOrDefault());
 

@@ -238,6 +238,9 @@ internal sealed class KeptWorkload : Workload
 
     public override string? Examine() => _checker.Unfinished(counts: true);
 
+    /// <inheritdoc cref="KeptChecker.Difference"/>
+    public string? Difference() => _checker.Difference();
+
     public override void OnRunStarted(SimRun run)
     {
         if (run.Event.Name == _subject.Name && Failing.Contains(run.Machine))

@@ -2,7 +2,7 @@ using System.Collections.Generic;
 
 namespace Serf.Cluster.Health;
 
-/// <summary>Something that is broken until somebody repairs it (<c>docs/protocol/alarms.md</c>).</summary>
+/// <summary>A present difference between what is wanted and what is (<c>docs/protocol/alarms.md</c>).</summary>
 /// <param name="Kind">One of the constants.</param>
 /// <param name="Name">Of the event or the job; empty for a command.</param>
 /// <param name="Text">What has happened, and where.</param>
@@ -14,6 +14,25 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
     public const string Rollout = "rollout";
     public const string Version = "version";
     public const string Once = "once";
+
+    // The kinds of notices.
+    public const string Trial = "trial";
+    public const string Unfinished = "unfinished";
+    public const string Unselected = "unselected";
+    public const string Unavailable = "unavailable";
+
+    /// <summary>What ends it. Empty from an earlier release, and for a notice that asks for nothing.</summary>
+    public string Remedy { get; init; } = "";
+
+    /// <summary>The text, the reason and the remedy.</summary>
+    public string Line
+    {
+        get
+        {
+            string text = Reason.Length == 0 ? Text : $"{Text} ({Reason})";
+            return Remedy.Length == 0 ? text : $"{text}. {Remedy}";
+        }
+    }
 }
 
 /// <summary>The alarms of a cluster.</summary>
@@ -21,4 +40,7 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
 internal sealed record AlarmReport(List<Alarm> Alarms, List<string> Unanswered)
 {
     public TurnReport Turns { get; init; } = TurnReport.Empty;
+
+    /// <summary>See <see cref="KeptNotices"/>.</summary>
+    public List<Alarm> Notices { get; init; } = [];
 }

@@ -33,14 +33,39 @@ internal sealed class AlarmRules(
     public TurnReport Turns { get; init; } = TurnReport.Empty;
 
     /// <returns>Failures come before their consequences.</returns>
-    public List<Alarm> Apply() =>
-    [
-        .. _runs.SelectMany(runs => FailedRollouts([.. runs])),
-        .. _closed.Select(UnrecordedFailure).OfType<Alarm>(),
-        .. _runs.Select(runs => StoppedRollout([.. runs])).OfType<Alarm>(),
-        .. kept.Select(WrongVersions).OfType<Alarm>(),
-        .. FailedJobs(),
-    ];
+    public List<Alarm> Apply()
+    {
+        List<Alarm> failed = FailedBatches();
+        return
+        [
+            .. failed,
+            .. _closed.Select(UnrecordedFailure).OfType<Alarm>(),
+            .. _runs.Select(runs => StoppedRollout([.. runs])).OfType<Alarm>(),
+            .. kept.Select(MissingVersion).OfType<Alarm>(),
+            .. FailedJobs(),
+        ];
+
+        Alarm? MissingVersion(KeptStatus status) => VersionsOf(status)
+            .Missing(node => failed.Exists(alarm => alarm.Name == $"{status.Name}" && alarm.Nodes.Contains(node)));
+    }
+
+    /// <inheritdoc cref="AlarmReport" path="/param"/>
+    public AlarmReport Report(List<string> unanswered)
+    {
+        List<Alarm> notices =
+            [.. kept.Where(static status => !status.IsDeleted).SelectMany(status => VersionsOf(status).Notices)];
+        List<ByteString> stopped =
+            Turns.Stopped.FindAll(name => !notices.Exists(one => one.Kind == Alarm.Trial && one.Name == $"{name}"));
+        return new(Apply(), unanswered) { Turns = Turns with { Stopped = stopped }, Notices = notices };
+    }
+
+    public List<Alarm> FailedBatches() => [.. _runs.SelectMany(runs => FailedRollouts([.. runs]))];
+
+    public VersionAlarms VersionsOf(KeptStatus status) => new(status, members, summaries, Turns, now);
+
+    /// <returns>Null if this node does not know the name.</returns>
+    private VersionAlarms? VersionsOf(ByteString key) =>
+        kept.Find(one => one.Name == RecordProbe.NameOf(key)) is { } status ? VersionsOf(status) : null;
 
     private static string NamesOf(List<string> nodes) => NameList.Of(nodes, NameCountMax);
 
@@ -51,14 +76,6 @@ internal sealed class AlarmRules(
     private static string TitleOf(ByteString key, string label) => key == RecordProbe.Commands
         ? $"Rollout of '{label}'"
         : $"Rollout of {RecordProbe.NameOf(key)} {label}".TrimEnd();
-
-    private static string Describe(KeptNode node) => node.State switch
-    {
-        KeptNode.Failed => "the last run has failed",
-        KeptNode.Unsupported or KeptNode.NoHandler or KeptNode.Refused or KeptNode.Stranded => node.Reason,
-        KeptNode.Pending => "no version",
-        _ => "version " + node.Version,
-    };
 
     private static bool IsStopped(RecordSummary record) => FailureText.KindOf(record.Failure).IsStop;
 
@@ -77,7 +94,7 @@ internal sealed class AlarmRules(
 
     private IEnumerable<Alarm> FailedRollouts(List<Run> runs)
     {
-        IEnumerable<Run> failed = runs.Where(run => IsFailedBatch(run.Record));
+        IEnumerable<Run> failed = runs.Where(IsFailedBatch);
         foreach (IGrouping<(EventId Rollout, bool IsStopped), Run> rollout in
             failed.GroupBy(static run => (run.Record.Mark.Rollout, IsStopped(run.Record))))
         {
@@ -87,7 +104,12 @@ internal sealed class AlarmRules(
             string end = rollout.Key.IsStopped ? "was stopped" : "failed";
             yield return new Alarm(
                 Alarm.Rollout, NameOf(record), $"{TitleOf(record)} {end} on {NamesOf(nodes)}", ReasonOf(record), nodes,
-                record.Mark.Event.ToString());
+                record.Mark.Event.ToString())
+            {
+                Remedy = record.Mark.Origin == RunOrigin.Kept
+                    ? VersionsOf(record.Key)?.RemedyFor(nodes) ?? Remedies.Repeat
+                    : Remedies.OfFailedBatch(record.Key, nodes),
+            };
         }
     }
 
@@ -99,8 +121,9 @@ internal sealed class AlarmRules(
         return same?.Reason ?? record.Failure;
     }
 
-    public bool IsFailedBatch(RecordSummary record)
+    private bool IsFailedBatch(Run run)
     {
+        RecordSummary record = run.Record;
         if (record.State != RecordState.Failed || record.Mark.Rollout == default)
         {
             return false;
@@ -109,7 +132,14 @@ internal sealed class AlarmRules(
         // A deploy that is stopped leaves its node without a version.
         if (record.Mark.Origin == RunOrigin.Kept)
         {
-            return !IsDeleted(record.Key);
+            return VersionsOf(record.Key)?.Differs(run.Node) ?? true;
+        }
+
+        // Without its handler, the node is not meant to run the event any more, and no run could end the alarm.
+        if (record.Key != RecordProbe.Commands
+            && members.Exists(member => $"{member.Name}" == run.Node && !mayHandle(member, record.Key)))
+        {
+            return false;
         }
 
         return !IsStopped(record);
@@ -117,44 +147,24 @@ internal sealed class AlarmRules(
 
     private bool IsMissing(string node) => members.Exists(member => member.IsExpected && $"{member.Name}" == node);
 
-    private bool IsDeleted(ByteString key) => kept.Exists(one => one.Name == RecordProbe.NameOf(key) && one.IsDeleted);
-
-    // A first deploy that has failed before its first batch leaves only its attempt, and a deletion removes that.
-    private bool IsForgotten(ByteString key) =>
-        kept.Exists(one => one.Name == RecordProbe.NameOf(key) && one is { IsDeleted: true, Attempt: null });
-
-    // A rollback keeps its version even if it fails on some nodes, and those then install it by themselves.
-    private bool HaveCaughtUp(FailedRollout rollout)
-    {
-        List<string> nodes = rollout.Nodes.FindAll(summaries.ContainsKey);
-        if (nodes.Count == 0 || rollout.Nodes.Exists(IsMissing))
-        {
-            return false;
-        }
-
-        return nodes.TrueForAll(node => _runs[rollout.Key].Any(run => run.Node == node && IsCatchUp(run.Record)));
-
-        bool IsCatchUp(RecordSummary record) => record is { State: RecordState.Ok, Mark.Origin: RunOrigin.CatchUp }
-            && record.Label == rollout.Label && record.Mark.Event.Time > rollout.Rollout.Time;
-    }
-
     /// <returns>Null unless the last rollout of the name has failed, and the records do not show that.</returns>
     public Alarm? UnrecordedFailure(IEnumerable<FailedRollout> ofName)
     {
         FailedRollout last = ofName.MaxBy(static one => (one.Rollout.Time, one.Rollout.Hash))!;
-        List<RecordSummary> records = [.. _runs[last.Key].Select(static run => run.Record)];
-        if (records.Exists(record => record.Mark.IsNewerThan(last.Rollout)) || (last.IsKept && IsForgotten(last.Key)))
+        List<Run> runs = [.. _runs[last.Key]];
+        if (runs.Exists(run => run.Record.Mark.IsNewerThan(last.Rollout)))
         {
             return null;
         }
 
-        if (last.IsKept && HaveCaughtUp(last))
+        VersionAlarms? versions = last.IsKept ? VersionsOf(last.Key) : null;
+        if (versions?.IsOpen(last) == false)
         {
             return null;
         }
 
         // That has an alarm of its own.
-        List<RecordSummary> reached = records.FindAll(record => record.Mark.Rollout == last.Rollout);
+        List<Run> reached = runs.FindAll(run => run.Record.Mark.Rollout == last.Rollout);
         if (reached.Exists(IsFailedBatch))
         {
             return null;
@@ -171,7 +181,10 @@ internal sealed class AlarmRules(
         string place = nodes.Count > 0 ? " on " + NamesOf(nodes) : "";
         return new Alarm(
             Alarm.Rollout, $"{RecordProbe.NameOf(last.Key)}", $"{TitleOf(last.Key, last.Label)} failed{place}",
-            last.Reason, nodes, last.Event.ToString());
+            last.Reason, nodes, last.Event.ToString())
+        {
+            Remedy = versions?.RemedyFor(last) ?? Remedies.Resume,
+        };
     }
 
     /// <returns>Null unless the newest run of the name is of a rollout that has left nodes behind.</returns>
@@ -216,7 +229,10 @@ internal sealed class AlarmRules(
         return new Alarm(
             Alarm.Version, NameOf(newest),
             $"{TitleOf(newest)} has reached only {reached.Count} of {newest.NodeCount} nodes",
-            areKnown ? "left behind: " + NamesOf(behind) : "", areKnown ? behind : [], newest.Mark.Event.ToString());
+            areKnown ? "left behind: " + NamesOf(behind) : "", areKnown ? behind : [], newest.Mark.Event.ToString())
+        {
+            Remedy = Remedies.Resume,
+        };
     }
 
     private bool KnowsLastRun(string node, ByteString key) => summaries.TryGetValue(node, out NodeSummary? summary)
@@ -232,63 +248,6 @@ internal sealed class AlarmRules(
             && (record.Key == RecordProbe.Commands || mayHandle(member, record.Key)));
     }
 
-    /// <returns>Null if all live nodes have the kept version, or may be about to get it.</returns>
-    public Alarm? WrongVersions(KeptStatus status)
-    {
-        List<Run> runs = [.. _runs[status.IsDeploy ? RecordProbe.KeyOfDeploy(status.Name) : status.Name]];
-        if (status.IsUnfinished && (Turns.HasClient(status.Name) || runs.Exists(static run => run.Record.IsRecent)))
-        {
-            return null;
-        }
-
-        List<KeptNode> wrong = status.Nodes.FindAll(node => HasWrongVersion(node, runs));
-        if (wrong.Count == 0)
-        {
-            return null;
-        }
-
-        List<string> nodes = wrong.ConvertAll(static node => node.Name);
-        string text = status.Record is { } record
-            ? $"{status.Name} {KeptEntry.LabelOf(record)} is missing on {NamesOf(nodes)}"
-            : $"The first rollout of {status.Name} has not finished";
-        IEnumerable<string> reasons = wrong.GroupBy(Describe, static node => node.Name)
-            .Take(NameCountMax).Select(static same => $"{NamesOf([.. same])}: {same.Key}");
-        return new Alarm(Alarm.Version, $"{status.Name}", text, string.Join("; ", reasons), nodes);
-    }
-
-    private bool HasWrongVersion(KeptNode node, List<Run> runs)
-    {
-        if (node.State is KeptNode.Current or KeptNode.Down)
-        {
-            return false;
-        }
-
-        RecordSummary? record = runs.Find(run => run.Node == node.Name)?.Record;
-
-        // Its tag is about to change.
-        if (record is { IsRecent: true })
-        {
-            return false;
-        }
-
-        // That has an alarm of its own.
-        if (record is not null && IsFailedBatch(record))
-        {
-            return false;
-        }
-
-        // It waits for its turn, or has it. It claims one name at a time, so that may be another.
-        if (node.State is KeptNode.Differs or KeptNode.Pending
-            && Turns.Claims.Exists(claim => claim.IsOfServer && claim.Node == node.Name))
-        {
-            return false;
-        }
-
-        // A node that has just joined or returned is catching up.
-        long since = members.Find(member => $"{member.Name}" == node.Name)?.Since ?? 0;
-        return node.State == KeptNode.Failed || now - since > RunRecorder.RecentMilliseconds;
-    }
-
     private IEnumerable<Alarm> FailedJobs()
     {
         IEnumerable<OnceEnd> ends = summaries.Values.SelectMany(static summary => summary.OnceEnds);
@@ -300,7 +259,10 @@ internal sealed class AlarmRules(
                 string reason = last.Key == last.Name ? last.Failure : $"{last.Failure} ({last.Key})";
                 string end = FailureText.IsControlC(last.Failure) ? "was stopped" : "failed";
                 string text = $"Job {job.Key} {end} on {last.Node}";
-                yield return new Alarm(Alarm.Once, job.Key, text, reason, [last.Node]);
+                yield return new Alarm(Alarm.Once, job.Key, text, reason, [last.Node])
+                {
+                    Remedy = Remedies.OfJob(job.Key),
+                };
             }
         }
     }

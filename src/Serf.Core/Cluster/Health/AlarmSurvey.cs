@@ -82,7 +82,7 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
         List<string> agents = members.FindAll(IsLiveAgent).ConvertAll(static member => member.Name.ToString());
         TurnReport turns = _hasAskedTurns ? TurnReport.Of(_turns, agents, _keptBefore, kept) : TurnReport.Empty;
         AlarmRules rules = new(members, _summaries, kept, node.MayHandle, clock.WallTime) { Turns = turns };
-        _last = new AlarmReport(rules.Apply(), unanswered) { Turns = turns };
+        _last = rules.Report(unanswered);
         _keptBefore = [];
 
         TimeSpan lifetime = members.Count * _lifetimePerMember;

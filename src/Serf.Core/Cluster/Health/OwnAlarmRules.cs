@@ -11,17 +11,17 @@ using Serf.Primitives;
 namespace Serf.Cluster.Health;
 
 /// <summary>Applies the <see cref="AlarmRules"/> to what one node knows, so that a scrape needs no survey.</summary>
+/// <param name="members">Whatever their status.</param>
 /// <param name="summary">That of this node.</param>
-/// <param name="kept">With no node but this one.</param>
 /// <param name="claims">Those of this node and of its clients.</param>
 /// <param name="mayHandle">False for a member that is known to have no handler for the name.</param>
 /// <param name="now">Milliseconds since 1970.</param>
 internal sealed class OwnAlarmRules(
-    MemberInfo self, NodeSummary summary, List<KeptStatus> kept, List<TurnClaim> claims,
+    MemberInfo self, List<MemberInfo> members, NodeSummary summary, List<KeptStatus> kept, List<TurnClaim> claims,
     Func<MemberInfo, ByteString, bool> mayHandle, long now)
 {
     private readonly AlarmRules _rules =
-        new([self], new(StringComparer.Ordinal) { [$"{self.Name}"] = summary }, kept, mayHandle, now)
+        new(members, new(StringComparer.Ordinal) { [$"{self.Name}"] = summary }, kept, mayHandle, now)
         {
             Turns = new(claims.ConvertAll(claim => claim with { Node = $"{self.Name}" }), []),
         };
@@ -34,13 +34,12 @@ internal sealed class OwnAlarmRules(
             List<MemberInfo> members = node.MembersOfCluster(clock.Now);
             MemberInfo self = members.First(member => member.Name == node.Name);
             OwnAlarmRules rules = new(
-                self, summary ?? new([], []), node.KeptStatusesOf([self]), node.AnswerTurns(clock.Now).Claims,
-                node.MayHandle, clock.WallTime);
-            found(rules.Apply(results.Rollouts, members) with { OnceJobs = results.OnceJobs.List(clock.WallTime) });
+                self, members, summary ?? new([], []), node.KeptStatusesOf(members),
+                node.AnswerTurns(clock.Now).Claims, node.MayHandle, clock.WallTime);
+            found(rules.Apply(results.Rollouts) with { OnceJobs = results.OnceJobs.List(clock.WallTime) });
         });
 
-    /// <param name="members">Whatever their status.</param>
-    public OwnAlarms Apply(List<RolloutProgress> rollouts, List<MemberInfo> members)
+    public OwnAlarms Apply(List<RolloutProgress> rollouts)
     {
         HashSet<string> alive =
             [.. members.Where(static one => one.Status == MemberStatus.Alive).Select(static one => $"{one.Name}")];
@@ -48,7 +47,7 @@ internal sealed class OwnAlarmRules(
             summary.FailedRollouts.ToLookup(rollout => IsAborted(rollout, alive), static one => NameOf(one.Key));
         return new()
         {
-            Failed = [.. summary.Records.Where(_rules.IsFailedBatch).Select(static record => NameOf(record.Key))],
+            Failed = _rules.FailedBatches().ConvertAll(static alarm => alarm.Name),
             Missed = [.. rollouts.Where(IsMissed).Select(static rollout => NameOf(rollout.Key))],
             Running =
             [
@@ -75,18 +74,19 @@ internal sealed class OwnAlarmRules(
         }
 
         return record.Mark.Origin != RunOrigin.Kept
-            || kept.Exists(status => status.IsUnfinished && status.Name == RecordProbe.NameOf(record.Key));
+            || kept.Exists(one => one.Name == RecordProbe.NameOf(record.Key) && _rules.VersionsOf(one).IsChanging());
     }
 
     private bool IsLacking(KeptStatus status)
     {
-        // Each retry ends the alarm for its time. An alert must last for minutes before it fires.
-        if (status.Nodes is [{ State: KeptNode.Failed }])
+        VersionAlarms versions = _rules.VersionsOf(status);
+        if (status.Nodes.Find(one => one.Name == $"{self.Name}") is not { } node || !versions.Lacks(node))
         {
-            return true;
+            return false;
         }
 
-        return _rules.WrongVersions(status) is not null;
+        // A failure shows at once, and the alert waits for the end of the rollout.
+        return node.State == KeptNode.Failed || !versions.IsChanging();
     }
 
     private bool IsAborted(FailedRollout rollout, HashSet<string> alive)

@@ -82,6 +82,11 @@ internal sealed class LastAttempts
     public string VerdictOf(UserEvent attempt) =>
         _entries.Find(one => one.Name == attempt.Name && one.Serial == attempt.Keep!.Serial)?.Verdict ?? "";
 
+    /// <summary>Only a trial succeeds without being kept.</summary>
+    public List<PassedTrial> TrialsIn(KeptTable table) => table.Entries
+        .FindAll(entry => entry.OpenAttempt is { } attempt && VerdictOf(attempt) == RolloutVerdict.Ok)
+        .ConvertAll(static entry => PassedTrial.Of(entry.OpenAttempt!));
+
     public void Load(ReadOnlySpan<byte> body) => _entries.AddRange(new VarintReader(body).Items(Entry.Read, CountMax));
 
     public byte[] Encode()

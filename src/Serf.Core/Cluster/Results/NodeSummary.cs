@@ -17,12 +17,15 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
     private const ulong RecordType = 1;
     private const ulong OnceEndType = 2;
     private const ulong FailedRolloutType = 3;
+    private const ulong TrialType = 4;
 
     /// <summary>It may have run a rollout of which it has no record, as before an upgrade.</summary>
     public bool MayLackRecords { get; init; }
 
     /// <summary>The newest first.</summary>
     public List<FailedRollout> FailedRollouts { get; init; } = [];
+
+    public List<PassedTrial> Trials { get; init; } = [];
 
     /// <summary>The result is a summary, but perhaps not a whole one.</summary>
     public static bool IsIn(IReadOnlyList<HandlerResult> results) => results is [{ Command: ResultName }];
@@ -53,6 +56,10 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
             {
                 summary.FailedRollouts.Add(FailedRollout.Read(ref fields));
             }
+            else if (type == TrialType)
+            {
+                summary.Trials.Add(PassedTrial.Read(ref fields));
+            }
 
             if (fields.IsDamaged)
             {
@@ -74,6 +81,12 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
         {
             end.Write(entry);
             Append(OnceEndType, entry, output, Limits.RunOutputSizeMax / 2);
+        }
+
+        foreach (PassedTrial trial in Trials)
+        {
+            trial.Write(entry);
+            Append(TrialType, entry, output, Limits.RunOutputSizeMax * 5 / 8);
         }
 
         // The records of many deploys would fill the answer.

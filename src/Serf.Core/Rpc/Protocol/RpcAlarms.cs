@@ -12,12 +12,14 @@ internal record struct AlarmsReply(IReadOnlyList<RpcAlarm> Alarms, IReadOnlyList
 {
     private IReadOnlyList<RpcTurn>? _turns;
     private IReadOnlyList<ByteString>? _stopped;
+    private IReadOnlyList<RpcAlarm>? _notices;
 
     public static AlarmsReply Of(AlarmReport report) => new(
         report.Alarms.ConvertAll(RpcAlarm.Of), report.Unanswered.ConvertAll(ByteString.FromText))
     {
         _turns = report.Turns.Claims.ConvertAll(static claim => new RpcTurn(claim.ToBytes(), claim.Node)),
         _stopped = report.Turns.Stopped,
+        _notices = report.Notices.ConvertAll(RpcAlarm.Of),
     };
 
     public readonly AlarmReport ToReport() => new(
@@ -25,11 +27,17 @@ internal record struct AlarmsReply(IReadOnlyList<RpcAlarm> Alarms, IReadOnlyList
         [.. (Unanswered ?? []).Select(static name => name.ToString())])
     {
         Turns = new([.. (_turns ?? []).Select(static turn => turn.ToClaim()).OfType<TurnClaim>()], [.. _stopped ?? []]),
+        Notices = [.. (_notices ?? []).Select(static notice => notice.ToAlarm())],
     };
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Alarms = fields.Records(0, "Alarms"u8, Alarms);
+        if (fields.Includes(_notices is { Count: > 0 }))
+        {
+            _notices = fields.Records(4, "Notices"u8, _notices ?? []);
+        }
+
         if (fields.Includes(_stopped is { Count: > 0 }))
         {
             _stopped = fields.Texts(2, "Stopped"u8, _stopped ?? []);
@@ -60,14 +68,19 @@ internal record struct RpcTurn(byte[]? Claim, string Node) : IRecord
 
 /// <summary>An <see cref="Alarm"/>.</summary>
 internal record struct RpcAlarm(
-    string Kind, string Name, string Text, string Reason, IReadOnlyList<ByteString> Nodes, string Id) : IRecord
+    string Kind, string Name, string Text, string Reason, IReadOnlyList<ByteString> Nodes, string Id, string Remedy)
+    : IRecord
 {
-    public static RpcAlarm Of(Alarm alarm) =>
-        new(alarm.Kind, alarm.Name, alarm.Text, alarm.Reason, alarm.Nodes.ConvertAll(ByteString.FromText), alarm.Id);
+    public static RpcAlarm Of(Alarm alarm) => new(
+        alarm.Kind, alarm.Name, alarm.Text, alarm.Reason, alarm.Nodes.ConvertAll(ByteString.FromText), alarm.Id,
+        alarm.Remedy);
 
     public readonly Alarm ToAlarm() => new(
         Kind ?? "", Name ?? "", Text ?? "", Reason ?? "", [.. (Nodes ?? []).Select(static name => name.ToString())],
-        Id ?? "");
+        Id ?? "")
+    {
+        Remedy = Remedy ?? "",
+    };
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -76,6 +89,7 @@ internal record struct RpcAlarm(
         Name = fields.Text(2, "Name"u8, Name);
         Nodes = fields.Texts(3, "Nodes"u8, Nodes);
         Reason = fields.Text(4, "Reason"u8, Reason);
+        Remedy = fields.Text(6, "Remedy"u8, Remedy);
         Text = fields.Text(5, "Text"u8, Text);
     }
 }

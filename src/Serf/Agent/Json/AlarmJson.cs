@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Serf.Cluster.Health;
 
 namespace Serf.Agent.Json;
@@ -8,20 +9,30 @@ internal static class AlarmJson
     /// <summary>Adds the fields to an open object.</summary>
     public static JsonWriter AddFields(JsonWriter json, AlarmReport report)
     {
-        json.Key("alarms"u8).BeginArray();
-        foreach (Alarm alarm in report.Alarms)
+        Write(json.Key("alarms"u8), report.Alarms).Key("unanswered"u8).Texts(report.Unanswered);
+        if (report.Notices.Count > 0)
         {
-            json.BeginObject().Text("kind"u8, alarm.Kind).Text("name"u8, alarm.Name);
-            json.Text("text"u8, alarm.Text).Text("reason"u8, alarm.Reason).Text("id"u8, alarm.Id);
-            json.Key("nodes"u8).Texts(alarm.Nodes).EndObject();
+            Write(json.Key("notices"u8), report.Notices);
         }
 
-        json.EndArray().Key("unanswered"u8).Texts(report.Unanswered);
         if (report.Turns.Stopped.Count > 0)
         {
             json.Key("stopped"u8).Texts(report.Turns.Stopped.ConvertAll(static name => name.ToString()));
         }
 
         return TurnJson.AddField(json, report.Turns.Claims);
+    }
+
+    private static JsonWriter Write(JsonWriter json, List<Alarm> alarms)
+    {
+        json.BeginArray();
+        foreach (Alarm alarm in alarms)
+        {
+            json.BeginObject().Text("kind"u8, alarm.Kind).Text("name"u8, alarm.Name);
+            json.Text("text"u8, alarm.Text).Text("reason"u8, alarm.Reason).Text("id"u8, alarm.Id);
+            json.Key("nodes"u8).Texts(alarm.Nodes).Text("remedy"u8, alarm.Remedy).EndObject();
+        }
+
+        return json.EndArray();
     }
 }

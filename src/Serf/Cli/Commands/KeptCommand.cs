@@ -67,10 +67,11 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
         RpcClient client =
             Join(context, "Error reading kept events: ", _delete.Value || _wait.IsSet ? timeout : _joinTimeout);
         List<KeptStatus> statuses = client.Kept();
-        TurnReport turns = TurnReport.Empty;
+        AlarmReport report = new([], []);
         if (!_delete.Value && !statuses.TrueForAll(IsSettled))
         {
-            (statuses, turns) = ReadTurns(client, statuses);
+            (statuses, TurnReport turns) = ReadTurns(client, statuses);
+            report = ReadAlarms(client) with { Turns = turns };
         }
 
         // A first deploy that has changed no node is not listed, but its alarm ends with the deletion.
@@ -90,14 +91,14 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
             return Delete(context, client, statuses[0], timeout);
         }
 
-        return Show(context, statuses, turns, name, isJson);
+        return Show(context, statuses, report, name, isJson);
     }
 
     /// <param name="name">Null for all names.</param>
     /// <returns>The exit code.</returns>
-    private int Show(CliContext context, List<KeptStatus> statuses, TurnReport turns, string? name, bool isJson)
+    private int Show(CliContext context, List<KeptStatus> statuses, AlarmReport report, string? name, bool isJson)
     {
-        List<TurnClaim> claims = turns.Claims.FindAll(one => name is null || one.IsFor(statuses[0].Name));
+        List<TurnClaim> claims = report.Turns.Claims.FindAll(one => name is null || one.IsFor(statuses[0].Name));
         List<KeptStatus> shown = context.IsTerminal && !isJson ? statuses.ConvertAll(KeptList.WithStop) : statuses;
         context.Output.Write(TextOf(shown, claims, isJson, hasName: name is not null));
 
@@ -117,9 +118,9 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
             context.Error.Write(VisibleText.Of(claim.Description) + "\n");
         }
 
-        foreach (string warning in statuses.SelectMany(status => KeptList.WarningsOf(status, turns)))
+        foreach (string line in statuses.SelectMany(status => KeptList.LinesOf(status, report)))
         {
-            context.Error.Write($"Warning: {VisibleText.Of(warning)}\n");
+            context.Error.Write(VisibleText.Of(line) + "\n");
         }
 
         foreach (KeptStatus status in statuses)
@@ -133,7 +134,21 @@ internal sealed class KeptCommand(FlagSet flags) : KeptClientCommand(flags, "kep
         return statuses.TrueForAll(static one => one.IsHealthy) ? 0 : 1;
     }
 
-    // A rollout raises the serial before it waits. To ask all members takes long if one is silent.
+    private static AlarmReport ReadAlarms(RpcClient client)
+    {
+        try
+        {
+            return client.Alarms();
+        }
+        catch (RpcClientException)
+        {
+            // An agent of release 1.19 has no alarms. The rows and the exit code do not depend on them.
+            return new([], []);
+        }
+    }
+
+    // Such a name has no claim and no alarm, since a rollout raises the serial before it waits. To ask all members
+    // takes long if one is silent.
     private static bool IsSettled(KeptStatus status) =>
         status.IsDeleted ? status.Attempt is null : status.IsUniform && status.Serial <= status.Versions[0].Serial;
 

@@ -7,6 +7,7 @@ using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Results;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Kept;
@@ -66,44 +67,31 @@ internal static class KeptList
         return rows;
     }
 
-    /// <returns>What no row shows, and what to do about it.</returns>
-    public static IEnumerable<string> WarningsOf(KeptStatus status, TurnReport turns)
+    /// <summary>The status is newer than the report, and agents of earlier releases report no notices.</summary>
+    public static List<Alarm> NoticesOf(KeptStatus status, AlarmReport report)
     {
-        string name = ShellWord.Of(status.Name.ToString());
+        Alarm? trial = status.Attempt is { } tried && status.StateOf(tried) == RememberedVersion.Trial
+            ? KeptNotices.OfTrial(status, PassedTrial.Of(tried.Record))
+            : report.Notices.Find(one => one.Kind == Alarm.Trial && one.Name == $"{status.Name}");
+        return [.. KeptNotices.Of(status, report.Turns, trial)];
+    }
 
-        // The verdict still tells of a failed node that has died since.
-        bool hasFailure = status.Verdict == RolloutVerdict.Failed
-            || status.Nodes.Exists(static node => node.State == KeptNode.Failed);
-        if (turns.HasStopped(status) && !hasFailure && status is { IsDeploy: true, Record: not null, Trial: { } trial })
-        {
-            yield return $"a rollout of {status.Name} has not finished, and has stopped or is a trial. "
-                + $"Finish: serf deploy {name} {ShellWord.Of(status.NameOf(trial))}    Undo: serf rollback {name}";
-        }
-        else if (turns.HasStopped(status))
-        {
-            string undo = status.Record is null ? "kept -delete" : "rollback";
-            yield return $"a rollout of {status.Name} has not finished, and has stopped. "
-                + $"Repeat its command, or run: serf {undo} {name}";
-        }
-        else if (status.IsUnfinished && !turns.HasClient(status.Name))
-        {
-            yield return $"a rollout of {status.Name} has not finished, and may still run";
-        }
+    public static IEnumerable<string> WarningsOf(KeptStatus status, TurnReport turns) =>
+        NoticesOf(status, new([], []) { Turns = turns }).Select(static notice => notice.Line);
 
-        if (status.Unselected.Count > 0)
-        {
-            yield return $"{status.Name} was installed on {NameList.Of(status.Unselected)}, which it no longer "
-                + "selects. Nothing updates or removes it there";
-        }
+    /// <returns>The alarms and notices of a name. Of those with the same remedy, only the last names it.</returns>
+    public static IEnumerable<string> LinesOf(KeptStatus status, AlarmReport report)
+    {
+        List<Alarm> all = report.Alarms.FindAll(one => one.Kind != Alarm.Once && one.Name == $"{status.Name}");
 
-        if (status.Warning.Length > 0)
+        // KeptAftermath says more about these.
+        all.RemoveAll(one => one.Nodes.Count > 0 && !one.Nodes.Except(status.Stranded).Any());
+        all.AddRange(NoticesOf(status, report).FindAll(notice => !all.Exists(one => one.Text == notice.Text)));
+        foreach ((int index, Alarm alarm) in all.Index())
         {
-            yield return $"new nodes refuse {status.Name}: {status.Warning}. Repeat its command as a listed signer";
-        }
-
-        if (status.LacksFiles)
-        {
-            yield return $"new nodes cannot get {status.Name}: no live node has its files. Repeat its command";
+            bool isLast = all.FindLastIndex(one => one.Remedy == alarm.Remedy) == index;
+            string line = (isLast ? alarm : alarm with { Remedy = "" }).Line;
+            yield return alarm.Kind == Alarm.Trial ? line : "Warning: " + line;
         }
     }
 

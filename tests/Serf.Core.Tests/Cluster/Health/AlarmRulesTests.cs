@@ -127,16 +127,51 @@ public sealed class AlarmRulesTests
     }
 
     [Theory]
-    [InlineData(2, 25, true)]
-    [InlineData(1, 25, false)]
-    [InlineData(2, 15, false)]
-    public void A_failed_kept_rollout_ends_when_its_node_has_since_caught_up_with_its_version(ulong version, ulong time, bool ends)
+    [InlineData("web1", KeptNode.Failed, 1)]
+    [InlineData("web1", KeptNode.Current, 0)]
+    [InlineData("web2", KeptNode.Current, 0)]
+    public void A_failure_counts_while_its_node_is_selected_and_lacks_the_kept_version(string selected, string state, int count)
     {
-        Node("web1", Batch(version) with { Mark = new(new(time, 1), default, version, "web1", RunOrigin.CatchUp) });
-        _summaries["web1"].FailedRollouts.Add(Refused(2) with { IsKept = true });
+        Node("web1", Batch(1) with { State = RecordState.Failed, Mark = Batch(1).Mark with { Origin = RunOrigin.Kept } });
+        _summaries["web1"].FailedRollouts.Add(Refused(1) with { IsKept = true });
+        KeepV1(isUnfinished: false, new KeptNode(selected, state, ""));
 
-        Assert.Equal(ends ? [] : ["Rollout of deploy v2 failed on web1|web1: refused"], Alarms());
+        Assert.Equal(count, Alarms().Count);
     }
+
+    [Theory]
+    [InlineData(23, 2, "")]
+    [InlineData(25, 2, "deploy v2 is on trial on web1|for more than a day")]
+    [InlineData(-25, 2, "deploy v2 is on trial on web1|for more than a day")]
+    [InlineData(1, 1, "deploy v1 is missing on web1|web1: version v2")]
+    public void A_passed_trial_raises_nothing_for_a_day_while_it_is_the_last_rollout(int hours, ulong serial, string alarm)
+    {
+        PassedTrial trial = new(_deploy, serial, "v2", Now - (hours * TimeSpan.MillisecondsPerHour));
+        Node("web1");
+        _summaries["web1"] = NodeSummary.In([new NodeSummary([], []) { Trials = [trial] }.ToResult()])!;
+        KeepV1(isUnfinished: true, new KeptNode("web1", KeptNode.Differs, "v2"));
+
+        Assert.Equal(alarm, string.Concat(Alarms()));
+    }
+
+    [Fact]
+    public void A_trial_does_not_hide_a_catch_up_that_hangs()
+    {
+        Node("web1", Batch(2) with { IsRecent = true, Mark = Batch(2).Mark with { Origin = RunOrigin.Kept } });
+        Node("web2", Plain(1) with { State = RecordState.Running, IsRecent = true, Mark = Plain(1).Mark with { Origin = RunOrigin.CatchUp } });
+        _summaries["web1"].Trials.Add(new(_deploy, 2, "v2", Now));
+        KeepV1(isUnfinished: true, new("web1", KeptNode.Differs, "v2"), new("web2", KeptNode.Pending, ""));
+
+        Assert.Equal(["deploy v1 is missing on web2|web2: still installing"], Alarms());
+    }
+
+    [Theory]
+    [InlineData("backup", "backup")]
+    [InlineData("a $b", "'a $b'")]
+    [InlineData("anna's", "NAME")]
+    [InlineData("a\nb", "NAME")]
+    public void A_remedy_is_safe_to_paste(string name, string word) =>
+        Assert.EndsWith("-forget " + word, Remedies.OfJob(name), StringComparison.Ordinal);
 
     [Fact]
     public void A_member_that_cannot_tell_may_have_had_its_batch()
@@ -180,7 +215,7 @@ public sealed class AlarmRulesTests
     }
 
     [Fact]
-    public void A_server_that_waits_for_its_turn_is_no_alarm_unless_it_has_failed()
+    public void A_server_that_waits_for_its_turn_lacks_the_version()
     {
         _kept.Add(new(
             _deploy, 1, IsUnfinished: true, [new(new UserEvent(1, _deploy, "v2"u8.ToArray(), false), "")], "",
@@ -188,7 +223,7 @@ public sealed class AlarmRulesTests
         TurnClaim claim = new(TurnKind.KeptEvent, _deploy, "v2", TurnStage.Waiting) { IsOfServer = true };
 
         _turns.Claims.AddRange([claim with { Node = "web1" }, claim with { Node = "web3" }]);
-        Assert.StartsWith("deploy v2 is missing on web2, web3|", Assert.Single(Alarms()), StringComparison.Ordinal);
+        Assert.StartsWith("deploy v2 is missing on web1, web2, web3|", Assert.Single(Alarms()), StringComparison.Ordinal);
 
         _turns.Claims.Add(claim with { IsOfServer = false });
         Assert.Empty(Alarms());
@@ -253,6 +288,12 @@ public sealed class AlarmRulesTests
 
     private static RecordSummary Plain(ulong version) =>
         new(_deploy, new(new((10 * version) + 5, 1), default, version, "", RunOrigin.Sent), RecordState.Ok);
+
+    private void KeepV1(bool isUnfinished, params KeptNode[] nodes)
+    {
+        UserEvent record = new(1, EventTarget.Of([], []).With(new KeepMark(KeepStep.Record, 1)).AddTo(_deploy), "v1"u8.ToArray(), false);
+        _kept.Add(new(_deploy, isUnfinished ? 2UL : 1, isUnfinished, [new(record, "")], "", [.. nodes]));
+    }
 
     private void Node(string name, params RecordSummary[] records)
     {

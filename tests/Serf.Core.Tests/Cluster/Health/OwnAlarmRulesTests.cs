@@ -114,15 +114,16 @@ public sealed class OwnAlarmRulesTests
     [InlineData(KeptNode.Current, false, false)]
     [InlineData(KeptNode.Refused, false, true)]
     [InlineData(KeptNode.Pending, false, true)]
-    [InlineData(KeptNode.Pending, true, false)]
+    [InlineData(KeptNode.Pending, true, true)]
     [InlineData(KeptNode.Failed, true, true)]
-    public void A_node_lacks_the_kept_version_also_during_a_retry(string state, bool isInstalling, bool isLacking)
+    public void A_node_lacks_the_kept_version_also_during_a_catch_up(string state, bool isInstalling, bool isLacking)
     {
         UserEvent version = new(1, _deploy, "v1"u8.ToArray(), false);
         _kept.Add(new(_deploy, 1, IsUnfinished: false, [new(version, "")], "", [new("web1", state, "")]));
         if (isInstalling)
         {
             Record(version, RecordState.Running, isRecent: true);
+            _summary.Records[0] = _summary.Records[0] with { Mark = RunMark.Of(version) with { Origin = RunOrigin.CatchUp } };
         }
 
         Assert.Equal(isLacking, Alarms().Lacking.Contains("deploy"));
@@ -152,5 +153,5 @@ public sealed class OwnAlarmRulesTests
     }
 
     private OwnAlarms Alarms() =>
-        new OwnAlarmRules(_members[0], _summary, _kept, _claims, (_, _) => true, Now).Apply(_rollouts.Progress, _members);
+        new OwnAlarmRules(_members[0], _members, _summary, _kept, _claims, (_, _) => true, Now).Apply(_rollouts.Progress);
 }

@@ -1,0 +1,72 @@
+using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Results;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Health;
+
+/// <summary>What is worth knowing of a kept name, but is no alarm (<c>docs/protocol/alarms.md#notices</c>).</summary>
+internal static class KeptNotices
+{
+    /// <returns>Null unless a live node has the version of this trial.</returns>
+    public static Alarm? OfTrial(KeptStatus status, PassedTrial? trial)
+    {
+        if (trial is null || status.Nodes.FindAll(trial.IsOn) is not [{ } first, ..] nodes)
+        {
+            return null;
+        }
+
+        List<string> names = nodes.ConvertAll(static node => node.Name);
+        string text = $"{status.Name} {first.Version} is on trial on {NameList.Of(names)}";
+        return Notice(Alarm.Trial, status, text, Remedies.OfTrial(status, first.Version)) with { Nodes = names };
+    }
+
+    /// <param name="trial">From <see cref="OfTrial"/>.</param>
+    public static IEnumerable<Alarm> Of(KeptStatus status, TurnReport turns, Alarm? trial)
+    {
+        if (status.IsUnfinished && !turns.HasClient(status.Name))
+        {
+            yield return trial ?? OfUnfinished(status, turns);
+        }
+
+        if (status.Unselected.Count > 0)
+        {
+            string text = $"{status.Name} was installed on {NameList.Of(status.Unselected)}, which it no longer "
+                + "selects. Nothing updates or removes it there";
+            yield return Notice(Alarm.Unselected, status, text, "") with { Nodes = status.Unselected };
+        }
+
+        if (status.Warning.Length > 0)
+        {
+            string text = $"new nodes refuse {status.Name}: {status.Warning}";
+            yield return Notice(Alarm.Unavailable, status, text, "Repeat its command as a listed signer");
+        }
+
+        if (status.LacksFiles)
+        {
+            string text = $"new nodes cannot get {status.Name}: no live node has its files";
+            yield return Notice(Alarm.Unavailable, status, text, "Repeat its command");
+        }
+    }
+
+    private static Alarm OfUnfinished(KeptStatus status, TurnReport turns)
+    {
+        string text = $"a rollout of {status.Name} has not finished, and ";
+        if (!turns.HasStopped(status))
+        {
+            return Notice(Alarm.Unfinished, status, text + "may still run", "");
+        }
+
+        // The verdict still tells of a failed node that has died since.
+        bool hasFailure = status.Verdict == RolloutVerdict.Failed
+            || status.Nodes.Exists(static node => node.State == KeptNode.Failed);
+        string remedy = !hasFailure && status is { IsDeploy: true, Record: not null, Trial: { } begun }
+            ? Remedies.OfTrial(status, status.NameOf(begun))
+            : Remedies.OfUnfinished(status);
+        return Notice(Alarm.Unfinished, status, text + "has stopped", remedy);
+    }
+
+    private static Alarm Notice(string kind, KeptStatus status, string text, string remedy) =>
+        new(kind, $"{status.Name}", text, "", []) { Remedy = remedy };
+}

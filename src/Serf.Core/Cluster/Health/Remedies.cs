@@ -1,0 +1,99 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Kept;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Health;
+
+/// <summary>Says what ends an alarm (<c>docs/protocol/alarms.md#remedies</c>).</summary>
+internal static class Remedies
+{
+    public const string Repeat = "Mend the cause, and repeat its command";
+    public const string Resume = Repeat + ". A newer rollout also ends this alarm";
+    public const string Wait = "It ends when the catch-up has finished. To see what runs and who waits: serf kept";
+
+    // More would not fit on a line.
+    private const int NodeFlagCountMax = 5;
+
+    public static string OfJob(string name) =>
+        $"Run it again on a server: serf once -keep=1s {Word(name, "NAME")} -- COMMAND    "
+        + $"If it was removed: serf once -forget {Word(name, "NAME")}";
+
+    /// <summary>For a rollout that is not kept. Only another run replaces the records of its nodes.</summary>
+    public static string OfFailedBatch(ByteString key, List<string> nodes)
+    {
+        if (key != RecordProbe.Commands)
+        {
+            return Repeat + " for these nodes";
+        }
+
+        IEnumerable<string> flags = nodes.Take(NodeFlagCountMax).Select(static node => "-node=" + Word(node, "NODE"));
+        return $"{Repeat}. To dismiss it: serf run -batch=100% {string.Join(' ', flags)} true";
+    }
+
+    public static string OfTrial(KeptStatus status, string version) =>
+        $"Finish: serf deploy {NameOf(status)} {Word(version, "VERSION")}    Undo: {Undo(status)}";
+
+    public static string OfUnfinished(KeptStatus status) => $"Repeat its command, or run: {Undo(status)}";
+
+    /// <summary>For a version that has failed, and is not kept.</summary>
+    public static string OfAttempt(KeptStatus status)
+    {
+        if (status.IsUnfinished || status.Record is null)
+        {
+            return OfUnfinished(status);
+        }
+
+        // No node has changed, so a rollback without a version would be refused.
+        return $"{Repeat}. To give it up: serf rollback {KeptVersionOf(status)}";
+    }
+
+    public static string OfInstallation(EventId run) =>
+        $"It ends when the catch-up has finished. If that hangs, have it start again: serf run -stop={run}";
+
+    /// <summary>For a node that lacks the kept version, and is not catching up.</summary>
+    public static string OfNode(KeptStatus status, KeptNode node)
+    {
+        if (status.IsUnfinished || status.Record is null)
+        {
+            return OfUnfinished(status);
+        }
+
+        string install = $"serf {(status.IsDeploy ? "deploy" : "rollback")} {KeptVersionOf(status)}";
+        return node.State switch
+        {
+            KeptNode.Unsupported => $"Upgrade Serf on {node.Name}",
+            KeptNode.NoHandler => $"Add the handler on {node.Name}, or change its tags so that it is not selected",
+            KeptNode.Refused => $"Add the signer on {node.Name}, or repeat its command as a signer that it lists",
+            KeptNode.Stranded when status.IsDeploy => $"To leave what is installed there: {install}",
+            KeptNode.Stranded => "Repeat the command of the kept version",
+            KeptNode.Pending when node.Version == ShortLabel.Unknown => $"Remove or shorten tags of {node.Name}",
+            _ when status.LacksFiles => "Start a node that has its files, or repeat its command with them",
+            KeptNode.Failed => $"Mend the cause, and run: {install}",
+            _ => $"To install it: {install}",
+        };
+    }
+
+    private static string Undo(KeptStatus status) =>
+        $"serf {(status.Record is null ? "kept -delete" : "rollback")} {NameOf(status)}";
+
+    private static string NameOf(KeptStatus status) => Word($"{status.Name}", "NAME");
+
+    private static string KeptVersionOf(KeptStatus status) =>
+        $"{NameOf(status)} {Word(status.Versions[0].Label, "VERSION")}";
+
+    // Any member can choose these words, and people paste the command into a shell.
+    private static string Word(string word, string placeholder)
+    {
+        if (word is "" or ['-', ..] || word.AsSpan().ContainsAny('\'', '\\') || VisibleText.Of(word) != word)
+        {
+            return placeholder;
+        }
+
+        bool isPlain = word.All(static letter => char.IsAsciiLetterOrDigit(letter) || "-_=.,:/%+@".Contains(letter));
+        return isPlain ? word : $"'{word}'";
+    }
+}

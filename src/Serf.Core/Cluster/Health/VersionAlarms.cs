@@ -1,0 +1,183 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Cluster.Turns;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Health;
+
+/// <summary>
+/// The part of the <see cref="AlarmRules"/> that compares what is wanted of one kept name with what the nodes have.
+/// </summary>
+/// <inheritdoc cref="AlarmRules" path="/param"/>
+internal sealed class VersionAlarms(
+    KeptStatus status, List<MemberInfo> members, SortedDictionary<string, NodeSummary> summaries, TurnReport turns,
+    long now)
+{
+    private const int NameCountMax = 3;
+
+    private readonly ByteString _key = status.IsDeploy ? RecordProbe.KeyOfDeploy(status.Name) : status.Name;
+
+    private readonly PassedTrial? _trial = summaries.Values.SelectMany(static summary => summary.Trials)
+        .FirstOrDefault(trial => status.IsUnfinished && trial.Name == status.Name && trial.Serial == status.Serial);
+
+    public IEnumerable<Alarm> Notices => KeptNotices.Of(status, turns, KeptNotices.OfTrial(status, _trial));
+
+    /// <summary>A rollout goes on, so it is too early to compare.</summary>
+    public bool IsChanging()
+    {
+        if (turns.HasClient(status.Name))
+        {
+            return true;
+        }
+
+        // The clients of earlier releases hold no claim.
+        return status.IsUnfinished && _trial is null
+            && summaries.Keys.Any(node => RecordOf(node) is { IsRecent: true, Mark.Origin: not RunOrigin.CatchUp });
+    }
+
+    /// <summary>The node is alive and selected, and does not show the kept version.</summary>
+    public bool Differs(string node) => status.Nodes.Exists(one => one.Name == node && Differs(one));
+
+    /// <summary>What this rollout has failed to install is still wanted, and still missing.</summary>
+    public bool IsOpen(FailedRollout rollout)
+    {
+        // A first deploy that has failed before its first batch leaves only its attempt, and a deletion removes that.
+        if (status.Versions is not [{ } kept, ..])
+        {
+            return status.IsUnfinished || status.Attempt is not null;
+        }
+
+        return IsOfKeptVersion(rollout) ? rollout.Nodes.Exists(Differs) : status.Serial > kept.Serial;
+    }
+
+    public bool Lacks(KeptNode node)
+    {
+        if (!Differs(node))
+        {
+            return false;
+        }
+
+        // A retry does not interrupt the alarm, because an alert must last for minutes before it fires.
+        if (node.State == KeptNode.Failed)
+        {
+            return true;
+        }
+
+        if (_trial is not null && _trial.IsOn(node))
+        {
+            return _trial.IsOverdue(now);
+        }
+
+        if (RecordOf(node.Name) is { IsRecent: true } record && IsAboutToChange(record))
+        {
+            return false;
+        }
+
+        // A node that has just joined or returned gets a minute to catch up.
+        long since = members.Find(member => $"{member.Name}" == node.Name)?.Since ?? 0;
+        return Math.Abs(now - since) > RunRecorder.RecentMilliseconds;
+    }
+
+    /// <param name="hasAlarm">True for a node whose failure has an alarm of its own.</param>
+    /// <returns>Null if all other live nodes have what they should, or a rollout goes on.</returns>
+    public Alarm? Missing(Predicate<string> hasAlarm)
+    {
+        List<KeptNode> wrong = IsChanging() ? [] : status.Nodes.FindAll(node => Lacks(node) && !hasAlarm(node.Name));
+        if (wrong.Count == 0)
+        {
+            return null;
+        }
+
+        if (_trial is not null && wrong.TrueForAll(_trial.IsOn))
+        {
+            return KeptNotices.OfTrial(status, _trial)! with { Kind = Alarm.Version, Reason = "for more than a day" };
+        }
+
+        List<string> nodes = wrong.ConvertAll(static node => node.Name);
+        string text = status.Record is { } record
+            ? $"{status.Name} {KeptEntry.LabelOf(record)} is missing on {NameList.Of(nodes, NameCountMax)}"
+            : $"The first rollout of {status.Name} has not finished";
+        IEnumerable<string> reasons = wrong.GroupBy(Describe, static node => node.Name).Take(NameCountMax)
+            .Select(static same => $"{NameList.Of(same.ToList(), NameCountMax)}: {same.Key}");
+        return new(Alarm.Version, $"{status.Name}", text, string.Join("; ", reasons), nodes)
+        {
+            Remedy = RemedyFor(nodes),
+        };
+    }
+
+    /// <param name="rollout">It <see cref="IsOpen"/>.</param>
+    public string RemedyFor(FailedRollout rollout) =>
+        IsOfKeptVersion(rollout) ? RemedyFor(rollout.Nodes) : Remedies.OfAttempt(status);
+
+    /// <param name="names">At least one of them differs.</param>
+    public string RemedyFor(List<string> names)
+    {
+        List<KeptNode> nodes = status.Nodes.FindAll(node => Differs(node) && names.Contains(node.Name));
+
+        // The others may wait for this one.
+        if (status.IsDeploy && nodes.Find(IsInstalling) is { } busy)
+        {
+            return Remedies.OfInstallation(RecordOf(busy.Name)!.Mark.Event);
+        }
+
+        KeptNode? idle = nodes.Find(node => node.State == KeptNode.Failed || ClaimOf(node) is null);
+        return idle is null ? Remedies.Wait : Remedies.OfNode(status, idle);
+    }
+
+    private static bool Differs(KeptNode node) => node.State is not (KeptNode.Current or KeptNode.Down);
+
+    // A rollback keeps its version even if it fails on some nodes, and a deploy may repeat the kept version.
+    private bool IsOfKeptVersion(FailedRollout rollout)
+    {
+        // Another build can have the same label.
+        if (status.IsUnfinished || status.History is [{ IsAttempt: true }, ..])
+        {
+            return false;
+        }
+
+        return HasKeptLabel(rollout.Label);
+    }
+
+    private bool HasKeptLabel(string label) => status.Record is { } record && RecordSummary.LabelOf(record) == label;
+
+    private bool IsAboutToChange(RecordSummary recent)
+    {
+        // Nobody watches a catch-up, so it counts as missing until it has succeeded.
+        if (recent.State != RecordState.Ok)
+        {
+            return recent.Mark.Origin != RunOrigin.CatchUp;
+        }
+
+        // Its tag is on its way, unless the version has been withdrawn since.
+        return recent.Mark.Origin != RunOrigin.Kept || HasKeptLabel(recent.Label);
+    }
+
+    private RecordSummary? RecordOf(string node) =>
+        summaries.GetValueOrDefault(node)?.Records.Find(record => record.Key == _key);
+
+    private bool IsInstalling(KeptNode node) =>
+        RecordOf(node.Name) is { State: RecordState.Running, Mark.Origin: RunOrigin.CatchUp };
+
+    // A server claims one name at a time, so that may be another.
+    private TurnClaim? ClaimOf(KeptNode node) =>
+        turns.Claims.Find(claim => claim.IsOfServer && claim.Node == node.Name);
+
+    private string Describe(KeptNode node)
+    {
+        string wait = ClaimOf(node) is { WaitsFor: not "" } claim ? ", waiting for " + claim.WaitsFor : "";
+        return node.State switch
+        {
+            KeptNode.Failed => "the last run has failed",
+            KeptNode.Unsupported or KeptNode.NoHandler or KeptNode.Refused or KeptNode.Stranded => node.Reason,
+            _ when IsInstalling(node) => "still installing",
+            KeptNode.Pending => "no version" + wait,
+            _ => $"version {node.Version}{wait}",
+        };
+    }
+}

@@ -1,0 +1,83 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Health;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Cluster.Turns;
+using Serf.Simulation.Agents;
+
+namespace Serf.Simulation.Kept;
+
+/// <summary>
+/// In a calm cluster, a kept name has an alarm and an alert exactly if it has not converged. That is judged by the
+/// processes that have run on the machines.
+/// </summary>
+internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
+{
+    // The manual gives a returned node and the next batch a minute.
+    private const double DelaySecondsMax = 70;
+
+    private readonly SortedDictionary<string, NodeSummary> _summaries = new(StringComparer.Ordinal);
+
+    /// <summary>No client may run.</summary>
+    /// <param name="outlastsDelay">First waits for so long that a false alarm could not be held back any more.</param>
+    public void Examine(bool outlastsDelay = false)
+    {
+        cluster.Run(outlastsDelay ? DelaySecondsMax : 0);
+        cluster.RunUntil(FindFault, seconds: DelaySecondsMax, step: 5);
+        names.ForEach(name => cluster.See(name.Difference() is null ? "alarms: converged" : "alarms: not converged"));
+    }
+
+    private static List<TurnClaim> ClaimsOf(SimAgent agent) =>
+        agent.Host.Serf.AnswerTurns(agent.Now).Claims.ConvertAll(claim => claim with { Node = $"{agent.Host.Name}" });
+
+    private string? FindFault()
+    {
+        List<SimAgent> agents = [.. cluster.Agents];
+        _summaries.Clear();
+        agents.ForEach(agent => agent.Enter(node => agent.Link.Results.Summarize(
+            summary => _summaries[$"{node.Name}"] = NodeSummary.In([summary!.ToResult()])!)));
+        cluster.Run(0.5);
+        if (_summaries.Count < agents.Count || !agents.SequenceEqual(cluster.Agents))
+        {
+            return "an agent gives no summary";
+        }
+
+        return names.Select(name => FindFault($"{name.Subject}", name.Difference())).OfType<string>().FirstOrDefault();
+    }
+
+    private string? FindFault(string name, string? difference)
+    {
+        string truth = difference ?? $"{name} has converged";
+        foreach (SimAgent agent in cluster.Agents)
+        {
+            Alarm? alarm = AlarmsOn(agent).Find(one => one.Name == name);
+            if (alarm is null != difference is null || alarm is { Remedy: "" })
+            {
+                return $"{truth}, and {agent} shows: {alarm?.Line ?? "no alarm"}";
+            }
+        }
+
+        List<OwnAlarms> metrics = [.. cluster.Agents.Select(MetricsOf)];
+        bool alerts = metrics.Exists(one => one.Failed.Contains(name))
+            || (metrics.Exists(one => one.Lacking.Contains(name)) && !metrics.Exists(one => one.Running.Contains(name)));
+        return alerts == difference is null ? $"{truth}, and the metrics say otherwise" : null;
+    }
+
+    // Simulated agents do not gossip the tags of kept names, so their own survey would see none.
+    private List<Alarm> AlarmsOn(SimAgent agent) =>
+        new AlarmRules(agent.Members(), _summaries, KeptSubject.StatusesOn(agent), agent.Host.Serf.MayHandle, agent.WallTime)
+        {
+            Turns = new([.. cluster.Agents.SelectMany(ClaimsOf)], []),
+        }.Apply();
+
+    private OwnAlarms MetricsOf(SimAgent agent)
+    {
+        List<MemberInfo> members = agent.Members();
+        OwnAlarmRules rules = new(
+            members.First(member => member.Name == agent.Host.Name), members, _summaries[$"{agent.Host.Name}"],
+            KeptSubject.StatusesOn(agent), ClaimsOf(agent), agent.Host.Serf.MayHandle, agent.WallTime);
+        return rules.Apply(agent.Link.Results.Rollouts);
+    }
+}
