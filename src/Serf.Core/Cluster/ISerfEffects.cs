@@ -107,15 +107,8 @@ internal interface ISerfEffects
     {
     }
 
-    /// <summary>A job of <c>serf once</c> that has a period was called here, or has started on any member.</summary>
-    void OnceCalled(string name, TimeSpan period)
-    {
-    }
-
-    /// <summary>A command of <c>serf once</c> has ended on any member, or could not start.</summary>
-    void OnceEnded(OnceEnd end)
-    {
-    }
+    /// <summary>Null if the host raises no alarms about <c>serf once</c>.</summary>
+    OnceResults? OnceResults => null;
 
     /// <summary>A member has changed. <see cref="Deliver"/> comes later, when changes are merged.</summary>
     void MemberChanged(SerfEventKind kind, MemberInfo member)

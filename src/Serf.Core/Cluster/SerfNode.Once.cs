@@ -26,6 +26,9 @@ internal sealed partial class SerfNode
     /// <returns>Null or the error.</returns>
     public string? ReportOnceDue(in OnceParameters parameters) => _once.ReportDue(parameters);
 
+    /// <summary>Ends the alarms and metrics of a job on all members, until it is called again. Frees no key.</summary>
+    public ForgetResult ForgetOnceJob(ByteString name, Instant now) => _once.Forget(name, now);
+
     /// <summary>Makes new voters from the live members, if no majority of the present ones answers.</summary>
     /// <param name="onCompleted">Receives null or the error, and the names of the voters.</param>
     public void BeginVoterReset(Action<string?, string> onCompleted, Instant now) => _once.BeginReset(onCompleted, now);

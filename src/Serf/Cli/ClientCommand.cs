@@ -47,6 +47,13 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     /// <summary>Whether <c>ssh</c> may ask the user questions.</summary>
     protected virtual bool MayPrompt => true;
 
+    /// <summary>The given flags that another command needs to reach the same agent, except for a token.</summary>
+    protected string[] ConnectionWords =>
+    [
+        .. _address.IsSet ? ["-rpc-addr=" + _address.Value] : Array.Empty<string>(),
+        .. _tokenFile.IsSet ? ["-rpc-auth-file=" + _tokenFile.Value] : Array.Empty<string>(),
+    ];
+
     /// <summary>The agent's address in the environment; null for none.</summary>
     public static string? AddressVariable(CliContext context) => Array.Find(
         [

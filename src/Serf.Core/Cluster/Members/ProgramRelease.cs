@@ -95,6 +95,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It can read a hello with a summary of the waiting events.</summary>
     public bool KnowsWaitingSummaries => IsAtLeast(22);
 
+    /// <summary>It takes the orders of <c>serf once -forget</c>.</summary>
+    public bool ForgetsJobs => IsAtLeast(22);
+
     /// <param name="version">Such as <c>1.18.0.220617870</c>. Only the first three numbers count.</param>
     public static ProgramRelease Parse(string version)
     {

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
+using Serf.Cluster.Results;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Once;
@@ -32,6 +33,7 @@ internal sealed class OnceCoordinator : NodePart
     private readonly OutdatedMembers _outdated;
     private readonly OncePeers _peers;
     private readonly OnceRunTracker _runs;
+    private readonly ForgottenJobs _forgotten;
 
     // Null without an event store. The node then only says so, and records the runs of others.
     private readonly Voting? _voting;
@@ -47,7 +49,8 @@ internal sealed class OnceCoordinator : NodePart
         _peers = new OncePeers(node, members, new MemberSender(node, peers, Dispatch));
         VoteStore? store = node.Effects.Votes;
         _runs = new OnceRunTracker(node, members, store, _peers, token => _voting?.Proposer.Has(token) == true);
-        _parts = [_runs];
+        _forgotten = new ForgottenJobs(node, members, _peers);
+        _parts = [_runs, _runs.Lost, _forgotten];
         if (store is null)
         {
             return;
@@ -83,7 +86,7 @@ internal sealed class OnceCoordinator : NodePart
         _parts =
         [
             stores, gossip, bootstrap, _succession, _voting.Transfer, _voting.Handover, _voting.Reconfiguration,
-            proposer, _runs,
+            proposer, .. _parts,
         ];
     }
 
@@ -145,6 +148,17 @@ internal sealed class OnceCoordinator : NodePart
         {
             _runs.StartedAt = now;
             _savedAt = now;
+            _runs.Lost.Start(now);
+        }
+
+        if (member.Name != Node.Name)
+        {
+            _runs.Lost.OnMemberChanged(member, now);
+        }
+
+        if (kind == SerfEventKind.MemberJoin)
+        {
+            _forgotten.Exchange(now);
         }
 
         if (kind is SerfEventKind.MemberJoin or SerfEventKind.MemberReap)
@@ -257,6 +271,24 @@ internal sealed class OnceCoordinator : NodePart
         }
 
         return null;
+    }
+
+    /// <inheritdoc cref="SerfNode.ForgetOnceJob"/>
+    public ForgetResult Forget(ByteString name, Instant now)
+    {
+        if (name.Length is 0 or > Limits.OnceKeySizeMax)
+        {
+            return ForgetResult.Refused($"a name has 1 to {Limits.OnceKeySizeMax} bytes");
+        }
+
+        if (OnceEnd.NameOf($"{name}") != $"{name}")
+        {
+            return ForgetResult.Refused("name the job without its period: " + OnceEnd.NameOf($"{name}"));
+        }
+
+        return Agrees
+            ? _forgotten.Forget($"{name}", now)
+            : ForgetResult.Refused("this agent takes no part in 'serf once'. Use another member");
     }
 
     /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
@@ -446,6 +478,9 @@ internal sealed class OnceCoordinator : NodePart
             case OnceRunUpdate update:
                 _runs.HandleUpdate(update, from, now);
                 _voting?.Proposer.Wake();
+                break;
+            case ForgetOrders orders:
+                _forgotten.Handle(orders, from, now);
                 break;
             case VoterStatus status when _voting is not null:
                 _voting.Gossip.HandleStatus(status, from, now);

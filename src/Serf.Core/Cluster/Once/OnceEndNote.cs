@@ -1,3 +1,4 @@
+using System;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
@@ -15,11 +16,17 @@ internal static class OnceEndNote
     public const string NoResult = "no result, because serf once was killed";
 
     private const string Ended = "ended";
+    private const string Lost = "lost on ";
     private const string NotStarted = "could not start";
 
     /// <param name="detail">The exit status, or why the command has not started.</param>
     public static string Write(string node, bool hasStarted, string detail) =>
         $"{(hasStarted ? Ended : NotStarted)} on {node}: {detail}";
+
+    /// <summary>Such a note may come days late, so no release reads it as the job's latest end.</summary>
+    public static string WriteLoss(string node, string reason) => $"{Lost}{node}: {reason}";
+
+    public static bool IsLoss(string text) => text.StartsWith(Lost, StringComparison.Ordinal);
 
     /// <returns>Null for a note about anything else.</returns>
     public static OnceEnd? Read(string key, string text, long wallTime)

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Gossip;
+using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -27,6 +28,7 @@ internal abstract record OnceMessage : IMemberMessage
             3 => VotePull.Read(ref parts),
             4 => VotePullResponse.Read(ref parts),
             5 => OnceRunUpdate.Read(ref parts),
+            6 => ForgetOrders.Read(ref parts),
             _ => null,
         };
         return parts.IsDamaged || !parts.Rest.IsEmpty ? null : message;
@@ -255,5 +257,27 @@ internal sealed record OnceRunUpdate(OnceRunState State, ulong Call, ByteString 
         WriteNumbers(output, (ulong)State, Call);
         Varint.WriteText(Key.Span, output);
         Varint.WriteText(Text.Span, output);
+    }
+}
+
+/// <summary>Orders to forget jobs.</summary>
+/// <param name="WantsReply">They are all that the sender has, and it asks for any others.</param>
+/// <param name="SentAt">By the same clock as the times of the orders.</param>
+internal sealed record ForgetOrders(bool WantsReply, long SentAt, List<OnceMark> Orders) : OnceMessage
+{
+    private protected override byte Kind => 6;
+
+    internal static ForgetOrders? Read(ref VarintReader parts)
+    {
+        ForgetOrders message = new(
+            parts.Number(1) == 1, (long)parts.Number(long.MaxValue / 2),
+            parts.Items(OnceMark.Read, OnceMarks.CountMax));
+        return message.Orders.TrueForAll(static order => order.Key.Length <= Limits.OnceKeySizeMax) ? message : null;
+    }
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        WriteNumbers(output, WantsReply ? 1UL : 0, (ulong)SentAt);
+        Orders.ForEach(order => order.Write(output));
     }
 }

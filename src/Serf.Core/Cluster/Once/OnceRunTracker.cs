@@ -45,6 +45,8 @@ internal sealed class OnceRunTracker(
 
     public Instant StartedAt { get; set; } = Instant.Never;
 
+    public LostRuns Lost => field ??= new(Node, this);
+
     public override Instant Deadline => Instant.Min(DueAt, Earliest(_updates, static one => one.At));
 
     /// <summary>A key as its callers have written it.</summary>
@@ -105,6 +107,16 @@ internal sealed class OnceRunTracker(
             now);
     }
 
+    /// <summary>Ends a run from before the start of this agent, unless its client has come back.</summary>
+    public void EndUnlessResumed(OnceMark run, string reason, Instant now)
+    {
+        if (!_running.Exists(one => one.Ticket.Call == run.Id))
+        {
+            string text = OnceEndNote.WriteLoss($"{Node.Name}", reason);
+            Announce(OnceRunState.Ended, run.Id, ByteString.FromText(run.Key), text, now);
+        }
+    }
+
     /// <param name="since">Earlier answers that it is running do not count.</param>
     /// <param name="asks">Asks the run's node if the answer is not known.</param>
     /// <returns>Null if that is not known yet. A run on a member that is down counts as ended.</returns>
@@ -162,14 +174,24 @@ internal sealed class OnceRunTracker(
             return;
         }
 
-        if (_recorded.Add(update.Call + (ulong)update.State))
+        // A client that was only suspended reports its end after the loss.
+        (string key, string text) = ($"{NameOf(update.Key)}", $"{update.Text}");
+        if (_recorded.Add(update.Call + (OnceEndNote.IsLoss(text) ? 0 : (ulong)update.State)))
         {
-            (string key, string text) = ($"{NameOf(update.Key)}", $"{update.Text}");
             Node.Effects.Audit(new HistoryEntry(Node.Effects.WallTime, HistoryEntry.Once, key, Detail: text));
             NoteCall(key, OnceStartNote.PeriodIn(text));
             if (OnceEndNote.Read(key, text, Node.Effects.WallTime) is { } end)
             {
-                Node.Effects.OnceEnded(end);
+                Node.Effects.OnceResults?.AddEnd(end);
+            }
+
+            if (update.State != OnceRunState.Running)
+            {
+                Lost.OnEnded(update.Call, OnceEndNote.IsLoss(text));
+            }
+            else if (!HasEnded(update.Call))
+            {
+                Lost.OnStarted(key, update.Call, from.Name);
             }
         }
     }
@@ -207,7 +229,7 @@ internal sealed class OnceRunTracker(
         string name = OnceEnd.NameOf(key);
         if (name != key && OnceStartNote.IsPeriod(period))
         {
-            Node.Effects.OnceCalled(name, period);
+            Node.Effects.OnceResults?.Jobs.AddCall(name, period, Node.Effects.WallTime);
         }
     }
 

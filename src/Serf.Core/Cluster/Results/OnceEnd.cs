@@ -10,6 +10,12 @@ namespace Serf.Cluster.Results;
 /// <param name="Failure">Empty for a success.</param>
 internal sealed record OnceEnd(string Key, long At, string Node, string Failure)
 {
+    /// <summary>Follows the period in the key of a repeat by hand, and precedes a random number.</summary>
+    public const string TryMark = ".try-";
+
+    /// <summary>False for a key without a period, and for a repeat by hand.</summary>
+    public bool IsScheduled => Name != Key && !IsTry(Key);
+
     /// <summary>The key without its period. All runs of a cron job share it.</summary>
     public string Name => NameOf(Key);
 
@@ -17,15 +23,24 @@ internal sealed record OnceEnd(string Key, long At, string Node, string Failure)
     public static string NameOf(string key) =>
         key.LastIndexOf('@') is > 0 and int at && IsPeriod(key.AsSpan(at + 1)) ? key[..at] : key;
 
+    public static bool IsTry(string key) => key.AsSpan(NameOf(key).Length).Contains(TryMark, StringComparison.Ordinal);
+
     public static OnceEnd Read(ref VarintReader fields) => new(
         ByteText.FromBytes(fields.Text()), (long)fields.Number(long.MaxValue / 2), ByteText.FromBytes(fields.Text()),
         ByteText.FromBytes(fields.Text()));
 
-    /// <summary>Periods sort by their text, so clocks decide only within one period.</summary>
-    public bool IsAfter(OnceEnd other) => Key == other.Key ? At > other.At : string.CompareOrdinal(Key, other.Key) > 0;
+    public bool IsAfter(OnceEnd other) => IsOfLaterPeriod(other) || (!other.IsOfLaterPeriod(this) && At > other.At);
 
-    /// <summary>No later run may come: a job can be removed, and a key without a period runs only once.</summary>
-    public bool HasExpired(long now) => TimeSpan.FromDays(Name == Key ? 1 : 7).TotalMilliseconds < now - At;
+    /// <summary>Periods sort by their text, so no clock decides between them.</summary>
+    public bool IsOfLaterPeriod(OnceEnd other) =>
+        IsScheduled && other.IsScheduled && string.CompareOrdinal(Key, other.Key) > 0;
+
+    /// <summary>
+    /// No later run may come: a job can be removed, and a key without a period runs only once. A success outlasts each
+    /// failure that it overrules.
+    /// </summary>
+    public bool HasExpired(long now) =>
+        TimeSpan.FromDays(Name == Key && Failure.Length > 0 ? 1 : 7).TotalMilliseconds < now - At;
 
     public void Write(ByteBuffer output)
     {

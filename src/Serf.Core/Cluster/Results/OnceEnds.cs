@@ -28,31 +28,43 @@ internal sealed class OnceEnds
     /// <inheritdoc cref="StateFile.Read" path="/exception"/>
     public void Open(ResultFiles files) => _save = files.Open(FileName, Format, Load);
 
-    public void Add(OnceEnd end)
+    /// <param name="isByHand">It may make good a failure that only an absent node knows, so it always stays.</param>
+    public void Add(OnceEnd end, bool isByHand = false)
     {
         _ends.RemoveAll(known => known.HasExpired(end.At));
         OnceEnd? before = _ends.Find(known => known.Name == end.Name);
-        if (before is null && end.Failure.Length == 0)
-        {
-            return;
-        }
 
         // A note about an earlier period has come late.
-        if (before is not null && before.Key != end.Key && before.IsAfter(end))
+        if (before?.IsOfLaterPeriod(end) == true)
         {
             return;
         }
 
-        // The first success has overruled the failure, and expires after it.
-        if (before is { Failure: "" } && end.Failure.Length == 0)
+        // There is no failure, or the first success has overruled it, and expires after it.
+        if (end.Failure.Length == 0 && before is null or { Failure: "" } && !isByHand)
         {
             return;
+        }
+
+        // A run by hand repeats the period that has failed. Earlier releases compare times only within one key.
+        if (before is { IsScheduled: true, Failure.Length: > 0 } && !end.IsScheduled)
+        {
+            end = end with { Key = before.Key };
         }
 
         _ends.RemoveAll(known => known.Name == end.Name);
         _ends.Add(end);
         _ends.RemoveRange(0, Math.Max(_ends.Count - CountMax, 0));
         _save?.Invoke(Encode());
+    }
+
+    /// <summary>Drops the failures on a node that have this text.</summary>
+    public void Withdraw(string node, string failure)
+    {
+        if (_ends.RemoveAll(end => end.Node == node && end.Failure == failure) > 0)
+        {
+            _save?.Invoke(Encode());
+        }
     }
 
     /// <returns>The newest first.</returns>

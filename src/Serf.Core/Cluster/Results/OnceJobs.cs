@@ -31,6 +31,12 @@ internal sealed class OnceJobs
 
     public void AddSuccess(string name, long now) => Put(Use(name, now) with { SucceededAt = now });
 
+    public void Remove(string name)
+    {
+        _jobs.RemoveAll(job => job.Name == name);
+        _save?.Invoke(Encode());
+    }
+
     public List<OnceJob> List(long now) => _jobs.FindAll(job => !job.HasExpired(now));
 
     public void Load(ReadOnlySpan<byte> body) => _jobs.AddRange(new VarintReader(body).Items(OnceJob.Read, CountMax));

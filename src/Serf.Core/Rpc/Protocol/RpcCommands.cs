@@ -87,6 +87,7 @@ internal static class RpcCommands
     public static readonly RpcCommand<InviteRequest> Invite = new("invite", RpcResponseForm.Body);
     public static readonly RpcCommand<OnceRequest> Once = new("once", RpcResponseForm.Body);
     public static readonly RpcCommand<OnceRunRequest> OnceRun = new("once-run");
+    public static readonly RpcCommand<OnceForgetRequest> OnceForget = new("once-forget", RpcResponseForm.Body);
     public static readonly RpcCommand ResetVoters = new("reset-voters", RpcResponseForm.Body);
     public static readonly RpcCommand Kept = new("kept", RpcResponseForm.Body) { IsReadOnly = true };
     public static readonly RpcCommand<ClaimRequest> Claim = new("claim");

@@ -93,3 +93,21 @@ internal record struct VotersReply(string Voters) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Voters = fields.Text(0, "Voters"u8, Voters);
 }
+
+/// <summary>Body of <c>once-forget</c>.</summary>
+internal record struct OnceForgetRequest(ByteString Name) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Name = fields.Text(0, "Name"u8, Name);
+}
+
+/// <summary>Reply to <c>once-forget</c>.</summary>
+/// <param name="WasKnown">The agent itself knew the job.</param>
+/// <param name="Outdated">Some names of the members whose release cannot forget a job; empty if there are none.</param>
+internal record struct OnceForgetReply(bool WasKnown, string Outdated) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        WasKnown = fields.Flag(0, "Known"u8, WasKnown);
+        Outdated = fields.Text(1, "Outdated"u8, Outdated);
+    }
+}

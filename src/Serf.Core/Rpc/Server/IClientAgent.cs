@@ -199,6 +199,9 @@ internal interface IClientAgent
         in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>
         "this agent does not vote";
 
+    /// <inheritdoc cref="SerfNode.ForgetOnceJob"/>
+    ForgetResult ForgetOnceJob(ByteString name) => ForgetResult.Refused("this agent does not vote");
+
     /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
     void ResetVoters(Action<string?, string> onCompleted) => onCompleted("this agent does not vote", "");
 

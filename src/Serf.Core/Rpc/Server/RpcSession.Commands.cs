@@ -85,6 +85,7 @@ internal sealed partial class RpcSession
         { RpcCommands.Invite, static (session, request) => session.Invite(request) },
         { RpcCommands.Once, static (session, request) => session.Once(request) },
         { RpcCommands.OnceRun, static (session, request) => session.ReportOnceRun(request) },
+        { RpcCommands.OnceForget, static (session, request) => session.ForgetOnceJob(request) },
         { RpcCommands.ResetVoters, static session => session.ResetVoters() },
         {
             RpcCommands.Kept,

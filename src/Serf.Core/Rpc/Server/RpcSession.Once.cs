@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.Once;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Rpc.Server;
@@ -52,6 +53,12 @@ internal sealed partial class RpcSession
         Reply(update is null ? "invalid state"
             : OnceReply.Parse(request.Ticket ?? "") is not { } ticket ? "invalid ticket"
             : _agent.ReportOnceRun(parameters, ticket, update.Value, request.Detail ?? "", () => !_isClosed));
+    }
+
+    private void ForgetOnceJob(OnceForgetRequest request)
+    {
+        ForgetResult result = _agent.ForgetOnceJob(request.Name);
+        Reply(result.Error, new OnceForgetReply(result.WasKnown, NameList.Of(result.Outdated)));
     }
 
     private void ResetVoters()

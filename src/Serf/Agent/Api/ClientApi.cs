@@ -382,6 +382,8 @@ internal sealed class ClientApi(
         in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>
         _node.ReportOnceRun(parameters, ticket, state, detail, isThere, MonotonicClock.Now);
 
+    ForgetResult IClientAgent.ForgetOnceJob(ByteString name) => _node.ForgetOnceJob(name, MonotonicClock.Now);
+
     void IClientAgent.ResetVoters(Action<string?, string> onCompleted) => _node.BeginVoterReset(
         (error, voters) =>
         {

@@ -376,6 +376,9 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
 
     public OnceReply Once(OnceRequest request) => Read<OnceReply>(Call(RpcCommands.Once, request));
 
+    public OnceForgetReply ForgetOnceJob(OnceForgetRequest request) =>
+        Read<OnceForgetReply>(Call(RpcCommands.OnceForget, request));
+
     public string ResetVoters() => Read<VotersReply>(Call(RpcCommands.ResetVoters)).Voters;
 
     public ReloadReply Reload() => Read<ReloadReply>(Call(RpcCommands.Reload));

@@ -1,8 +1,10 @@
 using System;
 using System.Globalization;
 using Serf.Cli.Client;
+using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cluster.History;
+using Serf.Cluster.Results;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives;
@@ -29,6 +31,7 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
 
     private readonly Flag<string> _daily = flags.AddText("daily");
     private readonly Flag<TimeSpan> _every = flags.AddDuration("every");
+    private readonly Flag<bool> _forget = flags.AddBool("forget");
     private readonly Flag<TimeSpan> _keep = flags.AddDuration("keep", TimeSpan.FromDays(7));
     private readonly Flag<long> _of = flags.AddInt("of");
     private readonly Flag<bool> _overlap = flags.AddBool("overlap");
@@ -55,6 +58,9 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
           -every=TIME               Allow one run per period of this length, in UTC. All
                                     calls for a run must fall into the same period.
                                     Default: none.
+          -forget                   End the alarms and alerts of the job KEY on all
+                                    nodes, after you have removed it from cron. Takes no
+                                    COMMAND, and frees no key. Default: false.
           -keep=TIME                How long the key stays taken after the last call.
                                     Default: 7d; with -every, the period plus 1h.
           -of=NUMBER                Wait until the cluster has had a majority of this
@@ -75,6 +81,10 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf once -daily=02:30 backup -- /usr/local/bin/backup
 
+          Repeat it by hand after a failure. Its success ends the alarm:
+
+          $ serf once -keep=1s backup -- /usr/local/bin/backup
+
           Announce a release from only one of the servers that try:
 
           $ serf once announce-v12 -- ./announce.sh v12
@@ -94,8 +104,30 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         return key + "@" + start.ToString("s", CultureInfo.InvariantCulture) + "Z";
     }
 
+    /// <summary>A key of the same job that no call has used. Earlier releases sort it before the next period.</summary>
+    /// <param name="now">With the offset of the local zone.</param>
+    internal static string KeyOfTry(string taken, DateTimeOffset now, int number)
+    {
+        string period = taken;
+        if (OnceEnd.IsTry(taken))
+        {
+            period = taken[..taken.LastIndexOf(OnceEnd.TryMark, StringComparison.Ordinal)];
+        }
+        else if (OnceEnd.NameOf(taken) == taken)
+        {
+            period = KeyOfDay(taken, _dayMargin, now);
+        }
+
+        return period + OnceEnd.TryMark + number.ToString(CultureInfo.InvariantCulture);
+    }
+
     protected override int Run(CliContext context)
     {
+        if (_forget.Value)
+        {
+            return Forget(context);
+        }
+
         if (_reset.Value)
         {
             return ResetVoters(context);
@@ -144,9 +176,9 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         return reply.Outcome switch
         {
             // Cron sends a mail for any output.
-            RpcNames.Taken => context.IsTerminal
-                ? Fail(context, Taken, $"{request.Key} is taken by {reply.Detail}")
-                : Taken,
+            RpcNames.Taken when !context.IsTerminal => Taken,
+            RpcNames.Taken => Fail(
+                context, Taken, $"{request.Key} is taken by {reply.Detail}\nTo run it again: {RepeatCommand(request)}"),
             RpcNames.Busy => Fail(context, Taken, $"{request.Key} is skipped: {reply.Detail}"),
             _ => Fail(context, NoMajority, $"Error: no majority for {request.Key}: {reply.Detail}"),
         };
@@ -183,6 +215,9 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         return exitCode;
     }
 
+    private static DateTimeOffset Local(DateTimeOffset time) =>
+        time.ToOffset(Libc.LocalOffset(time.ToUnixTimeSeconds()));
+
     private static TimeSpan? TimeOfDay(string text) =>
         text.Split(':') is [string hours, { Length: 2 } minutes]
         && byte.TryParse(hours, NumberStyles.None, null, out byte hour) && hour < 24
@@ -214,6 +249,51 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         }
     }
 
+    // The taken key will not do even with a short -keep, because each call with it starts that time again.
+    private string RepeatCommand(OnceRequest taken)
+    {
+        string key = KeyOfTry($"{taken.Key}", Local(DateTimeOffset.UtcNow), RandomNumber());
+        string[] of = _of.IsSet ? [$"-of={_of.Value}"] : [];
+        string[] words = ["serf", "once", .. ConnectionWords, .. of, key, .. Flags.Arguments[1..]];
+        return string.Join(' ', Array.ConvertAll(words, ShellWord.Of));
+
+        // Six digits fit into the longest key.
+        static int RandomNumber() => (int)((uint)Guid.NewGuid().GetHashCode() % 1_000_000);
+    }
+
+    private int Forget(CliContext context)
+    {
+        if (_reset.Value)
+        {
+            throw Misuse("-forget cannot be used with -reset-voters.");
+        }
+
+        if (Flags.Arguments is not [string name])
+        {
+            throw Misuse("-forget takes the name of one job, and no command.");
+        }
+
+        using RpcClient client = Connect(context, "Error forgetting the job: ");
+        OnceForgetReply reply = client.ForgetOnceJob(new(ByteString.FromText(name)));
+        if (reply.WasKnown)
+        {
+            context.Output.Write($"Job {VisibleText.Of(name)} is forgotten, until it is called again\n");
+        }
+        else
+        {
+            context.Error.Write($"Warning: this agent knows no job '{VisibleText.Of(name)}', so check the name. "
+                + "Members that know it will forget it\n");
+        }
+
+        if (reply.Outdated is { Length: > 0 })
+        {
+            context.Error.Write(
+                $"Warning: the job can still become overdue until you upgrade {VisibleText.Of(reply.Outdated)}\n");
+        }
+
+        return 0;
+    }
+
     private int ResetVoters(CliContext context)
     {
         if (Flags.Arguments.Length > 0)
@@ -233,7 +313,9 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("Expected KEY -- COMMAND after the options.");
         }
 
-        int nameSize = ByteText.ToBytes(name).Length;
+        // A repeat by hand must not overlap the job's other runs.
+        bool isTry = OnceEnd.IsTry(name) && !_daily.IsSet && !_every.IsSet;
+        int nameSize = ByteText.ToBytes(isTry ? OnceEnd.NameOf(name) : name).Length;
         TimeSpan period = _daily.IsSet ? TimeSpan.FromDays(1) : _every.Value;
         string? mistake = nameSize is 0 or > KeySizeMax ? $"The key must be 1 to {KeySizeMax} bytes long."
             : _daily.IsSet && _every.IsSet ? "-daily cannot be used with -every."
@@ -253,13 +335,13 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         DateTimeOffset now = DateTimeOffset.UtcNow;
         string key = _every.IsSet ? KeyAt(name, period, now)
             : _daily.IsSet && TimeOfDay(_daily.Value) is { } due
-                ? KeyOfDay(name, due, now.ToOffset(Libc.LocalOffset(now.ToUnixTimeSeconds())))
+                ? KeyOfDay(name, due, Local(now))
             : name;
         TimeSpan keep = _every.IsSet && !_keep.IsSet ? period + _clockMargin : _keep.Value;
         return new OnceRequest(ByteString.FromText(key), (int)_of.Value, keep, _timeout.Value)
         {
             ReportsRun = true,
-            NameSize = key == name ? 0 : nameSize,
+            NameSize = key == name && !isTry ? 0 : nameSize,
             AllowsOverlap = _overlap.Value,
             Period = period,
         };
