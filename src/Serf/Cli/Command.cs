@@ -159,12 +159,14 @@ internal abstract class Command(FlagSet flags)
         {
             fail(MisplacedTokens.Hide(failure.Message) + "\n");
             WriteNextStep(context, failure.NextStep);
+            Hint.UnlistedKey(context, [failure.Message]);
         }
         catch (Exception exception) when (exception is SerfException or RpcClientException)
         {
             fail(MisplacedTokens.Hide(Failure + exception.Message) + "\n");
             bool lacksStore = exception is RpcClientException { Kind: RpcErrorKind.NoEventStore };
-            WriteNextStep(context, lacksStore ? StoreAdvice : null);
+            WriteNextStep(context, lacksStore ? StoreAdvice : (exception as RpcClientException)?.NextStep);
+            Hint.UnlistedKey(context, [exception.Message]);
         }
 
         return 1;

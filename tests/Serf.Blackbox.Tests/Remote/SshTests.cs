@@ -62,6 +62,14 @@ public sealed class SshTests : BlackboxTest
         """);
 
     [Fact]
+    public void A_silent_login_says_what_it_waits_for() => Expect(
+        "Waiting for ssh to log in to web1.*SERF_RPC_ADDR.*web2 .*alive",
+        """
+        echo 'until grep -q Waiting /run/screen; do sleep 0.1; done' >admin/.bashrc
+        anna script -qfec 'serf members' /dev/null </dev/null | tee /run/screen
+        """);
+
+    [Fact]
     public void Each_obstacle_is_named_and_polling_gives_up()
     {
         const string Wait = "anna setsid -w serf wait -timeout=1h";

@@ -69,6 +69,10 @@ public sealed class HelpTests
     }
 
     [Fact]
+    public void Event_begins_with_the_flags_of_the_original() => Assert.Equal(
+        ["coalesce", "rpc-addr", "rpc-auth"], HelpOption.Read(Create("event").Help).Take(3).Select(option => option.Name));
+
+    [Fact]
     public void Kept_still_has_the_flags_that_its_help_leaves_to_rollback()
     {
         Assert.Empty(_hiddenOfKept.Except(Create("kept").Flags.Names));

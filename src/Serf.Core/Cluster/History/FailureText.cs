@@ -21,6 +21,7 @@ internal static class FailureText
 
     /// <inheritdoc cref="UnsignedRetry"/>
     public const string Unsigned = "it is not signed";
+    public const string UnlistedKey = "the key is not in run_signers";
 
     public const string StoppedBeforeStart = RefusalPrefix + "stopped before its start";
 

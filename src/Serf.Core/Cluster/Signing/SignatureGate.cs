@@ -383,7 +383,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     private Admission VerifyCommand(Signature? signature, in SignedContent content) =>
         _signers.OfCommands is { Count: > 0 } signers
-            ? Verify(signers, signature, content, "the key is not in run_signers")
+            ? Verify(signers, signature, content, FailureText.UnlistedKey)
             : new(null, NoCommands);
 
     private string? TimeError(Signature signature, ByteString name, long wallTime) =>

@@ -11,6 +11,9 @@ namespace Serf.Cli.Client;
 /// <param name="port">The default address of the agent.</param>
 internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
 {
+    private const string NoAgent = "no agent was found on this machine. To reach a server, set SERF_RPC_ADDR to "
+        + "ssh://HOST. To start an agent here, run 'serf agent', or 'serf init' for a new cluster";
+
     // A command that reconnects must not go on with another agent while its own restarts.
     private string? _found;
 
@@ -69,7 +72,11 @@ internal sealed class AgentSearch(IReadOnlyList<NodePlace> places, string port)
             }
         }
 
-        throw new RpcClientException(failure!.Message + advice, isAway: true) { IsDenied = failure.IsDenied };
+        throw new RpcClientException(failure!.Message + advice, isAway: true)
+        {
+            IsDenied = failure.IsDenied,
+            NextStep = advice.Length == 0 ? NoAgent : null,
+        };
     }
 
     // The sockets of a setup come first, because any local user can listen on the port. Other sockets come last,

@@ -34,6 +34,9 @@ internal sealed class RpcClientException(string text, bool isAway = false)
 
     /// <summary>This user may not open the agent's socket file.</summary>
     public bool IsDenied { get; init; }
+
+    /// <summary>The hint that follows the message; null for none.</summary>
+    public string? NextStep { get; init; }
 }
 
 /// <summary>How a query's record stream ended.</summary>

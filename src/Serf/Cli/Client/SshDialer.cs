@@ -13,6 +13,7 @@ namespace Serf.Cli.Client;
 /// <param name="mayPrompt">ssh may ask for a passphrase, or about a host key.</param>
 internal sealed class SshDialer(SshAddress address, TextWriter messages, bool mayPrompt)
 {
+    private const string OtherServer = "name another with -rpc-addr=ssh://HOST or SERF_RPC_ADDR";
     private const int NotFoundStatus = 127;
     private const int SshFailedStatus = 255;
 
@@ -24,6 +25,9 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
 
     // Text after which ssh waits this long is an instruction, such as to touch a security key, and no error.
     private const int InstructionMilliseconds = 1000;
+
+    // Longer than a usual login. The system may take two minutes to give up on a server that is off.
+    private const int SilenceMilliseconds = 5000;
     private const int TextLengthMax = 16 * 1024;
     private const int RefusalSizeMax = 1024;
 
@@ -45,6 +49,7 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
     private string _shown = "";
     private RpcClientException? _failure;
     private long _retriesAt;
+    private bool _hasNamedWait;
     private int _pause;
 
     /// <summary>Logs in. For a while after a failure it only repeats the error, so callers may poll.</summary>
@@ -124,7 +129,7 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
         _unreaped.Add(ssh);
         try
         {
-            ssh.AgentAddress = AwaitGreeting(ssh);
+            ssh.AgentAddress = AwaitGreeting(ssh, mayAsk);
         }
         catch (RpcClientException)
         {
@@ -148,14 +153,16 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
         return ssh;
     }
 
+    /// <param name="mayAsk">A person is waiting, and ssh has no time limit.</param>
     /// <returns>The agent's address.</returns>
-    private string AwaitGreeting(SshProcess ssh)
+    private string AwaitGreeting(SshProcess ssh, bool mayAsk)
     {
         byte[] output = new byte[StdioGreeting.SearchSize];
         int size = 0;
         string text = "";
         long textAt = 0;
-        for (long end = Environment.TickCount64 + LoginMilliseconds; Environment.TickCount64 < end;)
+        long start = Environment.TickCount64;
+        while (Environment.TickCount64 - start < LoginMilliseconds)
         {
             int count = -1;
             if (ssh.AwaitOutput(InstructionMilliseconds))
@@ -184,9 +191,25 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
             {
                 return agent ?? throw Error("the login has printed more than 64 KiB, and serf has not started");
             }
+
+            if (mayAsk && Environment.TickCount64 - start >= SilenceMilliseconds)
+            {
+                NameWait();
+            }
         }
 
         throw Error("the login has not finished within three minutes", mayPass: true);
+    }
+
+    // The cursor may be behind a prompt of ssh, which this process cannot see.
+    private void NameWait()
+    {
+        if (!_hasNamedWait)
+        {
+            _hasNamedWait = true;
+            messages.Write($"\nWaiting for ssh to log in to {VisibleText.Of(address.Host)}. If that server is down, "
+                + $"press Ctrl-C, and {OtherServer}\n");
+        }
     }
 
     // A banner comes with each login.
@@ -212,6 +235,8 @@ internal sealed class SshDialer(SshAddress address, TextWriter messages, bool ma
                 $"serf is not in the PATH of ssh commands on {address.Host}, or is too old for 'serf dial-stdio'. "
                 + "Install this release there as /usr/local/bin/serf"),
             StdioGreeting.AwayStatus => Error(reason, mayPass: true),
+            SshFailedStatus when text.Contains("timed out", StringComparison.Ordinal) =>
+                Error($"{reason}\nIf that server is down, {OtherServer}", mayPass: true),
             SshFailedStatus => Error(reason, mayPass: !Array.Exists(_refusals, text.Contains)),
             _ => Error(refusal.Length > 0 ? $"{reason}\nThe server has printed: {refusal}" : reason),
         };

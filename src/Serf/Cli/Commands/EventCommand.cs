@@ -59,52 +59,62 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         Options:
 
-          -0                        With -stdin, each payload ends with a NUL byte, as
-                                    from "find -print0". Default: false.
           -coalesce=true|false      Let nodes skip all but the last of several events
                                     with this name; applies to events that arrive close
                                     together. Turn it off when a user: handler must see
                                     every event. Jobs of a work queue are never
                                     coalesced. Default: true.
-        {{DryRun.Help}}
-          -expect=NUMBER            How many nodes must succeed with -wait or -batch: a
-                                    number or a percentage, such as 5 or 90%. "alive"
-                                    ignores nodes that were already down. Default: 100%.
-          -expires=TIME             Do not run handlers after this time, such as 10m; a
-                                    node that comes back later skips the event.
-                                    Default: no limit; 24h with -sign; or
-                                    event_store_age if serf signs by itself.
-        {{FileUpload.Help}}
-          -follow                   Print the output of the handlers as it appears.
-                                    Implies -wait. Default: false.
-          -force                    With -keep, also run on nodes that have this
-                                    version. Allows -node. Default: false.
-          -format=text|json         Output format; json prints one object per line.
-                                    Default: text.
-          -keep                     After it has succeeded on the live nodes, run it on
-                                    each node that joins or returns. Implies -batch.
-                                    See "serf kept". Default: false.
+        {{ConnectionHelp}}
+
+          What to send, and where:
           -node=NODE                Run handlers only on this node. May be repeated, or
                                     be a list with commas. Default: all nodes.
           -tag=KEY=EXPRESSION       Run handlers only on nodes with a matching tag.
                                     Matches anywhere in the value. May be repeated; all
                                     must match. Default: all nodes.
-        {{RolloutFlags.Help}}
-        {{HealthFlags.ReturnHelp}}
-          -print-id                 Print only the ID of the event or job, for scripts.
-                                    Default: false.
+        {{FileUpload.Help}}
+          -expires=TIME             Do not run handlers after this time, such as 10m; a
+                                    node that comes back later skips the event.
+                                    Default: no limit; 24h with -sign; or
+                                    event_store_age if serf signs by itself.
+        {{SignFlag.AutomaticHelp}}
+        {{DryRun.Help}}
+
+          Results:
+          -wait=TIME                Wait up to this long for the handlers on all live
+                                    nodes; -wait alone means 5m, or no limit with
+                                    -stdin. Default: do not wait.
+          -follow                   Print the output of the handlers as it appears.
+                                    Implies -wait. Default: false.
+          -expect=NUMBER            How many nodes must succeed with -wait or -batch: a
+                                    number or a percentage, such as 5 or 90%. "alive"
+                                    ignores nodes that were already down. Default: 100%.
           -retry=ID                 Retry an earlier event on the nodes where it failed,
                                     and wait. Does not send a new event. Default: none.
-        {{SignFlag.AutomaticHelp}}
+          -print-id                 Print only the ID of the event or job, for scripts.
+                                    Default: false.
+          -format=text|json         Output format; json prints one object per line.
+                                    Default: text.
+
+          Many events or jobs:
           -stdin                    Send one uncoalesced event for each line of stdin,
                                     in order. Skips empty lines. Waits while the agent
                                     is full. Exits with 0 only if all are confirmed.
                                     With -wait, NAME must be a queue, and all its jobs
                                     must succeed. Default: false.
-          -wait=TIME                Wait up to this long for the handlers on all live
-                                    nodes; -wait alone means 5m, or no limit with
-                                    -stdin. Default: do not wait.
-        {{ConnectionHelp}}
+          -0                        With -stdin, each payload ends with a NUL byte, as
+                                    from "find -print0". Default: false.
+
+          A few nodes at a time:
+        {{RolloutFlags.Help}}
+        {{HealthFlags.ReturnHelp}}
+
+          Nodes that join or return later:
+          -keep                     After it has succeeded on the live nodes, run it on
+                                    each node that joins or returns. Implies -batch.
+                                    See "serf kept". Default: false.
+          -force                    With -keep, also run on nodes that have this
+                                    version. Allows -node. Default: false.
 
         Examples:
 

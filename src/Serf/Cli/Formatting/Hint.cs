@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Agent.Invites;
+using Serf.Cluster.History;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Formatting;
@@ -12,6 +13,16 @@ internal static class Hint
 {
     public static void Write(CliContext context, string text) =>
         context.Error.Write("Hint: " + MisplacedTokens.Hide(text) + "\n");
+
+    /// <summary>Names the way out if any of the errors says that the user's key may run no commands.</summary>
+    public static void UnlistedKey(CliContext context, IEnumerable<string> errors)
+    {
+        if (errors.Any(static error => error.Contains(FailureText.UnlistedKey, StringComparison.Ordinal)))
+        {
+            Write(context, "give your public key ('ssh-add -L') to a colleague who can deploy, to add it as in "
+                + "\"Add and remove people\" in the guide. If you have another key that is listed, use -sign=KEY");
+        }
+    }
 
     /// <summary>Suggests the known name that is most similar to a mistyped one. Empty if none is.</summary>
     /// <param name="prefix">Printed before the name.</param>

@@ -94,6 +94,17 @@ public sealed class AgentSearchTests : IDisposable
         Assert.Contains($"may not open {service.RpcAddress}", _warnings.ToString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Without_any_agent_the_error_stays_and_a_hint_names_the_variable()
+    {
+        _down.Add(Port);
+
+        RpcClientException failure = Assert.Throws<RpcClientException>(() => Connect(new([], Port)));
+
+        Assert.Equal(Port, failure.Message);
+        Assert.Contains("SERF_RPC_ADDR", failure.NextStep, StringComparison.Ordinal);
+    }
+
     private string Connect(AgentSearch search) => search.Connect(
         address => _down.Contains(address) || _denied.Contains(address)
             ? throw new RpcClientException(address, isAway: true) { IsDenied = _denied.Contains(address) }
