@@ -60,8 +60,8 @@ class Serf:
     # Commands whose reply has a body.
     WITH_BODY = {"alarms", "cancel-job", "create-queue", "delete-queue", "drain", "get-coordinate", "handlers",
                  "install-key", "invite", "jobs", "join", "kept", "list-keys", "members", "members-filtered",
-                 "once", "publish", "publish-to", "queues", "reload", "remove-key", "reset-voters", "resume",
-                 "retry-jobs", "rotate-keys", "skip-handler", "stats", "upload", "use-key"}
+                 "once", "once-forget", "publish", "publish-to", "queues", "reload", "remove-key", "reset-voters",
+                 "resume", "retry-jobs", "rotate-keys", "skip-handler", "stats", "upload", "use-key"}
 
     def __init__(self):
         address = os.environ.get("SERF_RPC_ADDR") or "127.0.0.1:7373"
