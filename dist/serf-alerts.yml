@@ -1,71 +1,116 @@
 # Prometheus alerts for Serf. They expect that a job named "serf" scrapes every agent, as docs/monitoring.md shows.
+# Each further cluster needs a job of its own, named like "serf-staging". Every "by" and "on" lists the job, so that
+# one cluster never hides another. Any member can choose a name, so the commands to copy have placeholders.
 groups:
 - name: serf
   rules:
+  # Without targets, no other rule can fire. Only its past tells that a further job should have some.
+  - record: serf:targets:count
+    expr: count by (job) (up{job=~"serf(-.+)?"})
+  - alert: SerfNoTargets
+    expr: >
+      absent(up{job="serf"})
+      or (max_over_time(serf:targets:count[1d]) unless on (job) up)
+    for: 5m
+    annotations:
+      summary: "Prometheus finds no agent for the job {{ $labels.job }}, so its other alerts cannot fire"
+      description: >-
+        Start the agent at the job's url in prometheus.yml, or correct that url or its token. For a further cluster that
+        you have removed, the alert ends after a day.
   - alert: SerfAgentDown
-    expr: up{job="serf"} == 0
+    expr: up{job=~"serf(-.+)?"} == 0
     for: 5m
     annotations:
       summary: "Prometheus cannot scrape the agent at {{ $labels.instance }}"
+      description: >-
+        Start the agent, and let Prometheus reach its HTTP port. If the server is gone for good, run: serf force-leave
+        -prune NODE
   - alert: SerfMemberFailed
-    expr: max by (member) (serf_member_failed) > 0
+    expr: max by (job, member) (serf_member_failed) > 0
     for: 5m
     annotations:
       summary: "Member {{ $labels.member }} has failed"
+      description: >-
+        Start the server and its agent, or repair its network. If the server is gone for good, run: serf force-leave
+        -prune NODE
   - alert: SerfMemberStopped
-    expr: max by (member) (serf_member_stopped) > 0
+    expr: max by (job, member) (serf_member_stopped) > 0
     for: 15m
     annotations:
       summary: "Member {{ $labels.member }} has stopped, and has not returned"
+      description: >-
+        Start its agent with 'systemctl start serf'. If the server is gone for good, run: serf force-leave -prune NODE
   - alert: SerfClockWrong
-    expr: max by (member) (serf_member_clock_error) > 0
+    expr: max by (job, member) (serf_member_clock_error) > 0
     for: 10m
     annotations:
       summary: "The clock of {{ $labels.member }} is wrong"
+      description: >-
+        Set that server's clock, for example with: timedatectl set-ntp true
   - alert: SerfDiskFailing
-    expr: max by (member) (serf_member_disk_error) > 0
+    expr: max by (job, member) (serf_member_disk_error) > 0
     for: 5m
     annotations:
       summary: "Member {{ $labels.member }} cannot write its event store"
+      description: >-
+        Free space on that server's disk, or repair it. The agent then recovers by itself.
   - alert: SerfHandlerFailed
     expr: increase(serf_handler_failures_total[10m]) > 0
     annotations:
       summary: "Handler {{ $labels.command }} failed on {{ $labels.instance }}"
+      description: >-
+        Fix the cause, which 'serf history' shows on that server. The alert ends 10 minutes after the last failure.
   - alert: SerfHandlerHangs
     expr: serf_handler_oldest_run_seconds > 600
     annotations:
       summary: "Handler {{ $labels.command }} has been running for over 10 minutes on {{ $labels.instance }}"
+      description: >-
+        End the handler's process on that server. The setting handler_timeout does that for later runs.
   - alert: SerfEventsLost
     expr: increase(serf_lost_events_total[10m]) > 0
     annotations:
       summary: "Events were lost on {{ $labels.instance }} ({{ $labels.reason }})"
+      description: >-
+        Read the agent's log, and send the events again if they are needed. The alert ends 10 minutes after the last
+        loss.
   - alert: SerfReloadFailed
     expr: serf_last_reload_successful == 0
     for: 5m
     annotations:
       summary: "The configuration of {{ $labels.instance }} is not in effect"
+      description: >-
+        Run 'serf reload' on that server. Fix what it reports and repeat it, or restart the agent if a setting needs
+        that.
   - alert: SerfPingsLost
     expr: rate(serf_lost_pings_total[5m]) / rate(serf_probe_seconds_count[5m]) > 0.1
     for: 10m
     annotations:
       summary: "Over 10% of the pings from {{ $labels.instance }} are lost"
+      description: >-
+        Let UDP through on the gossip port in both directions, or reduce the load on that server and its network.
   - alert: SerfQueueStuck
-    expr: max by (queue) (serf_jobs{state="failed"}) > 0 or max by (queue) (serf_jobs_oldest_seconds) > 900
+    expr: max by (job, queue) (serf_jobs{state="failed"}) > 0 or max by (job, queue) (serf_jobs_oldest_seconds) > 900
     for: 5m
     annotations:
       summary: "Queue {{ $labels.queue }} has failed jobs, or jobs that have waited for over 15 minutes"
+      description: >-
+        Retry failed jobs with 'serf queue -retry-failed NAME', or cancel them. If jobs wait, add workers.
   - alert: SerfQueueHasNoWorker
     expr: >
-      max by (queue) (serf_jobs{state="waiting"}) > 0
-      unless max by (queue) (serf_job_workers{state!="draining"}) > 0
+      max by (job, queue) (serf_jobs{state="waiting"}) > 0
+      unless max by (job, queue) (serf_job_workers{state!="draining"}) > 0
     for: 5m
     annotations:
       summary: "Queue {{ $labels.queue }} has waiting jobs, and no worker takes them"
+      description: >-
+        Start a worker for the queue, or let a drained one take jobs again with: serf queue -resume
   - alert: SerfNotReady
     expr: serf_ready == 0
     for: 5m
     annotations:
       summary: "The agent at {{ $labels.instance }} has not joined its cluster, or cannot write"
+      description: >-
+        Run 'serf top' on that server for the reason. Let it reach another member, or free space on its disk.
 
   # The label "name" is empty for the rollouts of serf run.
   - alert: SerfRolloutFailed
@@ -73,46 +118,61 @@ groups:
     for: 5m
     annotations:
       summary: 'The rollout of {{ or $labels.name "a command" }} has not succeeded on {{ $labels.instance }}'
+      description: >-
+        Fix the cause, which 'serf top' shows, and repeat the command. To undo a deploy, run: serf rollback NAME
   - alert: SerfRolloutStopped
     expr: >
       (
-        min by (name) (serf_rollout_aborted) > 0
-        or (max by (name) (serf_rollout_missed) > 0 unless on (name) serf_rollout_running > 0)
+        min by (job, name) (serf_rollout_aborted) > 0
+        or (max by (job, name) (serf_rollout_missed) > 0 unless on (job, name) serf_rollout_running > 0)
       )
-      unless on (name) serf_rollout_failed > 0
+      unless on (job, name) serf_rollout_failed > 0
     for: 5m
     annotations:
       summary: 'The rollout of {{ or $labels.name "a command" }} was refused, or has stopped halfway'
+      description: >-
+        Fix the cause, which 'serf top' shows, and repeat the command. To undo a deploy, run: serf rollback NAME
   - alert: SerfKeptVersionMissing
     expr: >
       serf_kept_missing > 0
-      unless on (name) serf_rollout_running > 0
-      unless on (name, instance) serf_rollout_failed > 0
+      unless on (job, name) serf_rollout_running > 0
+      unless on (job, name, instance) serf_rollout_failed > 0
     for: 5m
     annotations:
       summary: "{{ $labels.instance }} lacks the kept version of {{ $labels.name }}"
+      description: >-
+        Run 'serf top', which says why, and names the command that ends this. Finish an unfinished deploy or an old
+        trial, or undo it with: serf rollback NAME
 
   # A node that was down has missed runs, so the latest time of any node counts. A success in the future is from a
   # wrong clock, and would hide all failures until then.
   - alert: SerfOnceFailed
     expr: >
-      max by (name) (serf_once_last_failure_timestamp_seconds)
-      unless max by (name) (serf_once_last_failure_timestamp_seconds)
-        < max by (name) (serf_once_last_success_timestamp_seconds < time() + 60)
+      max by (job, name) (serf_once_last_failure_timestamp_seconds)
+      unless max by (job, name) (serf_once_last_failure_timestamp_seconds)
+        < max by (job, name) (serf_once_last_success_timestamp_seconds < time() + 60)
     for: 1m
     annotations:
       summary: "The last run of job {{ $labels.name }} has not succeeded"
+      description: >-
+        Fix the cause. Then run the job on one server with 'serf once -keep=1s NAME -- COMMAND'. If you have removed the
+        job, run: serf once -forget NAME
   - alert: SerfOnceOverdue
     expr: >
       time() - (
-        max by (name) (serf_once_last_success_timestamp_seconds < time() + 60)
-        or min by (name) (serf_once_first_seen_timestamp_seconds)
-      ) > 1.5 * max by (name) (serf_once_period_seconds)
+        max by (job, name) (serf_once_last_success_timestamp_seconds < time() + 60)
+        or min by (job, name) (serf_once_first_seen_timestamp_seconds)
+      ) > 1.5 * max by (job, name) (serf_once_period_seconds)
     for: 5m
     annotations:
       summary: "Job {{ $labels.name }} has not succeeded for {{ $value | humanizeDuration }}"
+      description: >-
+        Check that cron starts the job. Run it on one server with 'serf once -keep=1s NAME -- COMMAND'. If you have
+        removed the job, run: serf once -forget NAME
   - alert: SerfOnceBlocked
-    expr: max(serf_once_blocked) > 0
+    expr: max by (job) (serf_once_blocked) > 0
     for: 5m
     annotations:
       summary: "No job of serf once can run, because voters are missing"
+      description: >-
+        Start the voters that 'serf top' names. If most are gone for good, run: serf once -reset-voters

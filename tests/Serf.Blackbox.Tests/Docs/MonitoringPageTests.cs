@@ -12,6 +12,7 @@ namespace Serf.Blackbox.Docs;
 public sealed class MonitoringPageTests : BlackboxTest
 {
     private const string RulesFile = "serf-alerts.yml";
+    private const string NoTargets = "SerfNoTargets";
     private const string Metric = @"\bserf_\w+?(?=(_count)?\b)";
 
     // One sample a minute. Instance "bad" must raise every alert; "good" and "brief" must raise none.
@@ -104,6 +105,19 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'serf_once_blocked{instance="good"}', values: 0x30 }
         """;
 
+    // These raise nothing. Within one cluster, each would end an alert of the series above.
+    private const string HidingSeries = """
+        - { series: 'serf_job_workers{instance="bad",queue="idle",state="active"}', values: 1x30 }
+        - { series: 'serf_rollout_aborted{instance="bad",name="refused"}', values: 0x30 }
+        - { series: 'serf_rollout_running{instance="bad",name="halfway"}', values: 1x30 }
+        - { series: 'serf_rollout_running{instance="bad",name="shop"}', values: 1x30 }
+        - { series: 'serf_rollout_failed{instance="bad",name="shop"}', values: _x28 1x2 }
+        - { series: 'serf_rollout_failed{instance="bad",name="refused"}', values: _x28 1x2 }
+        - { series: 'serf_once_last_success_timestamp_seconds{instance="bad",name="backup"}', values: 0+60x30 }
+        - { series: 'serf_once_last_success_timestamp_seconds{instance="bad",name="stopped"}', values: 0+60x30 }
+        - { series: 'serf_once_period_seconds{instance="bad",name="never"}', values: 86400x30 }
+        """;
+
     // The only alerts of each rule after 30 minutes.
     private static readonly (string Name, string Labels, string Summary)[] _alerts =
     [
@@ -136,37 +150,48 @@ public sealed class MonitoringPageTests : BlackboxTest
 
     private static readonly string _page = Path.Combine(Binaries.RepositoryRoot(), "docs", "monitoring.md");
 
-    private readonly string _rules = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "dist", RulesFile));
+    private static readonly string _rules = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "dist", RulesFile));
 
     [Fact]
     public void Each_alert_fires_for_its_problem_and_for_nothing_else()
     {
-        Require.Tool("promtool");
-        Assert.Equal(_alerts.Select(alert => alert.Name).Distinct(), Matches(_rules, @"(?<=alert: )\w+"));
-        string expectations = string.Concat(_alerts.GroupBy(alert => alert.Name).Select(rule => $$"""
-              - { eval_time: 5m, alertname: {{rule.Key}}, exp_alerts: [] }
-              - eval_time: 30m
-                alertname: {{rule.Key}}
-                exp_alerts:
+        Assert.Equal([NoTargets, .. _alerts.Select(alert => alert.Name).Distinct()], Matches(_rules, @"(?<=alert: )\w+"));
 
-            """ + string.Concat(rule.Select(alert => $$"""
-                - exp_labels: { {{alert.Labels}} }
-                  exp_annotations: { summary: "{{alert.Summary}}" }
+        AssertAlerts(Series, [Expect(NoTargets, "30m"), .. _alerts.GroupBy(alert => alert.Name).Select(rule =>
+            Expect(rule.Key, "5m") + Expect(rule.Key, "30m", [.. rule.Select(alert => (alert.Labels, alert.Summary))]))]);
+    }
 
-            """))));
-        string test = Write("test.yml", $"""
-            rule_files: ["{Write(RulesFile, _rules)}"]
-            tests:
-            - interval: 1m
-              input_series:
-              {Series.Replace("\n", "\n  ", StringComparison.Ordinal)}
-              alert_rule_test:
-            {expectations}
-            """);
+    [Theory]
+    [InlineData("serf", "serf-staging")]
+    [InlineData("serf-staging", "serf")]
+    public void A_healthy_cluster_hides_no_alert_of_another_with_the_same_names(string sick, string healthy)
+    {
+        static string InJob(string job, string series) =>
+            Regex.Replace(series, """\{(job="serf",)?instance""", $$"""{job="{{job}}",instance""");
+        string LabelsOf(string labels) => $"job: {sick}, {labels.Replace("job: serf, ", "", StringComparison.Ordinal)}";
 
-        CliResult result = CliResult.Of("promtool", "test", "rules", test);
+        AssertAlerts(
+            $"{InJob(sick, Series)}\n{InJob(healthy, HidingSeries)}",
+            _alerts.GroupBy(alert => alert.Name).Select(rule =>
+                Expect(rule.Key, "30m", [.. rule.Select(alert => (LabelsOf(alert.Labels), alert.Summary))])));
+    }
 
-        Assert.True(result.ExitCode == 0, result.Output + result.Error);
+    [Fact]
+    public void A_cluster_without_targets_alerts_until_it_has_one_again()
+    {
+        const string Targets = """
+            - { series: 'up{job="serf",instance="a"}', values: _x10 1x29 stale _x9 1x1500 }
+            - { series: 'up{job="serf-staging",instance="a"}', values: 1x19 stale _x9 1x29 stale }
+            - { series: 'up{job="other",instance="a"}', values: 1x19 stale }
+            """;
+        static string Blind(string time, string job) => Expect(
+            NoTargets, time, ($"job: {job}", $"Prometheus finds no agent for the job {job}, so its other alerts cannot fire"));
+
+        AssertAlerts(Targets,
+        [
+            Blind("8m", "serf"), Expect(NoTargets, "18m"), Blind("28m", "serf-staging"), Expect(NoTargets, "38m"),
+            Blind("48m", "serf"), Blind("24h", "serf-staging"), Expect(NoTargets, "25h10m"),
+        ]);
     }
 
     [Fact]
@@ -180,6 +205,35 @@ public sealed class MonitoringPageTests : BlackboxTest
         string[] served = [.. Matches(metrics, @"(?<=# TYPE )serf_\w+").Order()];
         Assert.Equal(served, Matches(File.ReadAllText(_page), Metric).Order());
         Assert.Empty(Matches(_rules, Metric).Except(served));
+    }
+
+    /// <summary>Exactly these alerts of a rule fire at that time, and each says what ends it.</summary>
+    private static string Expect(string rule, string time, params (string Labels, string Summary)[] alerts)
+    {
+        Match found = Regex.Match(_rules, $@"alert: {rule}\n(?:    .*\n)*? +description: >-\n(?: {{8}}(.*)\n)+");
+        Assert.True(found.Success, $"{rule} has no description");
+        string remedy = string.Join(' ', found.Groups[1].Captures);
+        IEnumerable<string> expected = alerts.Select(alert =>
+            $$"""{ exp_labels: { {{alert.Labels}} }, exp_annotations: { summary: "{{alert.Summary}}", description: "{{remedy}}" } }""");
+        return $"  - {{ eval_time: {time}, alertname: {rule}, exp_alerts: [{string.Join(", ", expected)}] }}\n";
+    }
+
+    private void AssertAlerts(string series, IEnumerable<string> expectations)
+    {
+        Require.Tool("promtool");
+        string test = Write("test.yml", $"""
+            rule_files: ["{Write(RulesFile, _rules)}"]
+            tests:
+            - interval: 1m
+              input_series:
+              {series.Replace("\n", "\n  ", StringComparison.Ordinal)}
+              alert_rule_test:
+            {string.Concat(expectations)}
+            """);
+
+        CliResult result = CliResult.Of("promtool", "test", "rules", test);
+
+        Assert.True(result.ExitCode == 0, result.Output + result.Error);
     }
 
     private static IEnumerable<string> Matches(string text, string pattern) =>
