@@ -119,7 +119,8 @@ groups:
     annotations:
       summary: 'The rollout of {{ or $labels.name "a command" }} has not succeeded on {{ $labels.instance }}'
       description: >-
-        Fix the cause, which 'serf top' shows, and repeat the command. To undo a deploy, run: serf rollback NAME
+        Fix the cause, which 'serf top' shows, and repeat the command. To give a deploy up, return to the kept version
+        with 'serf rollback NAME VERSION'. If none is kept, run: serf kept -delete NAME
   - alert: SerfRolloutStopped
     expr: >
       (
@@ -131,7 +132,8 @@ groups:
     annotations:
       summary: 'The rollout of {{ or $labels.name "a command" }} was refused, or has stopped halfway'
       description: >-
-        Fix the cause, which 'serf top' shows, and repeat the command. To undo a deploy, run: serf rollback NAME
+        Fix the cause, which 'serf top' shows, and repeat the command. To give a deploy up, return to the kept version
+        with 'serf rollback NAME VERSION'. If none is kept, run: serf kept -delete NAME
   - alert: SerfKeptVersionMissing
     expr: >
       serf_kept_missing > 0

@@ -350,19 +350,21 @@ public sealed class LivePageTests : BlackboxTest
         first.Run("event", "-keep", Name, "<img>");
         browser.AwaitText("#kept", $"{Name} <img> on 2 of 2 nodes");
         browser.AwaitText("#kept .good", "2 of 2");
+        Assert.DoesNotContain("earlier", browser.Text("#kept"), StringComparison.Ordinal);
+        browser.Click("#old-versions");
         browser.AwaitText("#kept .versions", "v1\nearlier");
 
         Assert.Equal(1, first.Cli("event", "-keep", Name, "second").ExitCode);
         browser.AwaitText("#kept", "<img> on 0 of 2 nodes");
         browser.AwaitText("#kept", "first: second");
         browser.AwaitText("#kept", "second: failed");
-        browser.AwaitText("#kept", "A rollout has not finished.");
-        browser.AwaitText("#kept", "It has stopped. Repeat its command, or run: serf rollback NAME");
+        browser.AwaitText("#kept", "has not finished, and has stopped");
+        browser.AwaitText("#kept", $"Repeat its command, or run: serf rollback '{Name}'");
 
         string key = first.Run("keygen", "-sign", PathOf("key")).Trim();
         Write("signers.json", $$"""{"signers": {"*": ["ops:{{key}}"]} }""");
         first.Run("reload");
-        browser.AwaitText("#kept", "✕ New nodes refuse it: it is not signed");
+        browser.AwaitText("#kept", $"new nodes refuse {Name}: it is not signed");
         Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
 
         first.Run("kept", "-delete", $"-sign={PathOf("key")}", Name);

@@ -184,6 +184,11 @@ step cron-log
 said 'backup.*: saved'
 step cron-repeat
 [ "$(cat "$directory"/web?/var/log/backups | wc -l)" = 2 ] || fail 'the job has not run again'
+host=web1
+has_period="curl -fsS localhost:7374/metrics >/tmp/metrics && grep -c 'serf_once_period_seconds.*backup' /tmp/metrics | grep -x"
+await 'it expects the job' "$has_period 1"
+step cron-forget
+await 'it has forgotten the job' "$has_period 0"
 
 # GuideTests runs this line.
 turn_to monthly.cron

@@ -14,6 +14,23 @@ internal static class HistoryText
     public static HistoryEntry WithShownName(HistoryEntry entry) =>
         entry.IsCommand && DeployOf(entry) is null ? entry with { Name = "" } : entry;
 
+    /// <summary>For people: a migration and its run are named by their deploy.</summary>
+    public static HistoryEntry WithShownMigration(HistoryEntry entry)
+    {
+        string payload = ByteText.FromBytes(entry.Payload ?? []);
+        if (entry.Kind != HistoryEntry.CommandEvent || Migration.In(payload) is null)
+        {
+            return entry with { Command = Migration.Shown(entry.Command) };
+        }
+
+        // Its only filter is a mark that every node matches.
+        return entry with
+        {
+            Payload = ByteText.ToBytes(Migration.Shown(payload)),
+            Target = TargetOf(entry) is { Nodes: [{ } node] } ? node.ToString() : entry.Target,
+        };
+    }
+
     /// <returns><c>deploy app v4</c>; null unless the entry is of a deploy.</returns>
     public static string? DeployOf(HistoryEntry entry) =>
         VersionOf(entry) is { } version ? $"deploy {entry.Name} {version}" : null;
@@ -34,6 +51,7 @@ internal static class HistoryText
             { Nodes: [{ } node] } when IsCatchUp(entry) => $"{node} catches up with {version}",
             { Details.IsRollback: true } => $"rollback to {version}{signer}",
             { IsDeploy: true } => $"deploy {version}{signer}",
+            _ when entry.IsCommand && Migration.In(payload) is { } step => $"{step.Title}{signer}: {step.Command}",
             _ when entry.IsCommand => $"command{signer}: {payload}".TrimEnd(),
             _ => version,
         });

@@ -295,6 +295,14 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             context.Output.Write(VisibleText.Of($"{node}: {state}") + "\n");
         }
 
+        if (context.IsTerminal)
+        {
+            report = report with
+            {
+                Results = [.. report.Results.Select(static run => run with { Command = Migration.Shown(run.Command) })],
+            };
+        }
+
         foreach (string line in RunText.Lines(node, report, waitName))
         {
             context.Output.Write(VisibleText.Of(line) + "\n");
@@ -357,7 +365,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         _hasPrinted = true;
-        context.Output.Write(Text(entry, view) + "\n");
+        context.Output.Write(Text(context.IsTerminal ? HistoryText.WithShownMigration(entry) : entry, view) + "\n");
     }
 
     private void Print(FoldedRollout rollout, bool isNew, HistoryView view, CliContext context)

@@ -36,13 +36,14 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
 
           Shows a live overview of the cluster. The first line is red if a member is
           missing or unhealthy, a rollout or a job of serf once has failed, or a node
-          has the wrong version. Below are the reasons, recent events with their
-          results, kept versions, work queues, handlers and members. In a terminal, the
+          has the wrong version. Below are the reasons and what to do, recent events
+          with their results, installed versions, work queues, handlers and members.
+          Serf checks an application only when it installs it. In a terminal, the
           display refreshes every second. In a pipe or file, it is printed once.
 
           Scroll with the arrow keys, Page Up, Page Down, Home and End. Press / to
-          filter, Esc to clear the filter, and q or Ctrl-C to quit. To turn colours off,
-          set NO_COLOR=1.
+          filter, Esc to clear the filter, v to show old versions, and q or Ctrl-C to
+          quit. To turn colours off, set NO_COLOR=1.
 
         Options:
 

@@ -118,6 +118,11 @@ internal sealed class FoldedRollout(HistoryEntry first)
         string command = HistoryText.DeployOf(first) is null ? "" : $", with the command {Payload}";
         string rollback = _target?.Details is { IsRollback: true } ? ", as a rollback" : "";
         string progress = isNew ? "" : Progress;
+        if (Batches.Count == 0 && Closing?.Verdict is { CountedCount: 0, UnbegunCount: > 0 })
+        {
+            progress = ", before any node began";
+        }
+
         string head = $"{Verdict(isNew)}: {subject}{rollback}{HistoryText.SignerOf(first)}{progress} ({Id})";
         string rest = (From(sender) + Place(isNew) + command + Check).TrimStart(',', ' ');
         List<string> lines = [head, .. Details()];

@@ -31,7 +31,7 @@ internal sealed record TopEvent(HistoryEntry Entry, string Result = "-", Colour 
     /// <summary>Those that the batches name.</summary>
     public HashSet<string> Nodes { get; init; } = [];
 
-    /// <summary>The verdict of the rollout; null until a node has been unable to tell its result.</summary>
+    /// <summary>The verdict of the rollout; null while it has none, or the reports tell all.</summary>
     public HistoryEntry? Closing { get; init; }
 }
 
@@ -97,7 +97,9 @@ internal sealed class TopEvents(RpcClient client)
     }
 
     /// <summary>Counts the nodes by outcome and reports the first failure.</summary>
-    public static TopEvent Judge(HistoryEntry entry, SortedDictionary<string, EventReport> reports)
+    /// <param name="verdict">That of the event's rollout, if it is known.</param>
+    public static TopEvent Judge(
+        HistoryEntry entry, SortedDictionary<string, EventReport> reports, RolloutVerdict? verdict = null)
     {
         string[] words = ["failed", "ok", "running", "down", "silent", "unknown", "stopped"];
         int[] counts = new int[words.Length];
@@ -150,15 +152,25 @@ internal sealed class TopEvents(RpcClient client)
         }
 
         // The other nodes of a rollout have not begun, or their batches are older than the events that were read.
-        int plannedCount = HistoryText.TargetOf(entry)?.Plan?.NodeCount ?? 0;
+        int plannedCount = PlannedCountOf(entry);
         bool isPart = outcome.CountedCount < plannedCount;
         string share = isPart ? $" ({outcome.CountedCount} of {plannedCount} nodes)" : "";
+
+        // Nodes that already have the version get no batch, so only the verdict counts them.
+        if (isPart && verdict is { UnbegunCount: 0, State: not RolloutVerdict.Stopped })
+        {
+            isPart = verdict.State != RolloutVerdict.Ok;
+            share = $", finished on {verdict.SucceededCount} of {verdict.CountedCount} nodes";
+        }
+
         Colour colour = failure.Length > 0 ? Colour.Bad
             : outcome.Verdict == OutcomeVerdict.Success && !isPart ? Colour.Good
             : outcome.CountedCount > counts[6] || isPart ? Colour.Warning
             : Colour.None;
         return new TopEvent(entry, string.Join(", ", parts) + share + failure, colour);
     }
+
+    private static int PlannedCountOf(HistoryEntry entry) => HistoryText.TargetOf(entry)?.Plan?.NodeCount ?? 0;
 
     private static bool IsStopped(EventReport report) => report.Results is [.., { Kind.IsStop: true }];
 
@@ -221,7 +233,9 @@ internal sealed class TopEvents(RpcClient client)
             }
 
             HistoryEntry? closing = known.Closing;
-            if (closing is null && known.Nodes.Any(node => PastResults.IsLost(reports.GetValueOrDefault(node))))
+            bool lacksResults = known.Nodes.Count < PlannedCountOf(known.Entry)
+                || known.Nodes.Any(node => PastResults.IsLost(reports.GetValueOrDefault(node)));
+            if (closing is null && lacksResults)
             {
                 closing = ReadClosing(known.Entry);
             }
@@ -231,7 +245,7 @@ internal sealed class TopEvents(RpcClient client)
                 reports[node] = new EventReport(RunState.Ended, [result]);
             }
 
-            TopEvent judged = Judge(known.Entry, reports);
+            TopEvent judged = Judge(known.Entry, reports, closing?.Verdict);
             next = known with { Result = judged.Result, Colour = judged.Colour, Closing = closing };
         }
         catch (RpcClientException exception) when (!exception.IsAway)

@@ -8,10 +8,8 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Kept;
 using Serf.Cli.Queues;
 using Serf.Cluster.Health;
-using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
-using Serf.Cluster.Turns;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -107,16 +105,21 @@ internal static class TopLayout
     /// <param name="now">Milliseconds since 1970.</param>
     /// <param name="filter">Only rows that contain this string are shown (case-insensitive).</param>
     /// <param name="fieldWidth">Longer fields are truncated, except for the last one in a row.</param>
-    /// <param name="isForScript">Names without a handler get rows like queues, as in earlier releases.</param>
+    /// <param name="isForScript">
+    /// As in earlier releases, names without a handler get rows like queues, and all versions are listed by name.
+    /// </param>
+    /// <param name="lineWidth">Longer advice continues in the next row.</param>
     /// <returns>The summary, then each table after an empty row.</returns>
     public static List<ScreenRow> Draw(
-        TopState state, long now, string filter = "", int fieldWidth = int.MaxValue, bool isForScript = false)
+        TopState state, long now, string filter = "", int fieldWidth = int.MaxValue, bool isForScript = false,
+        bool showsOldVersions = false, int lineWidth = int.MaxValue)
     {
         List<RpcMember> gone = state.Gone;
         string summary = $"{VisibleText.Of(state.Node)}: {Summary(state)}{JobSummary(state.Queues)}";
         List<ScreenRow> rows = [new(summary, ColourOf(state))];
-        Table table = new(rows, filter, fieldWidth);
-        AddAlarms(table, state.Alarms ?? new([], []));
+        Table table = new(rows, filter, fieldWidth, lineWidth);
+        AlarmReport report = state.Alarms ?? new([], []);
+        AddAlarms(table, report);
         if (state.NotReadyReason is not (null or RpcNames.Leaving))
         {
             table.Add(Colour.Bad, state.NotReadyReason);
@@ -147,7 +150,17 @@ internal static class TopLayout
         }
 
         table.End("EVENT", "AGE", "RESULT");
-        AddKept(table, state.Kept, state.Alarms ?? new([], []), now);
+        report.Turns.Claims.ForEach(claim => table.Add(Colour.None, claim.Description));
+        table.End("TURNS");
+        TopVersions versions = new(state.Kept, report, now);
+        foreach ((Colour colour, string[] fields) in
+            isForScript ? versions.All() : versions.ForPeople(showsOldVersions))
+        {
+            table.Add(colour, fields);
+        }
+
+        table.End(["KEPT", .. KeptList.VersionHeading]);
+        AddNotices(table, [.. state.Kept.SelectMany(status => KeptList.NoticesOf(status, report))], isForScript);
         AddQueues(table, state.Queues, isForScript, now);
         foreach (HandlerState handler in state.Handlers ?? [])
         {
@@ -239,6 +252,11 @@ internal static class TopLayout
             {
                 table.Add(Colour.None, "- " + alarm.Reason);
             }
+
+            if (alarm.Remedy.Length > 0)
+            {
+                table.AddWrapped(Colour.None, "- " + alarm.Remedy);
+            }
         }
 
         if (report.Unanswered.Count > 0)
@@ -257,67 +275,11 @@ internal static class TopLayout
         }
     }
 
-    private static void AddKept(Table table, List<KeptStatus> statuses, AlarmReport report, long now)
+    private static void AddNotices(Table table, List<Alarm> notices, bool isForScript)
     {
-        TurnReport turns = report.Turns;
-        foreach (TurnClaim claim in turns.Claims)
-        {
-            table.Add(Colour.None, claim.Description);
-        }
-
-        table.End("TURNS");
-        foreach (KeptStatus status in statuses)
-        {
-            // Longer lists would push the failed nodes off the screen.
-            List<string[]> rows = KeptList.VersionRows(KeptList.WithStop(status), now, nameCountMax: 2);
-            foreach ((RememberedVersion version, string[] row) in status.History.Zip(rows))
-            {
-                Colour colour = ColourOf(status, version);
-                if (EndOf(status, version, report) is { } end)
-                {
-                    colour = Colour.Bad;
-                    row[1] = end;
-                }
-
-                table.Add(colour, [status.Name.ToString(), .. row]);
-            }
-        }
-
-        table.End(["KEPT", .. KeptList.VersionHeading]);
-        foreach (string warning in statuses.SelectMany(status => KeptList.WarningsOf(status, turns)))
-        {
-            table.Add(Colour.Bad, warning);
-        }
-
-        table.End("WARNINGS");
+        notices.ForEach(notice => table.AddWrapped(Colour.Warning, notice.Line));
+        table.End(isForScript ? "WARNINGS" : "NOTICES");
     }
-
-    // The tags of live nodes show neither a stop, nor the failure of a node that has died since. The alarm does.
-    private static string? EndOf(KeptStatus status, RememberedVersion version, AlarmReport report)
-    {
-        Alarm? alarm = report.Alarms.Find(one => one.Kind == Alarm.Rollout && one.Name == status.Name.ToString());
-        if (alarm is null || !version.IsAttempt || version.Serial < status.Serial)
-        {
-            return null;
-        }
-
-        // The alarm may be that of the deploy before.
-        if (report.Turns.HasClient(status.Name) || status.Verdict.Length > 0)
-        {
-            return null;
-        }
-
-        return FailureText.KindOf(alarm.Reason).IsStop ? RolloutVerdict.Stopped : RememberedVersion.Failed;
-    }
-
-    // A failed version needs no attention once it has been rolled back.
-    private static Colour ColourOf(KeptStatus status, RememberedVersion version) => status.StateOf(version) switch
-    {
-        RememberedVersion.Kept => status.IsHealthy ? Colour.Good : Colour.Warning,
-        RememberedVersion.Unfinished or RememberedVersion.Trial => Colour.Warning,
-        RememberedVersion.Failed or RememberedVersion.Stopped when status.IsUnfinished => Colour.Bad,
-        _ => Colour.Faint,
-    };
 
     private static void AddQueues(Table table, QueueList list, bool isForScript, long now)
     {
@@ -383,7 +345,7 @@ internal static class TopLayout
     }
 
     /// <summary>Collects the rows of one table after the other.</summary>
-    private sealed class Table(List<ScreenRow> rows, string filter, int fieldWidth)
+    private sealed class Table(List<ScreenRow> rows, string filter, int fieldWidth, int lineWidth)
     {
         private readonly List<string[]> _fields = [];
         private readonly List<ScreenRow> _styles = [];
@@ -405,6 +367,24 @@ internal static class TopLayout
             _styles.Add(new ScreenRow("", colour));
         }
 
+        /// <summary>For advice, whose end is a command and must not be cut off.</summary>
+        public void AddWrapped(Colour colour, string text)
+        {
+            string rest = VisibleText.Of(text);
+            if (!rest.Contains(filter, StringComparison.OrdinalIgnoreCase))
+            {
+                return;
+            }
+
+            while (rest.Length > 0)
+            {
+                int end = EndOfRow(rest);
+                _fields.Add([rest[..end]]);
+                _styles.Add(new ScreenRow("", colour));
+                rest = rest[end..].TrimStart();
+            }
+        }
+
         /// <summary>Adds the table to the picture, unless it is empty.</summary>
         public void End(params string[] heading)
         {
@@ -423,6 +403,25 @@ internal static class TopLayout
 
             _fields.Clear();
             _styles.Clear();
+        }
+
+        // A row ends between two commands or before one, if it can.
+        private int EndOfRow(string text)
+        {
+            if (text.Length <= lineWidth)
+            {
+                return text.Length;
+            }
+
+            foreach (string gap in (ReadOnlySpan<string>)["    ", ". ", ": ", " "])
+            {
+                if (text[..(lineWidth + 1)].LastIndexOf(gap, StringComparison.Ordinal) is > 0 and int start)
+                {
+                    return start + gap.TrimEnd().Length;
+                }
+            }
+
+            return text.Length;
         }
     }
 }

@@ -16,6 +16,7 @@ internal sealed class TopScreen(bool hasColours)
 
     private string _filter = "";
     private bool _isTyping;
+    private bool _showsOldVersions;
 
     // The first visible row below the summary, and the number of visible rows.
     private int _top;
@@ -34,7 +35,11 @@ internal sealed class TopScreen(bool hasColours)
                 return false;
             }
 
-            if (!TryType(key))
+            if (!_isTyping && key == "v")
+            {
+                _showsOldVersions = !_showsOldVersions;
+            }
+            else if (!TryType(key))
             {
                 Scroll(key.Length > 2 && key[0] == Escape[0] ? Escape + key[2..] : key);
             }
@@ -48,7 +53,9 @@ internal sealed class TopScreen(bool hasColours)
     /// <returns>As many rows as the terminal has, with their colours.</returns>
     public List<string> Draw(TopState state, string? error, long now, int rowCount, int columnCount)
     {
-        List<ScreenRow> all = TopLayout.Draw(state, now, _filter, Math.Max(columnCount / 3, FieldWidthMin));
+        List<ScreenRow> all = TopLayout.Draw(
+            state, now, _filter, Math.Max(columnCount / 3, FieldWidthMin), showsOldVersions: _showsOldVersions,
+            lineWidth: columnCount - 1);
         List<ScreenRow> body = all.Count > 1 ? all[2..] : [new("No matching rows.")];
         _height = Math.Max(rowCount - 3, 1);
         _top = Math.Clamp(_top, 0, Math.Max(body.Count - _height, 0));
@@ -68,9 +75,10 @@ internal sealed class TopScreen(bool hasColours)
 
         string place = body.Count > _height ? $"rows {_top + 1}-{end} of {body.Count}  ↑↓ scroll  " : "";
         string filter = VisibleText.Of(_filter);
+        string versions = state.Kept.Count == 0 ? "" : $"v {(_showsOldVersions ? "hide" : "show")} old versions  ";
         rows.Add(_isTyping ? new($"/{filter}_  Enter apply  Esc clear", Colour.Heading)
             : filter.Length > 0 ? new($"{place}/{filter}  Esc clear  q quit", Colour.Heading)
-            : new($"{place}/ filter  q quit", Colour.Faint));
+            : new($"{place}/ filter  {versions}q quit", Colour.Faint));
 
         // The last column stays free: the code that erases the rest of a row would erase it, too.
         return rows[..Math.Min(rowCount, rows.Count)].ConvertAll(row =>

@@ -4,6 +4,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 using Xunit;
 
 namespace Serf.Tests.Cli.Commands;
@@ -93,6 +94,27 @@ public sealed class HistoryCommandTests : IDisposable
 
         Assert.Contains("tail -f log: stopped by anna after 3s (", Piped().Output, StringComparison.Ordinal);
         Assert.Equal("a: stopped by anna after 3s (tail -f log)\n", Piped("-id=5-0000000000000006").Output);
+    }
+
+    [Fact]
+    public void A_terminal_names_a_migration_by_its_deploy()
+    {
+        const string Text = "export SERF_DEPLOY_NAME=app SERF_DEPLOY_VERSION='v2;'; cd db; ./migrate";
+        const string Shown = "migration for app 'v2;': cd db; ./migrate";
+        HandlerResult run = new(Text, 1, "exit status 1", default, 1, [], IsOver: true);
+        _server.Entries.Add(new(1, HistoryEntry.CommandEvent, "run", new(5, 6), ByteText.ToBytes(Text)) { IsCommand = true });
+        _server.Entries.Add(HistoryEntry.Of(new EventId(5, 6), run));
+        _server.Entries.Add(new(1, HistoryEntry.RolloutEnd, "app", new(9, 1))
+        {
+            Rollout = new(7, 8),
+            Version = "v2;",
+            Verdict = new(RolloutVerdict.Failed, 0, 0, 2, [], []),
+        });
+        _server.Reports.Add(("a", new EventReport(RunState.Ended, [run])));
+
+        Assert.Matches($"command +{Shown},.*\n.*run +{Shown}: failed.*\n.*before any node began", InTerminal().Output);
+        Assert.Contains(Shown, InTerminal("-id=5-0000000000000006").Output, StringComparison.Ordinal);
+        Assert.All([Piped(), InTerminal("-format=json")], one => Assert.Contains(Text, one.Output, StringComparison.Ordinal));
     }
 
     private CliRun Piped(params string[] flags) => CliRun.Of(_server, ["history", .. flags]);

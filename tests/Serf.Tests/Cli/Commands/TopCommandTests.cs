@@ -8,6 +8,7 @@ using Serf.Cli.Top;
 using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -202,6 +203,49 @@ public sealed class TopCommandTests
         Assert.Equal("./all", state.GetProperty("handlers")[0].GetProperty("command").GetString());
         Assert.Equal(0, state.GetProperty("events_per_second").GetDouble());
         Assert.Equal(1, CliRun.Of(server, "top", "-format=xml").Status);
+    }
+
+    [Fact]
+    public void The_command_that_ends_an_alarm_is_not_cut_off()
+    {
+        Alarm alarm = new(Alarm.Rollout, "app", "It has failed", "no room", []) { Remedy = "Repeat it, or run: serf rollback app" };
+        TopState state = new("web1", [], null, null) { Alarms = new([alarm], []) };
+
+        Assert.Equal(
+            ["It has failed", "- no room", "- Repeat it, or run:", "serf rollback app"],
+            new TopScreen(hasColours: false).Draw(state, null, Now, 9, 30)[3..7]);
+        Assert.Single(new TopScreen(hasColours: false).Draw(state, null, Now, 1, 1));
+    }
+
+    [Fact]
+    public void The_troubled_name_comes_first_and_old_versions_on_request_except_in_a_pipe()
+    {
+        TopState state = new("web1", [], null, null)
+        {
+            Kept = [Kept("app"), Kept("shop")],
+            Alarms = new([new(Alarm.Once, "app", "A job", "", []), new(Alarm.Rollout, "shop", "A rollout", "", [])], []),
+        };
+        TopScreen screen = new(hasColours: false);
+        string Shown() => string.Join('\n', screen.Draw(state, null, Now, 24, 100));
+        List<ScreenRow> piped = TopLayout.Draw(state, Now, isForScript: true)[^4..];
+
+        Assert.Matches("shop +v2 .* installed on 1 of 1\napp +v2 .*\n\n", Shown());
+        screen.Press("v");
+        Assert.Matches("shop +v2 .*\nshop +v1 .*\napp +v2 .*\napp +v1 ", Shown());
+        Assert.Matches("^app +v2 .*  1 of 1$", piped[0].Text);
+        Assert.Equal([Colour.Good, Colour.Faint, Colour.Bad, Colour.Faint], piped.Select(row => row.Colour));
+    }
+
+    private static KeptStatus Kept(string name)
+    {
+        RememberedVersion Version(ulong serial)
+        {
+            EventTarget target = new EventTarget([], Tags.Empty).With(new RemoteCommand(60))
+                .With(new KeepMark(KeepStep.Record, serial)).With(new KeptDetails { Label = $"v{serial}" });
+            return new(new(serial, target.AddTo(ByteString.FromText(name)), [1], false), "anna");
+        }
+
+        return new(ByteString.FromText(name), 2, false, [Version(2), Version(1)], "", [new("web1", KeptNode.Current, "v2")]);
     }
 
     private static TopState Crowd() => new(
