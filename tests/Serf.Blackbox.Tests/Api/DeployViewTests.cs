@@ -24,11 +24,13 @@ public sealed class DeployViewTests : CommandCluster
         AwaitOutput(web, "1 ok, finished on 2 of 2 nodes", "top");
         browser.AwaitText("#kept-list > li", "app v1");
 
-        Assert.Equal(1, Deploy("-before=exit 3", "shop", "v3", "--", "true"));
-        browser.AwaitText("#timeline", "Migration for shop v3 by anna\n✕ 1 failed");
+        Assert.Equal(1, Deploy("-before=exit 3", $"-file={Write("code", "v3")}", "shop", "v3", "--", "true"));
+        browser.AwaitText("#timeline .alarm", "Migration for shop v3 by anna\n✕ 1 failed");
         AwaitOutput(web, "migration for shop v3 by anna: exit 3", "top");
         browser.AwaitText("#kept-list > li", "✕ shop v1");
         browser.AwaitText("#alarms .remedy", "serf rollback shop");
+        browser.Click("#alarms button");
+        browser.AwaitText("#results .bad", "exit status 3");
 
         Assert.Equal(0, Deploy("-node=web2", "shop", "v4", "--", "true"));
         browser.AwaitText("#kept-list > li", "shop v4 is on trial on web2");

@@ -180,7 +180,7 @@ public sealed class MonitoringPageTests : BlackboxTest
     public void A_cluster_without_targets_alerts_until_it_has_one_again()
     {
         const string Targets = """
-            - { series: 'up{job="serf",instance="a"}', values: _x10 1x29 stale _x9 1x1500 }
+            - { series: 'up{job="serf",instance="a"}', values: _x10 1x29 stale _x9 1x90 }
             - { series: 'up{job="serf-staging",instance="a"}', values: 1x19 stale _x9 1x29 stale }
             - { series: 'up{job="other",instance="a"}', values: 1x19 stale }
             """;
@@ -190,7 +190,7 @@ public sealed class MonitoringPageTests : BlackboxTest
         AssertAlerts(Targets,
         [
             Blind("8m", "serf"), Expect(NoTargets, "18m"), Blind("28m", "serf-staging"), Expect(NoTargets, "38m"),
-            Blind("48m", "serf"), Blind("24h", "serf-staging"), Expect(NoTargets, "25h10m"),
+            Blind("48m", "serf"), Blind("110m", "serf-staging"), Expect(NoTargets, "130m"),
         ]);
     }
 
@@ -221,8 +221,11 @@ public sealed class MonitoringPageTests : BlackboxTest
     private void AssertAlerts(string series, IEnumerable<string> expectations)
     {
         Require.Tool("promtool");
+
+        // To evaluate all rules for a whole day takes long.
+        string rules = _rules.Replace("[1d]", "[1h]", StringComparison.Ordinal);
         string test = Write("test.yml", $"""
-            rule_files: ["{Write(RulesFile, _rules)}"]
+            rule_files: ["{Write(RulesFile, rules)}"]
             tests:
             - interval: 1m
               input_series:

@@ -76,9 +76,6 @@ internal static class KeptList
         return [.. KeptNotices.Of(status, report.Turns, trial)];
     }
 
-    public static IEnumerable<string> WarningsOf(KeptStatus status, TurnReport turns) =>
-        NoticesOf(status, new([], []) { Turns = turns }).Select(static notice => notice.Line);
-
     /// <returns>The alarms and notices of a name. Of those with the same remedy, only the last names it.</returns>
     public static IEnumerable<string> LinesOf(KeptStatus status, AlarmReport report)
     {
