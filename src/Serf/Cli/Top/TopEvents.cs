@@ -151,23 +151,30 @@ internal sealed class TopEvents(RpcClient client)
             parts.AddRange(counts[index] > 0 ? [$"{counts[index]} {words[index]}"] : []);
         }
 
-        // The other nodes of a rollout have not begun, or their batches are older than the events that were read.
-        int plannedCount = PlannedCountOf(entry);
-        bool isPart = outcome.CountedCount < plannedCount;
-        string share = isPart ? $" ({outcome.CountedCount} of {plannedCount} nodes)" : "";
-
-        // Nodes that already have the version get no batch, so only the verdict counts them.
-        if (isPart && verdict is { UnbegunCount: 0, State: not RolloutVerdict.Stopped })
-        {
-            isPart = verdict.State != RolloutVerdict.Ok;
-            share = $", finished on {verdict.SucceededCount} of {verdict.CountedCount} nodes";
-        }
-
+        (bool isPart, string share) = ShareOf(outcome.CountedCount, PlannedCountOf(entry), verdict);
         Colour colour = failure.Length > 0 ? Colour.Bad
             : outcome.Verdict == OutcomeVerdict.Success && !isPart ? Colour.Good
             : outcome.CountedCount > counts[6] || isPart ? Colour.Warning
             : Colour.None;
         return new TopEvent(entry, string.Join(", ", parts) + share + failure, colour);
+    }
+
+    private static (bool IsPart, string Text) ShareOf(int count, int plannedCount, RolloutVerdict? verdict)
+    {
+        if (count >= plannedCount)
+        {
+            return (false, "");
+        }
+
+        // Nodes that already have the version get no batch, so only the verdict counts them.
+        if (verdict is { UnbegunCount: 0, State: not RolloutVerdict.Stopped })
+        {
+            string text = $", finished on {verdict.SucceededCount} of {verdict.CountedCount} nodes";
+            return (verdict.State != RolloutVerdict.Ok, text);
+        }
+
+        // The other nodes have not begun, or their batches are older than the events that were read.
+        return (true, $" ({count} of {plannedCount} nodes)");
     }
 
     private static int PlannedCountOf(HistoryEntry entry) => HistoryText.TargetOf(entry)?.Plan?.NodeCount ?? 0;

@@ -150,17 +150,7 @@ internal static class TopLayout
         }
 
         table.End("EVENT", "AGE", "RESULT");
-        report.Turns.Claims.ForEach(claim => table.Add(Colour.None, claim.Description));
-        table.End("TURNS");
-        TopVersions versions = new(state.Kept, report, now);
-        foreach ((Colour colour, string[] fields) in
-            isForScript ? versions.All() : versions.ForPeople(showsOldVersions))
-        {
-            table.Add(colour, fields);
-        }
-
-        table.End(["KEPT", .. KeptList.VersionHeading]);
-        AddNotices(table, [.. state.Kept.SelectMany(status => KeptList.NoticesOf(status, report))], isForScript);
+        AddKept(table, state.Kept, report, now, isForScript, showsOldVersions);
         AddQueues(table, state.Queues, isForScript, now);
         foreach (HandlerState handler in state.Handlers ?? [])
         {
@@ -275,9 +265,23 @@ internal static class TopLayout
         }
     }
 
-    private static void AddNotices(Table table, List<Alarm> notices, bool isForScript)
+    private static void AddKept(
+        Table table, List<KeptStatus> statuses, AlarmReport report, long now, bool isForScript, bool showsOld)
     {
-        notices.ForEach(notice => table.AddWrapped(Colour.Warning, notice.Line));
+        report.Turns.Claims.ForEach(claim => table.Add(Colour.None, claim.Description));
+        table.End("TURNS");
+        TopVersions versions = new(statuses, report, now);
+        foreach ((Colour colour, string[] fields) in isForScript ? versions.All() : versions.ForPeople(showsOld))
+        {
+            table.Add(colour, fields);
+        }
+
+        table.End(["KEPT", .. KeptList.VersionHeading]);
+        foreach (Alarm notice in statuses.SelectMany(status => KeptList.NoticesOf(status, report)))
+        {
+            table.AddWrapped(Colour.Warning, notice.Line);
+        }
+
         table.End(isForScript ? "WARNINGS" : "NOTICES");
     }
 
