@@ -30,6 +30,8 @@ internal sealed class AlarmRules(
         .SelectMany(static summary => summary.FailedRollouts)
         .ToLookup(static rollout => rollout.Key, ByteString.Comparer);
 
+    private readonly List<KeptStatus> _kept = Complete(kept, summaries.Values, members);
+
     public TurnReport Turns { get; init; } = TurnReport.Empty;
 
     /// <returns>Failures come before their consequences.</returns>
@@ -41,7 +43,7 @@ internal sealed class AlarmRules(
             .. failed,
             .. _closed.Select(UnrecordedFailure).OfType<Alarm>(),
             .. _runs.Select(runs => StoppedRollout([.. runs])).OfType<Alarm>(),
-            .. kept.Select(MissingVersion).OfType<Alarm>(),
+            .. _kept.Select(MissingVersion).OfType<Alarm>(),
             .. FailedJobs(),
         ];
 
@@ -53,7 +55,7 @@ internal sealed class AlarmRules(
     public AlarmReport Report(List<string> unanswered)
     {
         List<Alarm> notices =
-            [.. kept.Where(static status => !status.IsDeleted).SelectMany(status => VersionsOf(status).Notices)];
+            [.. _kept.Where(static status => !status.IsDeleted).SelectMany(status => VersionsOf(status).Notices)];
         List<ByteString> stopped =
             Turns.Stopped.FindAll(name => !notices.Exists(one => one.Kind == Alarm.Trial && one.Name == $"{name}"));
         return new(Apply(), unanswered) { Turns = Turns with { Stopped = stopped }, Notices = notices };
@@ -65,7 +67,15 @@ internal sealed class AlarmRules(
 
     /// <returns>Null if this node does not know the name.</returns>
     private VersionAlarms? VersionsOf(ByteString key) =>
-        kept.Find(one => one.Name == RecordProbe.NameOf(key)) is { } status ? VersionsOf(status) : null;
+        _kept.Find(one => one.Name == RecordProbe.NameOf(key)) is { } status ? VersionsOf(status) : null;
+
+    private static List<KeptStatus> Complete(
+        List<KeptStatus> statuses, IEnumerable<NodeSummary> answers, List<MemberInfo> cluster)
+    {
+        List<BegunRollout> begun =
+            [.. answers.SelectMany(static one => one.Begun).Distinct().OrderByDescending(static one => one.Serial)];
+        return statuses.ConvertAll(status => begun.Aggregate(status, (known, one) => one.AddTo(known, cluster)));
+    }
 
     private static string NamesOf(List<string> nodes) => NameList.Of(nodes, NameCountMax);
 

@@ -25,7 +25,7 @@ internal static class KeptNotices
     /// <param name="trial">From <see cref="OfTrial"/>.</param>
     public static IEnumerable<Alarm> Of(KeptStatus status, TurnReport turns, Alarm? trial)
     {
-        if (status.IsUnfinished && !turns.HasClient(status.Name))
+        if ((status.IsUnfinished || trial is not null) && !turns.HasClient(status.Name))
         {
             yield return trial ?? OfUnfinished(status, turns);
         }

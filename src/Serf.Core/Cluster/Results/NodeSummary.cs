@@ -18,6 +18,7 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
     private const ulong OnceEndType = 2;
     private const ulong FailedRolloutType = 3;
     private const ulong TrialType = 4;
+    private const ulong BegunType = 5;
 
     /// <summary>It may have run a rollout of which it has no record, as before an upgrade.</summary>
     public bool MayLackRecords { get; init; }
@@ -26,6 +27,8 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
     public List<FailedRollout> FailedRollouts { get; init; } = [];
 
     public List<PassedTrial> Trials { get; init; } = [];
+
+    public List<BegunRollout> Begun { get; init; } = [];
 
     /// <summary>The result is a summary, but perhaps not a whole one.</summary>
     public static bool IsIn(IReadOnlyList<HandlerResult> results) => results is [{ Command: ResultName }];
@@ -60,6 +63,10 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
             {
                 summary.Trials.Add(PassedTrial.Read(ref fields));
             }
+            else if (type == BegunType)
+            {
+                summary.Begun.Add(BegunRollout.Read(ref fields));
+            }
 
             if (fields.IsDamaged)
             {
@@ -83,11 +90,7 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
             Append(OnceEndType, entry, output, Limits.RunOutputSizeMax / 2);
         }
 
-        foreach (PassedTrial trial in Trials)
-        {
-            trial.Write(entry);
-            Append(TrialType, entry, output, Limits.RunOutputSizeMax * 5 / 8);
-        }
+        AppendUnfinished(entry, output);
 
         // The records of many deploys would fill the answer.
         int recordsEnd = FailedRollouts.Count == 0 ? Limits.RunOutputSizeMax : Limits.RunOutputSizeMax * 3 / 4;
@@ -112,6 +115,23 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
         }
 
         return new HandlerResult(ResultName, 1, "", default, 0, bytes, IsOver: true);
+    }
+
+    private void AppendUnfinished(ByteBuffer entry, ByteBuffer output)
+    {
+        // Leaves room for the records.
+        const int SizeMax = Limits.RunOutputSizeMax * 5 / 8;
+        foreach (PassedTrial trial in Trials)
+        {
+            trial.Write(entry);
+            Append(TrialType, entry, output, SizeMax);
+        }
+
+        foreach (BegunRollout rollout in Begun)
+        {
+            rollout.Write(entry);
+            Append(BegunType, entry, output, SizeMax);
+        }
     }
 
     /// <returns>Whether it has had room.</returns>

@@ -73,7 +73,7 @@ internal static class KeptList
         Alarm? trial = status.Attempt is { } tried && status.StateOf(tried) == RememberedVersion.Trial
             ? KeptNotices.OfTrial(status, PassedTrial.Of(tried.Record))
             : report.Notices.Find(one => one.Kind == Alarm.Trial && one.Name == $"{status.Name}");
-        return [.. KeptNotices.Of(status, report.Turns, trial)];
+        return [.. KeptNotices.Of(status, report.Turns, status.IsUniform ? null : trial)];
     }
 
     /// <returns>The alarms and notices of a name. Of those with the same remedy, only the last names it.</returns>

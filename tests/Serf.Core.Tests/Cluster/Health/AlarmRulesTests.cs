@@ -154,6 +154,19 @@ public sealed class AlarmRulesTests
         Assert.Equal(alarm, string.Concat(Alarms()));
     }
 
+    [Theory]
+    [InlineData(1, "")]
+    [InlineData(3, "The first rollout of deploy has not finished")]
+    public void A_node_learns_from_the_others_that_a_rollout_has_begun_since_a_deletion(ulong serial, string alarm)
+    {
+        Node("web1");
+        _members[0] = _members[0] with { Tags = Tags.From([new(ByteString.FromText("kept.deploy"), ByteString.FromText("v2"))]) };
+        _summaries["web1"] = NodeSummary.In([new NodeSummary([], []) { Begun = [new(_deploy, serial)] }.ToResult()])!;
+        _kept.Add(new(_deploy, 2, IsUnfinished: false, [], "", []));
+
+        Assert.Equal(alarm, string.Concat(Alarms()).Split('|')[0]);
+    }
+
     [Fact]
     public void A_trial_does_not_hide_a_catch_up_that_hangs()
     {
