@@ -35,7 +35,7 @@ public sealed class AlarmLifeTests : DeployCluster
         ["a rollback fails"] = new(t => t.FailRollback(), "app v1 is missing on web2", Missing, "serf deploy app v1"),
         ["a rollback leaves a server out"] = new(t => t.Strand(), "app v1 is missing on web2", Missing, "serf deploy app v1"),
         ["a catch-up fails"] = new(t => t.CatchUp("fail"), "app v2 is missing on web2", Missing, "serf deploy app v2"),
-        ["a catch-up hangs"] = new(t => t.CatchUp("hang"), "app v2 is missing on web2", Missing, @"serf run -stop=\S+"),
+        ["a catch-up hangs"] = new(t => t.CatchUp("hang"), "app v2 is missing on web2", Missing, "serf run -stop=.*"),
         ["a command fails, and is dismissed"] = new(t => t.FailCommand(), "failed on web1, web2", Failed, "serf run .* true"),
         ["a command fails, and is repeated"] = new(t => t.FailCommand(), "failed on web1, web2", Failed, Repeat),
         ["a command is refused"] = new(t => t.RefuseCommand(), "has reached only 2 of 3 nodes", Aborted, Repeat),
@@ -62,8 +62,10 @@ public sealed class AlarmLifeTests : DeployCluster
 
         string advice = AwaitAlarm(row);
         _mend?.Invoke();
-        string[] words = advice.Replace("COMMAND", "true", StringComparison.Ordinal).Split(' ');
-        Machine.Succeed(Anna(_web1, row.Advice == Repeat ? _command : words[1..]));
+        foreach (string command in advice.Replace("COMMAND", "true", StringComparison.Ordinal).Split(" && "))
+        {
+            Machine.Succeed(Anna(_web1, row.Advice == Repeat ? _command : command.Split(' ')[1..]));
+        }
 
         AwaitCalm();
         Restart(_web2, _web1);

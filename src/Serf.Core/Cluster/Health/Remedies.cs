@@ -51,8 +51,9 @@ internal static class Remedies
         return $"{Repeat}. To give it up: serf rollback {KeptVersionOf(status)}";
     }
 
-    public static string OfInstallation(EventId run) =>
-        $"It ends when the catch-up has finished. If that hangs, have it start again: serf run -stop={run}";
+    // The node refuses the retries of a catch-up that a signer has stopped.
+    public static string OfInstallation(KeptStatus status, EventId run) =>
+        $"Wait for it. If it hangs: serf run -stop={run} && serf deploy {KeptVersionOf(status)}";
 
     /// <summary>For a node that lacks the kept version, and is not catching up.</summary>
     public static string OfNode(KeptStatus status, KeptNode node)

@@ -121,9 +121,9 @@ internal sealed class VersionAlarms(
         List<KeptNode> nodes = status.Nodes.FindAll(node => Differs(node) && names.Contains(node.Name));
 
         // The others may wait for this one.
-        if (status.IsDeploy && nodes.Find(IsInstalling) is { } busy)
+        if (status.Record is { IsDeploy: true } && nodes.Find(IsInstalling) is { } busy)
         {
-            return Remedies.OfInstallation(RecordOf(busy.Name)!.Mark.Event);
+            return Remedies.OfInstallation(status, RecordOf(busy.Name)!.Mark.Event);
         }
 
         KeptNode? idle = nodes.Find(node => node.State == KeptNode.Failed || ClaimOf(node) is null);
